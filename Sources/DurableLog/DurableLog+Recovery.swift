@@ -306,21 +306,18 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
 
     mutating func chooseSnapshot() throws(LogError) {
         let base = shape.base
-        for snapshot in snapshots {
-            guard snapshot.index >= base.index else {
-                obsoleteNames.append(snapshot.name)
-                continue
-            }
-            guard shape.term(at: snapshot.index) == snapshot.term else {
+        // Only the newest one must fit the log. A power cut can bring back an older one, whose
+        // entry was in a segment that is gone.
+        if let newest = snapshots.last, newest.index >= base.index {
+            guard shape.term(at: newest.index) == newest.term else {
                 throw .damaged(
-                    file: snapshot.name, offset: 0,
-                    why: "stands for \(snapshot.index) of \(snapshot.term), which the log from "
+                    file: newest.name, offset: 0,
+                    why: "stands for \(newest.index) of \(newest.term), which the log from "
                         + "\(base.index) to \(shape.lastIndex) does not hold")
             }
-            // They come in ascending order.
-            if let chosenSnapshot { obsoleteNames.append(chosenSnapshot.name) }
-            chosenSnapshot = snapshot
+            chosenSnapshot = snapshots.removeLast()
         }
+        obsoleteNames += snapshots.map(\.name)
         guard chosenSnapshot == nil, base.index > .zero else { return }
         let wanted = SnapshotFile(index: base.index, term: base.term ?? .zero, on: disk)
         guard temporaryNames.contains(wanted.temporaryName) else {

@@ -148,6 +148,27 @@ struct DurableLogTests {
         #expect(recovered.hardState == HardState(term: Term(4), votedFor: RaftID(7)))
     }
 
+    @Test func `an old snapshot that a power cut brings back is removed`() throws {
+        let disk = MemoryDisk()
+        var (log, _) = try TestLog.open(on: disk, settings: .tight(1))
+        log.append(write((1...4).map { entry($0, term: 1) }))
+        try log.flush()
+        try log.saveSnapshot(snapshot(2, term: 1))
+        let name = "snapshot-0000000000000002-0000000000000001"
+        let bytes = disk[name]
+        // The log is rewritten from the entry behind the old snapshot.
+        log.append(write(truncateFrom: 3, (3...8).map { entry($0, term: 2) }))
+        try log.flush()
+        try log.saveSnapshot(snapshot(6, term: 2))
+        try log.dropPrefix(upTo: LogIndex(6))
+        try disk.create(name)
+        disk[name] = bytes
+
+        let recovered = try TestLog.open(on: disk).recovered
+        #expect(recovered.snapshot == snapshot(6, term: 2))
+        #expect(recovered.repairs == [.removed(file: name)])
+    }
+
     @Test func `a truncation into a dropped segment is recovered`() throws {
         let disk = MemoryDisk()
         var (log, _) = try TestLog.open(on: disk, settings: .tight(1))
