@@ -193,4 +193,50 @@ import Testing
         #expect(plan.step == nil)
         #expect(plan.waits == [.change])
     }
+
+    /// The primaries are the oldest nodes.
+    private func nodes(shards: Int, of size: Int) -> [VoterPlan.Candidate] {
+        var all = nodes(UInt64(shards * size))
+        for place in all.indices {
+            all[place].shard = ShardID(high: UInt64(place % shards), middle: 0, low: 0)
+            all[place].isReplica = place >= shards
+        }
+        return all
+    }
+
+    @Test func `voters are spread over shards, and over primaries and replicas`() {
+        let all = nodes(shards: 6, of: 2)
+        let settled = settled(configuration([1, 2, 3, 4, 5], [6, 7]), all)
+        let voters = all.filter { settled.isVoter($0.id) }
+        #expect(Set(voters.map(\.shard)).count == 5)
+        #expect(voters.count(where: \.isReplica) == 2)
+    }
+
+    @Test func `no shard keeps a majority of the votes`() {
+        let settled = settled(configuration([1, 2, 4, 5, 7], [8]), nodes(shards: 3, of: 3))
+        #expect([1, 4, 7].count { settled.isVoter(RaftID($0)) } == 2)
+    }
+
+    @Test func `a failover in three shards of two moves no vote`() {
+        for shard in 0..<3 {
+            var six = nodes(shards: 3, of: 2)
+            (six[shard].isReplica, six[shard + 3].isReplica) = (true, false)
+            #expect(plan(configuration([1, 2, 3, 4, 5], [6]), six).step == nil)
+        }
+    }
+
+    @Test func `the plan comes to rest for any mix of zones, shards and roles`() {
+        var random = SplitMix64(seed: 18)
+        for _ in 0..<1_000 {
+            var all = nodes(
+                shards: .random(in: 3...6, using: &random), of: .random(in: 2...3, using: &random))
+            for place in all.indices {
+                all[place].zone = "\(Int.random(in: 0..<3, using: &random))"
+                all[place].isReplica = .random(using: &random)
+            }
+            let voters = all.map(\.id.rawValue).shuffled(using: &random).prefix(5)
+            let settled = settled(configuration(voters.sorted()), all, leader: voters[0])
+            #expect(settled.voters.count == 5)
+        }
+    }
 }

@@ -32,7 +32,8 @@ extension ClusterEngine {
     private func candidate(_ node: ClusterNode, at now: Instant) -> VoterPlan.Candidate {
         let id = RaftID(node.raftID)
         var candidate = VoterPlan.Candidate(
-            id: id, zone: node.zone, preference: node.voting,
+            id: id, zone: node.zone, shard: node.shard,
+            isReplica: state.role(of: node.id) == .replica, preference: node.voting,
             isLeaving: duties.autopilot.isLeaving(node.id))
         if node.id == identity.node {
             candidate.isCaughtUp = true

@@ -1,7 +1,7 @@
 // The choice of the voters (DESIGN D2): 1 voter with one or two nodes, 3 with three or four, 5 from
-// five on, spread over zones; up to two learners stand by, kept caught up; nobody else is in the
-// configuration. A pure plan, one step at a time, each a configuration that Raft can go to. After
-// hashicorp/raft-autopilot, with joint changes: a voter is replaced in one step.
+// five on, spread over zones, shards and roles; up to two learners stand by, kept caught up; nobody
+// else is in the configuration. A pure plan, one step at a time, each a configuration that Raft can
+// go to. After hashicorp/raft-autopilot, with joint changes: a voter is replaced in one step.
 
 import EmberCluster
 package import RaftConsensus
@@ -20,6 +20,8 @@ package struct VoterPlan: Equatable, Sendable {
     struct Candidate: Identifiable, Equatable, Sendable {
         let id: RaftID
         var zone = ""
+        var shard: ShardID?
+        var isReplica = false
         var preference = VotingPreference.auto
         /// Has all of the log but for what is under way.
         var isCaughtUp = false
@@ -156,7 +158,10 @@ private struct Planner {
     // MARK: Choice
 
     /// Takes from the pool until `count` are chosen: the well before the failed, the preferred
-    /// first, then whoever's zone is taken least, then who is a member already, then the oldest.
+    /// first, then whoever's zone and shard are taken least, then whose role has no majority yet,
+    /// then who is a member already, then the oldest.
+    ///
+    /// Primaries or replicas may have the majority, so most failovers move no vote.
     private func spread(
         _ pool: [Candidate], to count: Int, beside chosen: [Candidate]
     ) -> [Candidate] {
@@ -167,6 +172,8 @@ private struct Planner {
                 [
                     isFailed(candidate) ? 1 : 0, candidate.preference == .prefer ? 0 : 1,
                     chosen.count { $0.zone == candidate.zone },
+                    chosen.count { $0.shard == candidate.shard },
+                    chosen.count { $0.isReplica == candidate.isReplica } > target / 2 ? 1 : 0,
                     isVoter(candidate) ? 0 : current.learners.contains(candidate.id) ? 1 : 2,
                 ]
             }
