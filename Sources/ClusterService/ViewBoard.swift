@@ -4,8 +4,8 @@ import Synchronization
 
 /// The one place where the control plane leaves what it knows, and everybody else picks it up.
 ///
-/// Writer: the control thread, and who holds a slot. Readers: any thread. A reader holds an
-/// immutable value; the lock covers the swap of a reference only. The data path compares
+/// Writer: the control thread, and who holds or claims slots. Readers: any thread. A reader holds
+/// an immutable value; the lock covers the swap of a reference only. The data path compares
 /// ``routingGeneration`` (one atomic load) and fetches the snapshot again only when it has moved.
 package final class ViewBoard: Sendable {
     private struct Waiter {
@@ -22,10 +22,22 @@ package final class ViewBoard: Sendable {
         var isClosed = false
     }
 
+    /// Slots whose commands wait although the topology does not say so.
+    private struct WaitingSlots {
+        var held = SlotSet()
+        var claimed = SlotSet()
+
+        var isEmpty: Bool { held.isEmpty && claimed.isEmpty }
+
+        func applied(to routing: RoutingSnapshot) -> RoutingSnapshot {
+            routing.holding(held, claiming: claimed)
+        }
+    }
+
     private let state: Mutex<State>
     private let routingState: Mutex<RoutingSnapshot>
-    /// Slots whose commands wait; see ``hold(_:)``. Who changes the routing has this lock.
-    private let held = Mutex(SlotSet())
+    /// Who changes the routing has this lock.
+    private let waiting = Mutex(WaitingSlots())
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let generation = Atomic<UInt64>(1)
     private let views = Atomic<UInt64>(1)
@@ -150,10 +162,10 @@ package final class ViewBoard: Sendable {
         {
             // First the routing: who has seen a slot added in a view may send a command for it.
             // The store has nothing to do when only other members come and go.
-            held.withLock { held in
+            waiting.withLock { waiting in
                 let number = self.routing.owned.number + (isOtherTopology ? 1 : 0)
                 let routing = RoutingSnapshot(view, number: number)
-                let next = publish(held.isEmpty ? routing : routing.holding(held))
+                let next = publish(waiting.isEmpty ? routing : waiting.applied(to: routing))
                 readers.published(view.topologyVersion, as: next)
             }
         }
@@ -180,10 +192,10 @@ package final class ViewBoard: Sendable {
     ///
     /// - Returns: False if somebody else holds the slot.
     package func hold(_ slot: HashSlot) async -> Bool {
-        let isFree = held.withLock { held in
-            guard !held.contains(slot) else { return false }
-            held.insert(slot)
-            publish(routing.holding(held))
+        let isFree = waiting.withLock { waiting in
+            guard !waiting.held.contains(slot) else { return false }
+            waiting.held.insert(slot)
+            publish(waiting.applied(to: routing))
             return true
         }
         guard isFree else { return false }
@@ -194,9 +206,19 @@ package final class ViewBoard: Sendable {
     }
 
     package func release(_ slot: HashSlot) {
-        held.withLock { held in
-            held = held.subtracting(SlotSet(slot))
-            publish(routing.holding(held))
+        waiting.withLock { waiting in
+            precondition(waiting.held.contains(slot), "slot \(slot) is not held")
+            waiting.held = waiting.held.subtracting(SlotSet(slot))
+            publish(waiting.applied(to: routing))
+        }
+    }
+
+    /// This node asks the log for exactly these slots. Their commands wait until the next call, or
+    /// until the slots are here. Otherwise source and target would send clients to each other.
+    package func claim(_ slots: SlotSet) {
+        waiting.withLock { waiting in
+            waiting.claimed = slots
+            publish(waiting.applied(to: routing))
         }
     }
 

@@ -122,8 +122,10 @@ package struct ServingGate {
     /// Whether keys of a slot that this node holds may be taken out of it.
     package func admitsRemoval(from slot: HashSlot) -> Bool { mayServe && routing.isHeld(slot) }
 
-    /// Whether commands for this slot wait, because it or one of its keys is about to leave.
-    package func isPaused(_ slot: HashSlot) -> Bool { mayRead && routing.isPaused(slot) }
+    /// Whether commands for this slot wait, because it changes hands or one of its keys leaves.
+    package func isPaused(_ slot: HashSlot) -> Bool {
+        mayRead && (routing.isPaused(slot) || routing.isClaimed(slot))
+    }
 
     /// Whether a client that accepts old data may read the slot here. The store must have a whole
     /// copy, too.

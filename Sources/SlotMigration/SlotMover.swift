@@ -33,12 +33,12 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package private(set) var duty: MigrationDuty?
     package private(set) var sender: SlotSender?
     package private(set) var receivers: [SlotReceiver] = []
+    package private(set) var takeovers = Takeovers()
     package private(set) var totals = MigrationTotals()
     /// Why the last link has ended; nil when all has gone well since.
     package private(set) var lastFailure: LinkEnd?
 
     private(set) var records = MoveRecords()
-    private var takeovers: [Takeover] = []
     private var effects: [MoverEffect] = []
     private var lastLink: LinkID = 0
     /// Failures in a row, and when the next link may be opened. Other targets need not wait.
@@ -97,8 +97,9 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let sender { end(sender.id, .roleChanged, at: now) }
         for receiver in receivers { end(receiver.id, .roleChanged, at: now) }
         if let pause { totals.note(pause: pause.since.duration(to: now)) }
-        (takeovers, leftBehind, pause) = ([], LeftBehindSlots(), nil)
-        delays = [:]
+        (leftBehind, pause, delays) = (LeftBehindSlots(), nil, [:])
+        takeovers.removeAll()
+        effects += takeovers.updateClaim(at: now)
     }
 
     private func followPause(at now: Instant) {
@@ -210,10 +211,9 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
                 endSender(.refused("the log does not pause the slots"), at: now)
             }
         case .moveSlots(let pause):
-            guard let index = takeovers.firstIndex(where: { $0.pause == pause }) else { return }
-            takeovers[index].isProposed = false
-            guard isDecided else { return }
-            leftBehind.add(takeovers.remove(at: index).slots, at: now)
+            guard let slots = takeovers.proposalEnded(pause, isDecided: isDecided) else { return }
+            leftBehind.add(slots, at: now)
+            effects += takeovers.updateClaim(at: now)
         case .advanceJob(let job, let phase) where !isDecided:
             // People wait for this word.
             guard let sender, sender.move.job == job, phase == "ready", sender.phase == .ready
@@ -325,14 +325,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             throw .refused("some of the keys are not here any more")
         }
         receivers[index].finish(slots)
-        takeovers.append(Takeover(pause: finished.pause, slots: slots, offset: store.offset))
+        takeovers.add(finished, at: store.offset)
     }
 
     private func begin(_ slots: SlotSet, from index: Int) throws(LinkEnd) {
         guard let offer = receivers[index].offer else { throw .malformed("no offer") }
         try checkMemory()
         // Only the log knows whether these are this shard's by now.
-        guard takeovers.allSatisfy({ $0.slots.intersection(slots).isEmpty }) else {
+        guard !takeovers.overlap(slots) else {
             throw .refused("the log has not decided yet about some of these slots")
         }
         for other in receivers.indices
@@ -361,17 +361,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package var awaitedOffset: UInt64? {
         guard isMoving else { return nil }
         let settlements = receivers.flatMap { $0.settlements.map { $0.offset } }
-        return (settlements + takeovers.filter { !$0.isProposed }.map { $0.offset }).max()
+        return (settlements + takeovers.awaitedOffsets).max()
     }
 
-    /// The stream is safe up to here.
-    package func secured(through offset: UInt64) {
+    /// The replicas that could take over, and the disk, have the stream up to these offsets.
+    package func secured(replicated: UInt64, flushed: UInt64, at now: Instant) {
+        let offset = min(replicated, flushed)
         for index in receivers.indices { receivers[index].secured(through: offset) }
-        for index in takeovers.indices
-        where !takeovers[index].isProposed && takeovers[index].offset <= offset {
-            takeovers[index].isProposed = true
-            effects.append(.propose(.moveSlots(takeovers[index].pause)))
-        }
+        effects += takeovers.secured(through: offset, patience: settings.pauseLimit, at: now)
     }
 
     // MARK: Connections
@@ -478,6 +475,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Call this about ten times a second while ``isBusy``.
     package func tick(at now: Instant) {
         endLatePause(at: now)
+        effects += takeovers.updateClaim(at: now)
         leftBehind.drop(from: store.keyspace, after: settings.keepTime, at: now)
         giveWay(at: now)
         effects += obstacles.watch(sender, patience: settings.toldWait, at: now)

@@ -2,15 +2,6 @@ package import EmberCluster
 import Keyspace
 package import ShardReplication
 
-/// Slots whose keys are whole at the target. The log is asked to give them to its shard.
-struct Takeover: Sendable {
-    let pause: Revision
-    let slots: SlotSet
-    /// Replicas and disk must have the stream up to here first.
-    let offset: UInt64
-    var isProposed = false
-}
-
 /// The target's end of a move: keeps the keys that come where no client sees them.
 package struct SlotReceiver: Identifiable, Sendable {
     /// What the source asks the target to make safe.

@@ -234,7 +234,9 @@ final class MoveWorld {
     }
 
     private func carryOut(_ number: Int) {
-        if isSecuring, movers[number].awaitedOffset != nil { movers[number].secured(through: .max) }
+        if isSecuring, movers[number].awaitedOffset != nil {
+            movers[number].secured(replicated: .max, flushed: .max, at: now)
+        }
         for effect in movers[number].takeEffects() {
             switch effect {
             case .connect(let link, let node):
@@ -242,6 +244,7 @@ final class MoveWorld {
                 wires.append(
                     Wire(source: (number, link), target: (target, movers[target].accept(at: now))))
             case .close(let link, let farewell): close((number, link), farewell)
+            case .claim: break
             case .fail(let job, let error): commit(.endJob(job, .failed(error), at: 1))
             case .propose(let command):
                 commit(command)

@@ -41,6 +41,8 @@ package final class RoutingSnapshot: Sendable {
     private static let heldCode = UInt16.max - 1
     /// Whether commands for some slots of this node wait.
     package let hasPausedSlots: Bool
+    /// Slots that this node has asked the log for. Their source may hear the answer first.
+    package let claimed: SlotSet
     /// `host:port` of the other primaries, as a redirect names them.
     private let targets: [[UInt8]]
 
@@ -62,6 +64,7 @@ package final class RoutingSnapshot: Sendable {
         let isPrimary = shard?.primary == selfID
         let paused = isPrimary ? state.slotsChangingHands { $0.source == shard?.id } : SlotSet()
         hasPausedSlots = !paused.isEmpty
+        claimed = SlotSet()
         var targets: [[UInt8]] = []
         var codes: [ShardID: UInt16] = [:]
         for run in runs where codes[run.shard] == nil {
@@ -103,12 +106,13 @@ package final class RoutingSnapshot: Sendable {
             expected: state.slotsChangingHands { $0.target == shard?.id })
     }
 
-    /// The same routing, in which of the slots of this node exactly these are held.
-    package func holding(_ slots: SlotSet) -> RoutingSnapshot {
-        RoutingSnapshot(self, holding: slots)
+    /// The same routing, in which of the slots of this node exactly `slots` are held.
+    package func holding(_ slots: SlotSet, claiming claimed: SlotSet) -> RoutingSnapshot {
+        RoutingSnapshot(self, holding: slots, claiming: claimed)
     }
 
-    private init(_ other: RoutingSnapshot, holding slots: SlotSet) {
+    private init(_ other: RoutingSnapshot, holding slots: SlotSet, claiming claimed: SlotSet) {
+        self.claimed = claimed
         var owners = other.owners
         for index in owners.indices where owners[index] == Self.heldCode { owners[index] = 1 }
         for slot in slots.slots where owners[slot.index] == 1 {
@@ -170,6 +174,11 @@ package final class RoutingSnapshot: Sendable {
 
     /// Whether commands for this slot wait, because it changes hands or is held.
     package func isPaused(_ slot: HashSlot) -> Bool { owners[slot.index] >= Self.heldCode }
+
+    /// Whether the log may have given this node the slot, and the node has not heard of it yet.
+    package func isClaimed(_ slot: HashSlot) -> Bool {
+        !isOwnedHere(slot) && claimed.contains(slot)
+    }
 
     /// Whether commands for this slot wait while one of its keys is sent to another server.
     package func isHeld(_ slot: HashSlot) -> Bool { owners[slot.index] == Self.heldCode }

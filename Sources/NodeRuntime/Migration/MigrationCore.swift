@@ -25,6 +25,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     private let log: Logger
     private let plan: DataStreamPlanner
     private let propose: (ClusterCommand) -> Void
+    private let claim: (SlotSet) -> Void
     private let publish: (MigrationTotals) -> Void
     private let connections = LinkConnections()
     private var timer: RepeatedTask?
@@ -39,7 +40,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     init(
         _ member: ShardMember<Partitions, GuardedBacklog>, on loop: any EventLoop,
         keeper: (any StoreKeeper)?, log: Logger, plan: @escaping DataStreamPlanner,
-        propose: @escaping (ClusterCommand) -> Void,
+        propose: @escaping (ClusterCommand) -> Void, claim: @escaping (SlotSet) -> Void,
         publish: @escaping (MigrationTotals) -> Void
     ) {
         self.member = member
@@ -49,6 +50,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
         self.log = log
         self.plan = plan
         self.propose = propose
+        self.claim = claim
         self.publish = publish
     }
 
@@ -157,6 +159,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
                 bound.eventLoop.execute { bound.value.connect(link, stream) }
             }
         case .close(let link, let farewell): connections.close(link, farewell: farewell)
+        case .claim(let slots): claim(slots)
         case .propose(let command): propose(command)
         case .fail(let job, let error):
             propose(.endJob(job, .failed(error), at: NodeClock.wallMilliseconds()))
@@ -198,8 +201,10 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     /// has them.
     private func secure() {
         guard let offset = mover.awaitedOffset else { return }
-        if let keeper, flushedOffset < offset { return flush(keeper) }
-        mover.secured(through: member.securedOffset)
+        if let keeper, flushedOffset < offset { flush(keeper) }
+        mover.secured(
+            replicated: member.securedOffset, flushed: keeper == nil ? .max : flushedOffset, at: now
+        )
     }
 
     private func flush(_ keeper: any StoreKeeper) {

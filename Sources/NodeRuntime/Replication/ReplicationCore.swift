@@ -47,7 +47,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
         _ replicator: Replicator<Partitions, GuardedBacklog>, on loop: any EventLoop,
         keeper: (any StoreKeeper)?, log: Logger, replies: ReplyRelease,
         plan: @escaping DataStreamPlanner,
-        propose: @escaping (ClusterCommand) -> Void,
+        propose: @escaping (ClusterCommand) -> Void, claim: @escaping (SlotSet) -> Void,
         publish: @escaping (ReplicationStatus?) -> Void,
         publishMigrations: @escaping (MigrationTotals) -> Void
     ) {
@@ -56,7 +56,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
         member = ShardMember(replicator) { replies.follow($0) }
         migration = MigrationCore(
             member, on: loop, keeper: keeper, log: log, plan: plan, propose: propose,
-            publish: publishMigrations)
+            claim: claim, publish: publishMigrations)
         self.loop = loop
         self.keeper = keeper
         self.log = log

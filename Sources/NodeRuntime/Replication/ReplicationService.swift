@@ -67,6 +67,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     /// The duty as a primary for which replies wait for replicas; nil without one.
     private let holding = Mutex<ReplicationDuty?>(nil)
     let log: Logger
+    private let claim: @Sendable (SlotSet) -> Void
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop: any EventLoop
     private let core: NIOLoopBoundBox<ReplicationCore<Partitions>?>
@@ -88,10 +89,13 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     /// - Parameters:
     ///   - backlogByteLimit: Of the stream, kept for replicas that are behind.
     ///   - effects: Where the threads of clients read which replies may leave.
+    ///   - claim: Tells these threads which slots this node asks the log for.
     package init(
         _ keyspace: EmbeddedKeyspace<Partitions>, backlogByteLimit: Int,
-        effects: EffectProgress = EffectProgress(), log: Logger
+        effects: EffectProgress = EffectProgress(),
+        claim: @escaping @Sendable (SlotSet) -> Void = { _ in }, log: Logger
     ) {
+        self.claim = claim
         self.effects = effects
         self.keyspace = keyspace
         self.log = log
@@ -147,6 +151,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
                         self?.onLoop { $0?.proposalEnded(command, isDecided: isDecided) }
                     }
                 },
+                claim: claim,
                 publish: { [weak self] status in self?.published.withLock { $0 = status } },
                 publishMigrations: { [weak self] totals in
                     self?.migrated.withLock { $0 = MigrationFigures(totals) }

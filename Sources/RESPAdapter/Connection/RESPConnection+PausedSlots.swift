@@ -13,7 +13,9 @@ extension RESPConnection {
     /// `FLUSHALL` waits too. It could not remove keys that the other shard has by now.
     func mustWaitForSlots(_ id: CommandID, _ frame: CommandFrame) -> Bool {
         let gate = lane.state.pointee.gate
-        guard gate.routing.hasPausedSlots, gate.mayRead else { return false }
+        guard gate.routing.hasPausedSlots || !gate.routing.claimed.isEmpty, gate.mayRead else {
+            return false
+        }
         let transaction = id.server == .exec ? state.pointee.session?.transaction : nil
         let route = transaction?.routing ?? CommandTable.standard.routing(of: frame, for: id)
         if case .slot(let slot) = route { return gate.isPaused(slot) }

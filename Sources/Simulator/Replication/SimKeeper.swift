@@ -22,6 +22,8 @@ final class SimKeeper: StoreDisk {
     /// Journal bytes that the device has.
     private var flushed: UInt64 = 0
     private var flush: (log: KeyLog<SimDisk>.Flush, end: UInt64, begin: Int64)?
+    /// The device has the stream up to here.
+    private(set) var flushedOffset: UInt64 = 0
     /// The device has everything that was written before this time; 0 while it lacks a part of
     /// another store's copy.
     private(set) var flushedTime: Int64
@@ -79,7 +81,7 @@ final class SimKeeper: StoreDisk {
 
     private func writeBatch() throws(KeyLogError) {
         if batch.beginsAnew || store.lineage == nil {
-            flushedTime = 0
+            (flushedTime, flushedOffset) = (0, 0)
             flush?.begin = 0
         }
         if log.needsCut(before: batch) {
@@ -109,6 +111,7 @@ final class SimKeeper: StoreDisk {
         flush = nil
         try KeyLog.carryOut(begun, on: disk)
         (flushed, flushedTime) = (end, begin)
+        flushedOffset = begin == 0 ? 0 : begun.offset
         try KeyLog.remove(log.endFlush(begun), from: disk)
         return begun.offset
     }

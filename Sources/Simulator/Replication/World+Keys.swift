@@ -90,8 +90,9 @@ extension World {
                 input(node) { engine, now in engine.endLoading(at: now) }
             case .flushed:
                 let offset = try keeper.endFlush()
-                guard keeper.flushing == .always else { return }
-                process.board.effects.flush(through: offset)
+                let isAlways = keeper.flushing == .always
+                if isAlways { process.board.effects.flush(through: offset) }
+                guard isAlways || process.mover.awaitedOffset != nil else { return }
                 // The next flush is for the bytes that were written meanwhile.
                 settleData(of: node)
             case .tick:
@@ -119,7 +120,7 @@ extension World {
         if keeper.flushing == .always { flushKeys(of: node, process) }
     }
 
-    private func flushKeys(of node: SimNode, _ process: SimProcess) {
+    func flushKeys(of node: SimNode, _ process: SimProcess) {
         guard process.keeper?.beginFlush(at: time) == true else { return }
         let latency = 100_000 + promiseRandom.exponential(mean: plan.diskLatencyMean)
         schedule(

@@ -198,7 +198,7 @@ extension World {
         while true {
             replicator.hasWaitingWrites =
                 mover.awaitedOffset != nil || process.member.awaitsReplicas
-            if mover.awaitedOffset != nil { mover.secured(through: process.member.securedOffset) }
+            secureMoves(at: node, process)
             for link in dataLinks { pump(link, from: node, process) }
             let (effects, moves) = (replicator.takeEffects(), mover.takeEffects())
             if effects.isEmpty, moves.isEmpty { break }
@@ -222,6 +222,15 @@ extension World {
         let standstills = process.settling
         process.settling = []
         for id in standstills { tell(report, about: id, of: node, process) }
+    }
+
+    private func secureMoves(at node: SimNode, _ process: SimProcess) {
+        guard let offset = process.mover.awaitedOffset else { return }
+        let flushed = process.keeper?.flushedOffset ?? .max
+        if flushed < offset { flushKeys(of: node, process) }
+        process.mover.secured(
+            replicated: process.member.securedOffset, flushed: flushed, at: node.clock.now(at: time)
+        )
     }
 
     private func pump(_ link: SimDataLink, from node: SimNode, _ process: SimProcess) {
@@ -261,6 +270,7 @@ extension World {
             trace(.replication, node, id) {
                 "migration link \(id) ended: \(process.mover.lastFailure.map { "\($0)" } ?? "")"
             }
+        case .claim(let slots): process.board.claim(slots)
         case .propose(let command):
             if case .moveSlots(let pause) = command {
                 for checker in checkers { checker.secured(pause, by: node, in: self) }

@@ -1,0 +1,68 @@
+package import EmberCluster
+
+/// Slots whose keys are whole at the target, until the log has decided whose they are.
+package struct Takeovers: Sendable {
+    package struct Takeover: Identifiable, Sendable {
+        /// Of the pause.
+        package let id: Revision
+        package let slots: SlotSet
+        /// Replicas and disk must have the stream up to here before the log is asked.
+        package let offset: UInt64
+        /// Whether a question to the log is under way.
+        fileprivate var isProposed = false
+        /// Until then clients wait here for the log's answer; nil before the first question.
+        fileprivate var claimedUntil: Instant?
+    }
+
+    package private(set) var open = OrderedTable<Takeover>()
+    /// The slots of the last ``MoverEffect/claim(_:)``.
+    private var claimed = SlotSet()
+
+    var isEmpty: Bool { open.isEmpty }
+
+    /// Offsets of the stream that must be safe before the log is asked.
+    var awaitedOffsets: [UInt64] { open.filter { !$0.isProposed }.map(\.offset) }
+
+    func overlap(_ slots: SlotSet) -> Bool {
+        open.contains { !$0.slots.intersection(slots).isEmpty }
+    }
+
+    mutating func add(_ finished: FinishedSlots, at offset: UInt64) {
+        open[finished.pause] = Takeover(id: finished.pause, slots: finished.slots, offset: offset)
+    }
+
+    /// Asks the log for the slots whose keys are safe. Their claim comes first.
+    ///
+    /// - Parameter patience: How long clients may wait for the answer.
+    mutating func secured(
+        through offset: UInt64, patience: Duration, at now: Instant
+    ) -> [MoverEffect] {
+        let due = open.filter { !$0.isProposed && $0.offset <= offset }.map(\.id)
+        for id in due {
+            open.update(id) {
+                $0.isProposed = true
+                $0.claimedUntil = $0.claimedUntil ?? now.advanced(by: patience)
+            }
+        }
+        return updateClaim(at: now) + due.map { .propose(.moveSlots($0)) }
+    }
+
+    /// - Returns: The slots, if the log has decided. Otherwise the question is repeated.
+    mutating func proposalEnded(_ pause: Revision, isDecided: Bool) -> SlotSet? {
+        open.update(pause) { $0.isProposed = false }
+        guard isDecided else { return nil }
+        defer { open[pause] = nil }
+        return open[pause]?.slots
+    }
+
+    mutating func removeAll() { open = OrderedTable() }
+
+    /// Tells the threads of clients when other slots are claimed than before.
+    mutating func updateClaim(at now: Instant) -> [MoverEffect] {
+        let slots = open.filter { now < $0.claimedUntil ?? .zero }
+            .reduce(SlotSet()) { $0.union($1.slots) }
+        guard slots != claimed else { return [] }
+        claimed = slots
+        return [.claim(slots)]
+    }
+}
