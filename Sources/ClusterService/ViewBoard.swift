@@ -1,5 +1,5 @@
 package import ClusterEngine
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import Synchronization
 
 /// The one place where the control plane leaves what it knows, and everybody else picks it up.
@@ -168,6 +168,10 @@ package final class ViewBoard: Sendable {
                 let next = publish(waiting.isEmpty ? routing : waiting.applied(to: routing))
                 readers.published(view.topologyVersion, as: next)
             }
+        } else if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots {
+            var state = view.state
+            state.pausedSlots = OrderedTable()
+            publish(RoutingSnapshot(state: state, selfID: view.selfID, member: view.raft.selfID))
         }
         state.withLock { state in
             state.view = view
@@ -216,6 +220,7 @@ package final class ViewBoard: Sendable {
     /// This node asks the log for exactly these slots. Their commands wait until the next call, or
     /// until the slots are here. Otherwise source and target would send clients to each other.
     package func claim(_ slots: SlotSet) {
+        if Mutant.targetRedirects.isPlanted { return }
         waiting.withLock { waiting in
             waiting.claimed = slots
             publish(waiting.applied(to: routing))

@@ -19,7 +19,7 @@ package enum ReplyRule: Hashable, Sendable {
 package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let replicator: Replicator<Partitions, Log>
     /// Which replicas may be promoted. A replica that misses something for long may not.
-    private var inSync = InSyncWatch(.async)
+    package private(set) var inSync = InSyncWatch(.async)
     private var settings = ClusterSettings()
     private var rule = ReplyRule.all
     /// Told of each other rule, before the store takes a write under it.

@@ -262,8 +262,17 @@ package struct Scenario: Sendable {
             var plan = Plan(nodeCount: 3)
             plan.vary(&random)
             plan.drawReplicas(&random)
-            plan.addAmbushes(&random)
+            plan.addAmbushes(on: MoveParty.processes, at: MoveStep.allCases, &random)
             plan.hasWitness = random.chance(700)
+            return plan
+        },
+        Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
+            random in
+            var plan = Plan(nodeCount: 3)
+            plan.vary(&random)
+            plan.drawReplicas(&random)
+            plan.keepingShare = 1_000
+            plan.addAmbushes(on: [.everybody], at: [.complete, .moved, .moved, .moved], &random)
             return plan
         },
         Scenario(name: "swarm", summary: "everything drawn anew for each seed") { random in

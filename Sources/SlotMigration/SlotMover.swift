@@ -12,7 +12,7 @@
 // No I/O in here. Whoever owns a mover opens and closes connections as it asks, hands in what
 // comes, and sends what `write` gives as fast as the connection takes it.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 package import Keyspace
 package import ShardReplication
 
@@ -274,7 +274,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Clients have waited long enough, or wait in vain.
     private func endLatePause(at now: Instant) {
-        guard let pause else { return }
+        guard let pause, !Mutant.pauseNeverEnds.isPlanted else { return }
         let isOfSender = pause.isComplete || sender?.pause == pause.entry.id
         guard !isOfSender || pause.since.duration(to: now) >= settings.pauseLimit,
             pause.askedAt.map({ $0.duration(to: now) >= settings.repetitionInterval }) ?? true
@@ -366,7 +366,9 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// The replicas that could take over, and the disk, have the stream up to these offsets.
     package func secured(replicated: UInt64, flushed: UInt64, at now: Instant) {
-        let offset = min(replicated, flushed)
+        let offset = min(
+            Mutant.commitBeforeReplicas.isPlanted ? .max : replicated,
+            Mutant.commitBeforeFlush.isPlanted ? .max : flushed)
         for index in receivers.indices { receivers[index].secured(through: offset) }
         effects += takeovers.secured(through: offset, patience: settings.pauseLimit, at: now)
     }

@@ -19,7 +19,13 @@ import Testing
         let scenario = try #require(Scenario.named("migration-steps"))
         let report = Simulation.run(scenario, seed: 1)
         #expect(report.violation == nil, "\(String(describing: report.violation))")
-        #expect(report.counters.ambushes == MoveStep.allCases.count * MoveParty.allCases.count)
+        #expect(report.counters.ambushes == MoveStep.allCases.count * MoveParty.processes.count)
+    }
+
+    @Test func `moved keys survive a power cut of all machines`() throws {
+        let report = Simulation.run(try #require(Scenario.named("blackouts")), seed: 1)
+        #expect(report.violation == nil, "\(String(describing: report.violation))")
+        #expect(report.counters.ambushes == 4)
     }
 
     @Test func `a schedule is drawn before the run, and survives being written down`() {

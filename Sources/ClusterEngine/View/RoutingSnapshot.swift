@@ -63,6 +63,7 @@ package final class RoutingSnapshot: Sendable {
         let shard = state.nodes[selfID].flatMap { state.shards[$0.shard] }
         let isPrimary = shard?.primary == selfID
         let paused = isPrimary ? state.slotsChangingHands { $0.source == shard?.id } : SlotSet()
+        let expected = state.slotsChangingHands { $0.target == shard?.id }
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()
         var targets: [[UInt8]] = []
@@ -89,6 +90,9 @@ package final class RoutingSnapshot: Sendable {
             if !Mutant.pausedStillServes.isPlanted {
                 for slot in paused.slots { owners[slot.index] = Self.pausedCode }
             }
+            if Mutant.stagingServed.isPlanted {
+                for slot in expected.slots { owners[slot.index] = 1 }
+            }
             count = HashSlot.count
         }
         self.targets = targets
@@ -103,7 +107,7 @@ package final class RoutingSnapshot: Sendable {
             memberSince: member.rawValue,
             slots: isListed ? shard.map { state.slots.slots(of: $0.id) } ?? SlotSet() : nil,
             generations: state.generations,
-            expected: state.slotsChangingHands { $0.target == shard?.id })
+            expected: expected)
     }
 
     /// The same routing, in which of the slots of this node exactly `slots` are held.

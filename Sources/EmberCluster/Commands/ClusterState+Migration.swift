@@ -137,6 +137,7 @@ extension ClusterState {
             options(of: job.id, plan).allowsCutOver,
             !move.slots.isEmpty, remaining(of: move) == move.slots
         else { return false }
+        if Mutant.oldAttemptCommitted.isPlanted { return true }
         return shards[move.source]?.primarySince == pause.sourceSince
             && shards[move.target]?.primarySince == pause.targetSince
     }

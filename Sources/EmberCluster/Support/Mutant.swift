@@ -82,6 +82,15 @@ public enum Mutant: String, CaseIterable, Sendable {
     case moveMissesWrites = "D7-move-misses-writes"
     case pausedStillServes = "D7-paused-still-serves"
     case attemptsMix = "D7-attempts-mix"
+    case pauseTimesOut = "D7-pause-times-out"
+    case pauseNeverEnds = "D7-pause-never-ends"
+    case oldAttemptCommitted = "D7-old-attempt-committed"
+    case stagingServed = "D7-staging-served"
+    case stagingKept = "D7-staging-kept"
+    case ownSlotTrimmed = "D7-own-slot-trimmed"
+    case commitBeforeFlush = "D7-commit-before-flush"
+    case commitBeforeReplicas = "D7-commit-before-replicas"
+    case targetRedirects = "D7-target-redirects"
 
     // Keys on disk.
     case keysNotFlushed = "D15-keys-not-flushed"

@@ -63,7 +63,8 @@ extension StorePartition {
 
     /// Drops the keys if they are still arriving.
     mutating func cancelArrival(in slot: HashSlot) {
-        if isArriving(slot) { setEmpty(layout.place(of: slot), generation: 0) }
+        guard isArriving(slot), !Mutant.stagingKept.isPlanted else { return }
+        setEmpty(layout.place(of: slot), generation: 0)
     }
 
     /// This store has another role now, so nobody sends the rest.
@@ -100,7 +101,8 @@ extension StorePartition {
     mutating func dropOutdated(in slot: HashSlot) -> Bool {
         let place = layout.place(of: slot)
         guard keyCount(in: slot) > 0 else { return true }
-        guard role == .primary, keeping.records[place].outdatedSince != nil else { return false }
+        let isOutdated = keeping.records[place].outdatedSince != nil
+        guard role == .primary, isOutdated || Mutant.ownSlotTrimmed.isPlanted else { return false }
         dropOutdated(at: place)
         return true
     }
@@ -121,6 +123,9 @@ extension EmbeddedKeyspace {
     package func endArrival(in slots: SlotSet, as generation: Revision) -> Bool {
         slots.slots.allSatisfy { slot in at(slot) { $0.endArrival(in: slot, as: generation) } }
     }
+
+    /// Whether keys of the slot are coming from another shard, and are not whole yet.
+    package func isArriving(_ slot: HashSlot) -> Bool { at(slot) { $0.isArriving(slot) } }
 
     /// Drops the keys that are still arriving.
     package func cancelArrival(in slots: SlotSet) {

@@ -93,6 +93,6 @@ package func standardCheckers() -> [any Checker] {
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
-        StandstillChecker(),
+        StandstillChecker(), MoveChecker(),
     ]
 }

@@ -14,6 +14,11 @@ package enum MoveStep: String, Hashable, Sendable, CaseIterable {
 
 package enum MoveParty: String, Hashable, Sendable, CaseIterable {
     case source, target, leader
+    /// All machines lose power.
+    case everybody
+
+    /// Those that are one process.
+    package static let processes = [source, target, leader]
 }
 
 /// Waits for the next migration.
@@ -51,19 +56,23 @@ extension World {
         let isReached =
             ambush.step == .moved ? hasMoved : mover.sender?.phase.step == ambush.step
         guard isReached, let target = mover.sender?.move.node ?? last else { return }
-        let victim =
+        let victims =
             switch ambush.party {
-            case .source: node
-            case .target: nodes.first { $0.identity?.node == target }
-            case .leader: nodes.first { $0.process?.engine.isLeader == true }
+            case .source: [node]
+            case .target: nodes.filter { $0.isUp && $0.identity?.node == target }
+            case .leader: Array(nodes.filter { $0.process?.engine.isLeader == true }.prefix(1))
+            case .everybody: nodes.filter(\.isUp)
             }
-        guard let victim, victim.isUp else { return }
+        guard !victims.isEmpty else { return }
         ambushes.removeFirst()
         counters.ambushes += 1
-        log.add(.fault, node: node.index, at: time, UInt64(victim.index)) {
-            "ambush: \(ambush.party) n\(victim.index) at \(ambush.step)"
+        log.add(.fault, node: node.index, at: time, UInt64(victims[0].index)) {
+            "ambush: \(ambush.party) at \(ambush.step)"
         }
-        // The caller still needs the process.
-        schedule(.ambushed(Fault(at: time, .kill(victim.index), for: ambush.absence)), at: time)
+        for index in victims.map(\.index) {
+            let action: Fault.Action = ambush.party == .everybody ? .crash(index) : .kill(index)
+            // The caller still needs the process.
+            schedule(.ambushed(Fault(at: time, action, for: ambush.absence)), at: time)
+        }
     }
 }

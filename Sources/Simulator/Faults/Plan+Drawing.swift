@@ -248,11 +248,13 @@ extension Plan {
         schedule = Schedule(schedule.faults + faults)
     }
 
-    /// Kills each party of a migration once at each of its steps. Each ambush finds a migration,
-    /// because one begins every 600 ms.
-    mutating func addAmbushes(_ random: inout SplitMix64) {
-        let ambushes = MoveStep.allCases.flatMap { step in
-            MoveParty.allCases.map { party in
+    /// Ends each of the parties once at each of the steps. Each ambush finds a migration, because one
+    /// begins every 600 ms.
+    mutating func addAmbushes(
+        on parties: [MoveParty], at steps: [MoveStep], _ random: inout SplitMix64
+    ) {
+        let ambushes = steps.flatMap { step in
+            parties.map { party in
                 Fault(at: 0, .ambush(party, step), for: Self.drawDuration(50, 1_500, &random))
             }
         }

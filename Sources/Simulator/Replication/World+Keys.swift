@@ -6,6 +6,7 @@ import EmberCluster
 import KeyStorage
 import NodeDriver
 import ShardReplication
+import SlotMigration
 
 /// A task of the thread that writes the node's key files.
 enum KeyTask {

@@ -288,7 +288,7 @@ package final class World: @unchecked Sendable {
         case .start(let index, let life):
             if nodes[index].life == life { start(nodes[index]) }
         case .ambushed(let fault):
-            begin(fault, number: plan.schedule.faults.count + counters.ambushes)
+            begin(fault, number: plan.schedule.faults.count + counters.faults)
         case .stop(let index, let life):
             if nodes[index].life == life { stop(nodes[index]) }
         case .fault(let index): begin(plan.schedule.faults[index], number: index)

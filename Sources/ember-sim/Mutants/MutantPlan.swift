@@ -45,6 +45,10 @@ enum MutantPlan {
         case .oldHashTold, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]
+        case .pauseTimesOut, .pauseNeverEnds, .oldAttemptCommitted, .stagingServed, .stagingKept,
+            .ownSlotTrimmed, .commitBeforeReplicas, .targetRedirects:
+            ["migration-steps", "migrations"]
+        case .commitBeforeFlush: ["blackouts"]
         case .oldDutyFollowed: ["migration-steps"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .silenceTakenForUpgrade: ["versions"]
