@@ -3,10 +3,11 @@ import EmberCluster
 import Testing
 
 @Suite struct MigrationJobTests {
-    @Test func `a migration fails when somebody takes its slots away`() throws {
+    @Test(arguments: [false, true])
+    func `a migration fails when somebody takes its slots away`(isReassigned: Bool) throws {
         let cluster = VirtualCluster(nodes: 3, seed: 6)
         for other in 1...2 { #expect(cluster.meet(0, other) != nil) }
-        let shards = try (0..<2).map { number in
+        let shards = try (0..<3).map { number in
             try #require(cluster.state(0)?.nodes[cluster.node(number)]).shard
         }
         let slots = SlotSet(HashSlot(7)!)
@@ -22,7 +23,14 @@ import Testing
                 return
             }
         }
+        if isReassigned {
+            let third = ClusterCommand.assignSlots([SlotAssignment(shard: shards[2], slots: slots)])
+            #expect(cluster.run(for: .seconds(5)) { cluster.state(0)?.quarantine.isEmpty == true })
+            _ = cluster.answer(0, .propose(third))
+        }
+        let reason: ClusterError =
+            isReassigned ? .slotBusy(HashSlot(7)!, owner: shards[2]) : .slotUnassigned(HashSlot(7)!)
         #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.jobs[id]?.status != .running })
-        #expect(cluster.state(0)?.jobs[id]?.status == .failed(.slotUnassigned(HashSlot(7)!)))
+        #expect(cluster.state(0)?.jobs[id]?.status == .failed(reason))
     }
 }

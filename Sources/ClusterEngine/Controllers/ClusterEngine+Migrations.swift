@@ -29,11 +29,16 @@ extension ClusterEngine {
         duties.migrationsDoneSince = nil
         let time = wallMilliseconds(at: now)
         for (job, plan) in done {
-            // Somebody has taken slots from the source before they could move.
-            let lost = plan.slots.intersection(state.slots.unassigned).ranges.first?.start
-            let status = lost.map { Job.Status.failed(.slotUnassigned($0)) } ?? .succeeded
-            proposeDuty(.endJob(job.id, status, at: time), at: now)
+            proposeDuty(.endJob(job.id, outcome(of: plan), at: time), at: now)
         }
+    }
+
+    /// A migration has succeeded if its targets have all its slots.
+    private func outcome(of plan: MigrationPlan) -> Job.Status {
+        let diverted = plan.moves.compactMap { state.diverted(of: $0).ranges.first?.start }
+        guard let slot = diverted.first else { return .succeeded }
+        return .failed(
+            state.slots.owner(of: slot).map { .slotBusy(slot, owner: $0) } ?? .slotUnassigned(slot))
     }
 
     /// Ends the job when a shard of its plan is gone. Lets the slots change hands when the time for

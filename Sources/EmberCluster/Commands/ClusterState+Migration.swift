@@ -12,6 +12,13 @@ extension ClusterState {
         plan.moves.allSatisfy { remaining(of: $0).isEmpty }
     }
 
+    /// The slots of a move that neither of its shards has. While the job runs, no other one moves
+    /// them, so somebody has taken them away without their keys.
+    public func diverted(of move: SlotMove) -> SlotSet {
+        move.slots.subtracting(slots.slots(of: move.source)).subtracting(
+            slots.slots(of: move.target))
+    }
+
     /// Why the job cannot be made; nil if it can.
     func refusal(of plan: MigrationPlan) -> ClusterError? {
         guard hasInSyncSets else { return .needs(.second) }
