@@ -74,6 +74,12 @@ package struct EngineSettings: Sendable {
     /// keys. Higher: the shard is longer without a successor.
     package var orphanPatience: Duration = .seconds(15)
 
+    /// After all nodes of a shard have stopped: how long those that are back wait for the others of
+    /// their in-sync set, which may have more data. In `sync` they wait until an operator decides.
+    /// Default 10 s. Lower: the last writes of a machine that boots slowly are lost. Higher: a
+    /// machine that is gone for good keeps the shard down for as long.
+    package var restartWait: Duration = .seconds(10)
+
     /// Calls waiting at one node, beyond which new ones are refused. Default 10,000.
     package var pendingCallLimit = 10_000
 

@@ -7,7 +7,7 @@ struct LeaderDuties: Sendable {
     var autopilot = Autopilot()
     var jobs: JobController
     var arrivals = ArrivalReminders()
-    var failovers = FailoverController()
+    var failovers: FailoverController
     var outages = OutageWatch()
     var replicas: ReplicaMigration
     /// Since when a migration has nothing left to move and is not ended yet.
@@ -15,6 +15,7 @@ struct LeaderDuties: Sendable {
 
     init(settings: EngineSettings) {
         jobs = JobController(settings: settings)
+        failovers = FailoverController(restartWait: settings.restartWait)
         replicas = ReplicaMigration(settings: settings)
     }
 }

@@ -96,9 +96,6 @@ struct FailoverController: Sendable {
     /// How long an asked primary may take to stop, and its replicas to catch up. Clients wait
     /// meanwhile.
     static let handoverTime = Duration.seconds(1)
-    /// How long restarted members wait for the others of their in-sync set. In `sync` they wait
-    /// until an operator decides.
-    static let restartWait = Duration.seconds(10)
     /// How long an operation waits for a replica that could take over. The primary serves
     /// meanwhile.
     static let readyWait = Duration.seconds(5)
@@ -106,6 +103,8 @@ struct FailoverController: Sendable {
     /// After an attempt without a successor, the old primary may renew its lease for so long.
     private static let pause = Duration.milliseconds(300)
 
+    /// ``EngineSettings/restartWait``.
+    private let restartWait: Duration
     private var attempts = OrderedTable<Attempt>()
     /// Primaries that have come back as other processes and ask for their shards.
     private var returned: [ShardID: Return] = [:]
@@ -122,6 +121,8 @@ struct FailoverController: Sendable {
     /// The members that the last attempt has found unfit.
     private var rejected: [ShardID: [FailoverCandidate]] = [:]
 
+    init(restartWait: Duration) { self.restartWait = restartWait }
+
     var isBusy: Bool { !attempts.isEmpty || !early.isEmpty }
 
     /// Whether the shard's lease must not be renewed.
@@ -133,7 +134,7 @@ struct FailoverController: Sendable {
     }
 
     /// This node does not lead, so it decides nothing.
-    mutating func stop() { self = FailoverController() }
+    mutating func stop() { self = FailoverController(restartWait: restartWait) }
 
     // MARK: Inputs
 
@@ -348,7 +349,7 @@ struct FailoverController: Sendable {
             return ask(missing + (mayGoOn ? [shard.primary] : []), &attempt, at: now)
         }
         let waitingSince = returned[shard.id]?.at ?? waiting[shard.id]?.at
-        let isLate = waitingSince.map { $0.advanced(by: Self.restartWait) <= now } ?? false
+        let isLate = waitingSince.map { $0.advanced(by: restartWait) <= now } ?? false
         let plan = FailoverPlan(
             FailoverPlan.Situation(
                 shard: shard, mode: attempt.mode, named: attempt.named, answers: attempt.answers,

@@ -232,6 +232,7 @@ struct SettingsReader {
         let dead = number(.deadVoterTimeout, in: 0...3_600_000) ?? 5_000
         engine.autopilot.stabilizationTime = .milliseconds(stabilization)
         engine.autopilot.deadVoterTimeout = .milliseconds(dead)
+        engine.restartWait = .milliseconds(number(.restartWait, in: 0...86_400_000) ?? 10_000)
     }
 
     private mutating func readLogging(into settings: inout NodeSettings) {

@@ -31,6 +31,7 @@ enum SettingKey: String, CaseIterable {
     case zone
     case stabilizationTime = "stabilization-ms"
     case deadVoterTimeout = "dead-voter-ms"
+    case restartWait = "restart-wait-ms"
     case probeInterval = "probe-interval-ms"
     case probeTimeout = "probe-timeout-ms"
     case logLevel = "log-level"
@@ -65,7 +66,7 @@ enum SettingKey: String, CaseIterable {
         case .zone: "LABEL"
         case .outdatedKeys, .heartbeatInterval, .electionTimeout, .leaseLength, .probeInterval,
             .probeTimeout,
-            .stabilizationTime, .deadVoterTimeout:
+            .stabilizationTime, .deadVoterTimeout, .restartWait:
             "MILLISECONDS"
         case .gossipProfile: "lan|wan|local"
         case .logLevel: "LEVEL"
@@ -102,7 +103,7 @@ enum SettingKey: String, CaseIterable {
         case .leaseLength: "1500"
         case .gossipProfile: "lan"
         case .zone: "no label"
-        case .stabilizationTime: "10000"
+        case .stabilizationTime, .restartWait: "10000"
         case .deadVoterTimeout: "5000"
         case .probeInterval: "200, 1000 for wan"
         case .probeTimeout: "80, 600 for wan, 40 for local"
@@ -158,6 +159,9 @@ enum SettingKey: String, CaseIterable {
         case .zone: "where the node stands (rack, room, zone); Raft voters are spread over zones"
         case .stabilizationTime: "how long a node must be alive before it replaces a Raft voter"
         case .deadVoterTimeout: "how long a Raft voter must be dead before it is replaced"
+        case .restartWait:
+            "after all nodes of a shard have stopped, how long it waits for those that may have "
+                + "more keys; the value of the Raft leader counts"
         case .leaseLength: "how long a primary serves without hearing from the leader"
         case .gossipProfile:
             "timing of failure detection: one data centre, regions apart, or one machine"

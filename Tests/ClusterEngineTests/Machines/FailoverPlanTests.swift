@@ -289,7 +289,7 @@ import WireCodec
     }
 
     @Test func `a primary serves on while nobody could take over`() {
-        var controller = FailoverController()
+        var controller = FailoverController(restartWait: .seconds(10))
         let job = order(.graceful, to: Self.node(3))
         var now = Instant(nanoseconds: 1_000_000_000)
         #expect(
@@ -308,7 +308,7 @@ import WireCodec
     @Test func `an operation begins when its replica is ready, or does not need one`() {
         let now = Instant(nanoseconds: 1_000_000_000)
         for (mode, ready) in [(FailoverAccount.Mode.graceful, [Self.node(2)]), (.unsafe, [])] {
-            var controller = FailoverController()
+            var controller = FailoverController(restartWait: .seconds(10))
             let steps = controller.nextSteps(
                 for: view(shard, job: order(mode), ready: ready), at: now)
             #expect(steps.count == 1)
@@ -317,7 +317,7 @@ import WireCodec
     }
 
     @Test func `who came back to a shard that has another primary now decides nothing`() {
-        var controller = FailoverController()
+        var controller = FailoverController(restartWait: .seconds(10))
         controller.returned(to: shard, hasProof: true, at: .zero)
         var next = shard
         (next.primary, next.primarySince) = (Self.node(2), 30)
@@ -326,7 +326,7 @@ import WireCodec
     }
 
     @Test func `an answer to a request of an earlier attempt is worth nothing`() {
-        var controller = FailoverController()
+        var controller = FailoverController(restartWait: .seconds(10))
         controller.returned(to: shard, hasProof: true, at: .zero)
         _ = controller.nextSteps(for: view(shard), at: .zero)
         #expect(!controller.isAnswer(to: 8, in: shard.id))
@@ -336,7 +336,7 @@ import WireCodec
     }
 
     @Test func `an attempt ends when the log refuses its entry`() {
-        var controller = FailoverController()
+        var controller = FailoverController(restartWait: .seconds(10))
         let now = Instant(nanoseconds: 1_000_000_000)
         controller.returned(to: shard, hasProof: true, at: now)
         #expect(!controller.nextSteps(for: view(shard), at: now).isEmpty)
@@ -351,7 +351,7 @@ import WireCodec
     }
 
     @Test func `restarted replicas wait ten seconds for the last primary`() {
-        var controller = FailoverController()
+        var controller = FailoverController(restartWait: .seconds(10))
         var now = Instant(nanoseconds: 50_000_000_000)
         let begin = now
         let request = SettleRequest(shard: shard.id, primarySince: 20, target: nil)
@@ -367,7 +367,7 @@ import WireCodec
     }
 
     @Test func `an old failure does not make an empty primary win`() {
-        var controller = FailoverController()
+        var controller = FailoverController(restartWait: .seconds(10))
         let later = Instant(nanoseconds: 100_000_000_000)
         var steps: [FailoverStep] = []
         func look(at now: Instant) {
