@@ -33,12 +33,19 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
     /// primary that did not answer comes last, with the end of its data when it was last heard.
     public var candidates: [FailoverCandidateDocument]
     public var began_at: String
+    /// From the last report of the former primary until `began_at`. Null if it has handed over, or
+    /// the leader had no report.
+    @Nullable public var detection_ms: UInt64?
     public var fencing_ms: UInt64
     public var collecting_ms: UInt64
     /// Null when it is not known.
     @Nullable public var lost_bytes: UInt64?
     /// Lower bound of the lost bytes, from the last offset that the former primary reported.
     public var known_lost_bytes: UInt64
+    /// `lost_bytes`, or what is lost if clients wrote at their last rate until the fence.
+    @Nullable public var estimated_lost_bytes: UInt64?
+    /// The new primary has all writes that the former one had reported by this time.
+    @Nullable public var writes_kept_until: String?
     /// Whether an operator has acknowledged it. Then it blocks no further ones.
     public var is_acknowledged: Bool
 
@@ -46,8 +53,9 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
         id: UInt64, shard_id: String, outcome: String, skip_reason: String?,
         former_primary_id: String, primary_id: String?, mode: String, cause: String,
         fence: String?, operation_id: String?, candidates: [FailoverCandidateDocument],
-        began_at: String, fencing_ms: UInt64, collecting_ms: UInt64, lost_bytes: UInt64?,
-        known_lost_bytes: UInt64, is_acknowledged: Bool
+        began_at: String, detection_ms: UInt64? = nil, fencing_ms: UInt64, collecting_ms: UInt64,
+        lost_bytes: UInt64?, known_lost_bytes: UInt64, estimated_lost_bytes: UInt64? = nil,
+        writes_kept_until: String? = nil, is_acknowledged: Bool
     ) {
         self.id = id
         self.shard_id = shard_id
@@ -61,10 +69,13 @@ public struct FailoverDocument: Codable, Hashable, Sendable {
         self.operation_id = operation_id
         self.candidates = candidates
         self.began_at = began_at
+        self.detection_ms = detection_ms
         self.fencing_ms = fencing_ms
         self.collecting_ms = collecting_ms
         self.lost_bytes = lost_bytes
         self.known_lost_bytes = known_lost_bytes
+        self.estimated_lost_bytes = estimated_lost_bytes
+        self.writes_kept_until = writes_kept_until
         self.is_acknowledged = is_acknowledged
     }
 }

@@ -133,6 +133,8 @@ final class ControlLoop: BusReceiver {
     func received(_ message: BusMessage, from peer: PeerIdentity) {
         counters.messagesReceived.add()
         guard isRunning else { return }
+        // A request for the lease may follow, and must tell the present end of the stream.
+        engine.streamCame(to: streamOffset)
         if engine.receive(message, from: peer, at: NodeClock.now()) { settleLater() }
     }
 
@@ -267,6 +269,7 @@ final class ControlLoop: BusReceiver {
 
     private func input(_ body: (inout ClusterEngine, Instant) -> Void) {
         guard isRunning else { return }
+        engine.streamCame(to: streamOffset)
         body(&engine, NodeClock.now())
         settleLater()
     }

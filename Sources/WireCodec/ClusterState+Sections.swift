@@ -21,6 +21,7 @@ import EmberCluster
 //   11 automation list of pauses, list of skipped failovers; missing when there are none
 //   12 migration  list of slot pauses, list of migration records; missing when there are none
 //   13 outages    list; missing when there are none
+//   14 estimates  list, for failovers; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -36,6 +37,7 @@ private enum Section {
     static let automation: UInt8 = 11
     static let migration: UInt8 = 12
     static let outages: UInt8 = 13
+    static let estimates: UInt8 = 14
 }
 
 extension ClusterState {
@@ -55,7 +57,9 @@ extension ClusterState {
         let hasSettings = settings != ClusterSettings()
         let hasAutomation = !pauses.isEmpty || !skippedFailovers.isEmpty
         let hasMigration = !pausedSlots.isEmpty || !migrations.isEmpty
-        let count = [hasSettings, hasAutomation, hasMigration, !outages.isEmpty].count { $0 }
+        let hasEstimates = !failoverEstimates.isEmpty
+        let count = [hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates]
+            .count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
         if hasAutomation {
@@ -71,6 +75,7 @@ extension ClusterState {
             }
         }
         if !outages.isEmpty { writer.section(Section.outages) { $0.records(outages) } }
+        if hasEstimates { writer.section(Section.estimates) { $0.records(failoverEstimates) } }
         for section in unknownSections {
             writer.section(section.tag) { $0.raw(section.bytes) }
         }
@@ -226,18 +231,27 @@ extension WireReader {
                     try reader.migration(of: &state)
                 }
             case Section.outages:
-                try record("outages") { (reader) throws(WireError) in
-                    let outages: [Outage] = try reader.table(
-                        "outages", limit: ClusterState.nodeLimit)
-                    try reader.refuseDefaults("outages", outages.isEmpty)
-                    state.outages = OrderedTable(outages)
-                }
+                state.outages = try tableSection("outages", limit: ClusterState.nodeLimit)
+            case Section.estimates:
+                state.failoverEstimates = try tableSection(
+                    "estimates", limit: ClusterState.failoverLimit)
             default:
                 let bytes = try record("section") { (reader) throws(WireError) in
                     try reader.raw("section", count: reader.remaining)
                 }
                 state.unknownSections.append(UnknownSection(tag: tag, bytes: bytes))
             }
+        }
+    }
+
+    /// A section that is one table, and is missing when that is empty.
+    private mutating func tableSection<Row: WireCodable>(
+        _ field: StaticString, limit: Int
+    ) throws(WireError) -> OrderedTable<Row> {
+        try record(field) { (reader) throws(WireError) in
+            let rows: [Row] = try reader.table(field, limit: limit)
+            try reader.refuseDefaults(field, rows.isEmpty)
+            return OrderedTable(rows)
         }
     }
 

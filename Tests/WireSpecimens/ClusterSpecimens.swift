@@ -365,9 +365,17 @@ extension Draw {
     }
 
     private mutating func failover() -> Failover {
-        Failover(
+        var failover = Failover(
             shard: shardID(), primarySince: counter(), successor: process(),
             inSync: inSyncMembers(), account: account())
+        failover.estimate = optional { $0.estimate() }
+        return failover
+    }
+
+    private mutating func estimate() -> FailoverEstimate {
+        FailoverEstimate(
+            id: counter(), silenceMilliseconds: counter(), lostBytes: counter(),
+            keptUntil: optional { $0.time() })
     }
 
     private mutating func account() -> FailoverAccount {
@@ -443,6 +451,7 @@ extension Draw {
                 MigrationRecord(of: jobID(), migrationOptions(), movedKeyCount: int(0...9))
             ])
         }
+        if !isFirst, bool() { state.failoverEstimates = OrderedTable([estimate()]) }
         if !isFirst, bool() { state.outages = OrderedTable([outage()]) }
         if !isFirst, bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]

@@ -56,7 +56,7 @@ extension ClusterEngine {
             if !isSynchronous(shard) {
                 view.leastOffset = trail.offset(before: state.settings.lagMax)
             }
-            view.lastHeard = StreamPosition(history: shard.primarySince, offset: trail.end)
+            view.trail = trail
         }
         for step in duties.failovers.nextSteps(for: view, at: now) { take(step, at: now) }
         if let skip = duties.failovers.skip(in: view, at: now) { record(skip, in: view, at: now) }

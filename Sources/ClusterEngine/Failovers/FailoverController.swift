@@ -49,8 +49,8 @@ struct FailoverController: Sendable {
         var nodes = OrderedTable<ClusterNode>()
         /// Replicas with less data than this were too far behind when the primary was last heard.
         var leastOffset: UInt64 = 0
-        /// The end of the primary's data when it was last heard.
-        var lastHeard: StreamPosition?
+        /// The reports of the primary; nil if this leader has not heard it.
+        var trail: StreamTrail?
     }
 
     private struct Return {
@@ -366,7 +366,9 @@ struct FailoverController: Sendable {
             return give(up: attempt, .notReady(plan.obstacle), at: now)
         }
         attempt.isProposed = true
-        return [.append(attempt.failover(to: successor, by: plan, behind: fence, at: now))]
+        var failover = attempt.failover(to: successor, by: plan, behind: fence, at: now)
+        if fence != .released { failover.estimate = attempt.estimate(for: successor, in: view) }
+        return [.append(failover)]
     }
 
     private func ask(
@@ -405,6 +407,11 @@ struct FailoverController: Sendable {
 }
 
 extension FailoverController.View {
+    /// The end of the primary's data when it was last heard.
+    fileprivate var lastHeard: StreamPosition? {
+        trail.map { StreamPosition(history: shard.primarySince, offset: $0.end) }
+    }
+
     /// A block does not keep a shard without its primary when that is certainly gone.
     fileprivate func restraint(
         behind fence: FailoverAccount.Fence
@@ -418,6 +425,22 @@ extension FailoverController.Attempt {
     fileprivate func reaches(_ successor: FailoverPlan.Answer) -> Bool {
         guard let target else { return true }
         return successor.report.position.map { $0.offset >= target } ?? false
+    }
+
+    /// Nil without reports of the old primary, or if the successor has no whole copy of its data.
+    fileprivate func estimate(
+        for successor: FailoverPlan.Answer, in view: FailoverController.View
+    ) -> FailoverEstimate? {
+        guard let trail = view.trail, successor.report.isComplete,
+            let position = successor.report.position, position.history == primarySince
+        else { return nil }
+        let end = trail.expectedEnd(at: min(fencedAt ?? since, view.leaseEnd))
+        return FailoverEstimate(
+            silenceMilliseconds: UInt64(max(0, trail.last.duration(to: since).wholeMilliseconds)),
+            lostBytes: end - min(end, position.offset),
+            keptUntil: trail.lastTime(within: position.offset).map {
+                beganAt - $0.duration(to: since).wholeMilliseconds
+            })
     }
 
     fileprivate func failover(

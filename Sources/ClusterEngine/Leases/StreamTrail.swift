@@ -10,10 +10,13 @@ struct StreamTrail: Hashable, Sendable {
 
     /// A replica's age is exact to this share of the remembered time.
     private static let markCount = 10
+    /// More bytes than a primary takes during one lease. Its reports may be wrong.
+    private static let growthLimit = 1e12
 
     /// Oldest first.
     private var marks: [Mark] = []
-    private var last = Instant.zero
+    /// When the primary was last heard.
+    private(set) var last = Instant.zero
     /// How far the stream was when the primary was last heard.
     private(set) var end: UInt64 = 0
 
@@ -30,5 +33,19 @@ struct StreamTrail: Hashable, Sendable {
     /// that ends before it was older than `age` at that time.
     func offset(before age: Duration) -> UInt64 {
         marks.last { $0.at.advanced(by: age) <= last }?.offset ?? 0
+    }
+
+    /// When the primary last reported no more than `offset`; nil if that is too long ago.
+    func lastTime(within offset: UInt64) -> Instant? {
+        end <= offset ? last : marks.last { $0.offset <= offset }?.at
+    }
+
+    /// The end of the stream at a later time, if it grows as it did before the last report.
+    func expectedEnd(at time: Instant) -> UInt64 {
+        guard time > last, let mark = marks.last(where: { $0.at < last }), mark.offset < end
+        else { return end }
+        let growth =
+            Double(end - mark.offset) * (last.duration(to: time) / mark.at.duration(to: last))
+        return end + UInt64(min(growth, Self.growthLimit))
     }
 }

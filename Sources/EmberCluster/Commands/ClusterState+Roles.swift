@@ -135,6 +135,11 @@ extension ClusterState {
             account: failover.account)
         if failovers.count > Self.failoverLimit, let oldest = failovers.first {
             failovers[oldest.id] = nil
+            failoverEstimates.removeAll { $0.id <= oldest.id }
+        }
+        if var estimate = failover.estimate {
+            estimate.id = index
+            failoverEstimates[index] = estimate
         }
         revision = index
         return .changed

@@ -9,6 +9,8 @@ public struct Failover: Hashable, Sendable {
     /// The members whose data is complete in the successor's history, ascending. It is one of them.
     public let inSync: [InSyncMember]
     public let account: FailoverAccount
+    /// Nil if the old primary has handed over, or this leader has never heard it.
+    public var estimate: FailoverEstimate?
 
     public init(
         shard: ShardID, primarySince: Revision, successor: NodeProcess, inSync: [InSyncMember],

@@ -9,7 +9,7 @@ extension ControlHandlers {
         _ = try request.query("consistency")
         let state = reading.view.state
         let failovers =
-            state.failovers.map { FailoverDocument($0) }
+            state.failovers.map { FailoverDocument($0, state.failoverEstimates[$0.id]) }
             + state.skippedFailovers.map { FailoverDocument($0) }
         return try reply(
             FailoverListDocument(failovers: failovers.sorted { $0.id > $1.id }), from: reading)
@@ -38,7 +38,7 @@ extension ControlHandlers {
     private func failover(_ id: Revision, _ reading: Reading) throws(Problem) -> HTTPResponse {
         let state = reading.view.state
         let document =
-            state.failovers[id].map { FailoverDocument($0) }
+            state.failovers[id].map { FailoverDocument($0, state.failoverEstimates[id]) }
             ?? state.skippedFailovers[id].map { FailoverDocument($0) }
         guard let document else {
             throw missing("There is no failover \(id); the latest ones are kept.")
@@ -99,7 +99,7 @@ extension FailoverRequestDocument {
 }
 
 extension FailoverDocument {
-    fileprivate init(_ record: FailoverRecord) {
+    fileprivate init(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
         let account = record.account
         self.init(
             id: record.id, shard_id: record.shard.description, outcome: "succeeded",
@@ -110,9 +110,14 @@ extension FailoverDocument {
             operation_id: account.job?.description,
             candidates: account.candidates.map { FailoverCandidateDocument($0) },
             began_at: RFC3339.string(milliseconds: account.beganAt),
-            fencing_ms: account.fencingMilliseconds,
+            detection_ms: estimate?.silenceMilliseconds, fencing_ms: account.fencingMilliseconds,
             collecting_ms: account.collectingMilliseconds, lost_bytes: account.lostBytes,
-            known_lost_bytes: record.knownLostBytes, is_acknowledged: record.isAcknowledged)
+            known_lost_bytes: record.knownLostBytes,
+            estimated_lost_bytes: account.lostBytes
+                ?? estimate.map { max($0.lostBytes, record.knownLostBytes) },
+            writes_kept_until: account.lostBytes == 0
+                ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
+            is_acknowledged: record.isAcknowledged)
     }
 
     fileprivate init(_ skipped: SkippedFailover) {

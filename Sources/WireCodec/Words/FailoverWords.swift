@@ -5,7 +5,9 @@ package import EmberCluster
 // FailoverAccount    u8 mode, u8 cause, u8 fence, optional job id, list of candidates, signed
 //                    varint time, varint fencing, varint collecting, optional varint lost bytes
 // FailoverOrder      shard, optional successor, u8 mode
-// Failover           shard, varint primary since, process, list of in-sync members, account
+// Failover           shard, varint primary since, process, list of in-sync members, account; then
+//                    the estimate, if there is one
+// FailoverEstimate   varint id, varint silence, varint lost bytes, optional signed varint time
 // FailoverRecord     varint id, shard, former primary, primary, account; then 1 if acknowledged
 
 extension StreamPosition: WireCodable {
@@ -80,6 +82,7 @@ extension Failover: WireCodable {
         writer.value(successor)
         writer.list(inSync)
         writer.value(account)
+        if let estimate { writer.value(estimate) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -87,6 +90,24 @@ extension Failover: WireCodable {
             shard: try reader.value(), primarySince: try reader.counter("primary since"),
             successor: try reader.value(), inSync: try reader.inSyncMembers(),
             account: try reader.value())
+        if reader.remaining > 0 { estimate = try FailoverEstimate(from: &reader) }
+    }
+}
+
+extension FailoverEstimate: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(id)
+        writer.varint(silenceMilliseconds)
+        writer.varint(lostBytes)
+        writer.bool(keptUntil != nil)
+        if let keptUntil { writer.signedVarint(keptUntil) }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            id: try reader.counter("failover"), silenceMilliseconds: try reader.counter("silence"),
+            lostBytes: try reader.counter("lost bytes"),
+            keptUntil: try reader.bool("kept until") ? reader.signedVarint("kept until") : nil)
     }
 }
 

@@ -1,0 +1,22 @@
+/// What the leader concludes from the last reports of a primary that has failed (DESIGN D6). A
+/// primary reports the end of its stream about twice a second.
+public struct FailoverEstimate: Identifiable, Hashable, Sendable {
+    /// ``FailoverRecord/id``; 0 in the entry itself.
+    public var id: Revision
+    /// From the last report until the failover began.
+    public let silenceMilliseconds: UInt64
+    /// Bytes that the successor lacks, if clients went on at their last rate for as long as the old
+    /// primary could serve.
+    public let lostBytes: UInt64
+    /// When the leader got the last report whose writes the successor has, in milliseconds since
+    /// 1970. Nil if the successor is behind all reports that the leader remembers.
+    public let keptUntil: Int64?
+
+    public init(id: Revision = 0, silenceMilliseconds: UInt64, lostBytes: UInt64, keptUntil: Int64?)
+    {
+        self.id = id
+        self.silenceMilliseconds = silenceMilliseconds
+        self.lostBytes = lostBytes
+        self.keptUntil = keptUntil
+    }
+}
