@@ -74,17 +74,24 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
     public var weights: [ShardWeightDocument]?
     /// Nothing moves while no shard is further from its share than this.
     public var threshold_percent: Int?
+    /// Exactly these moves, as a dry run has shown them. Goes with `based_on_revision`, and with none
+    /// of the fields above.
+    public var plan: [PlanStepDocument]?
+    public var based_on_revision: UInt64?
     public var options: MigrationOptionsDocument?
 
     public init(
         strategy: String? = nil, excluded_shard_ids: [ShardReference]? = nil,
         weights: [ShardWeightDocument]? = nil, threshold_percent: Int? = nil,
+        plan: [PlanStepDocument]? = nil, based_on_revision: UInt64? = nil,
         options: MigrationOptionsDocument? = nil
     ) {
         self.strategy = strategy
         self.excluded_shard_ids = excluded_shard_ids
         self.weights = weights
         self.threshold_percent = threshold_percent
+        self.plan = plan
+        self.based_on_revision = based_on_revision
         self.options = options
     }
 }
@@ -176,6 +183,43 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
         self.target_shard_id = target_shard_id
         self.remaining_slots = remaining_slots
         self.progress = progress
+    }
+}
+
+/// The slots of a migration, ascending.
+public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
+    public var ranges: [MigrationSlotsDocument]
+
+    public init(ranges: [MigrationSlotsDocument]) { self.ranges = ranges }
+}
+
+/// Consecutive slots of one move that are equally far.
+public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
+    /// Who has the slots now.
+    public enum State: String, Hashable, Sendable, CaseIterable {
+        case at_source
+        /// Their clients wait for a moment.
+        case handing_over
+        case at_target
+        /// A third shard, or none.
+        case elsewhere
+    }
+
+    public var start: Int
+    public var end: Int
+    /// A ``State``.
+    public var state: String
+    public var source_shard_id: String
+    public var target_shard_id: String
+
+    public init(
+        start: Int, end: Int, state: String, source_shard_id: String, target_shard_id: String
+    ) {
+        self.start = start
+        self.end = end
+        self.state = state
+        self.source_shard_id = source_shard_id
+        self.target_shard_id = target_shard_id
     }
 }
 

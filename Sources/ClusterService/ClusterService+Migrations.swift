@@ -113,6 +113,17 @@ extension ClusterService {
         return moves.filter { $0.job == job }
     }
 
+    /// The moves that bring each shard its slots.
+    package static func moves(
+        of slots: [ShardID: SlotSet], in state: ClusterState
+    ) throws(ClusterError) -> MigrationPlan {
+        var all: [SlotMove] = []
+        for (target, slots) in slots.sorted(by: { $0.key < $1.key }) {
+            all += try moves(of: slots, from: nil, to: target, in: state).moves
+        }
+        return MigrationPlan(all)
+    }
+
     /// The moves that bring the slots to one shard.
     ///
     /// - Parameter source: If given, the slots must be of this shard, or at the target already.

@@ -31,6 +31,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "Replication": ReplicationDocument.self, "Failover": FailoverDocument.self,
     "Migration": MigrationDocument.self, "MigrationRequest": MigrationRequestDocument.self,
     "MigrationList": MigrationListDocument.self, "MigrationOptions": MigrationOptionsDocument.self,
+    "MigrationSlotList": MigrationSlotListDocument.self,
     "RebalanceRequest": RebalanceRequestDocument.self,
     "Import": ImportDocument.self, "ImportRequest": ImportRequestDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,

@@ -54,6 +54,9 @@ struct ControlHandlers: Sendable {
         router.on(.get, "/v1/failovers/{id}", "getFailover", choosing: reading(getFailover))
         router.on(.get, "/v1/migrations", "listMigrations", choosing: reading(listMigrations))
         router.on(.get, "/v1/migrations/{id}", "getMigration", choosing: reading(getMigration))
+        router.on(
+            .get, "/v1/migrations/{id}/slots", "getMigrationSlots",
+            choosing: reading(getMigrationSlots))
         router.on(.get, "/v1/imports/{id}", "getImport", choosing: reading(getImport))
         router.on(.get, "/v1/slots", "listSlots", choosing: reading(listSlots))
         router.on(.get, "/v1/slots/stats", "listSlotStatistics", immediate: listSlotStatistics)

@@ -18,31 +18,20 @@ extension ControlHandlers {
         }
     }
 
-    func startRebalance(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let order = try request.json(RebalanceRequestDocument.self)
-        let weights = try order.checkedWeights
-        let strategy = try order.checkedStrategy
-        let tolerance = order.threshold_percent ?? (strategy == .slots ? 0 : 5)
-        guard (0...100).contains(tolerance) else {
-            throw Problem(fault: "must be from 0 to 100", at: "/threshold_percent")
-        }
-        return try await migrate(request, .all, order.options) { (view) throws(ClusterError) in
-            var load: SlotWeights?
-            if let measure = strategy.measure { load = try await service.weighSlots(measure) }
-            return try ClusterService.balance(
-                by: weights, of: load, excluding: Set(order.excluded_shard_ids?.map(\.id) ?? []),
-                tolerance: tolerance, in: view)
-        }
-    }
-
-    private func migrate(
+    /// - Parameter revision: The topology must be that of this revision.
+    func migrate(
         _ request: HTTPRequest, _ slots: SlotSet, _ options: MigrationOptionsDocument?,
+        basedOn revision: Revision? = nil,
         _ makePlan: (ClusterView) async throws(ClusterError) -> MigrationPlan
     ) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run", "wait")
         let wait = try wait(query)
         let key = request.headers["Idempotency-Key"]
-        let condition = try condition(in: request, of: .topology)
+        let basis = revision.map {
+            Precondition(cluster: service.view.state.id, subject: .topology, revisions: [$0])
+        }
+        let tagged = try condition(in: request, of: .topology)
+        let condition = basis ?? tagged
         let change = try options?.change(at: "/options")
         let isDryRun = try query.flag("dry_run")
         // A new plan would lack the slots that the earlier request has moved already.
@@ -51,6 +40,7 @@ extension ControlHandlers {
         }
         if let earlier, !isDryRun { return try await accepted(earlier, wait) }
         let reading = try await planningBasis(condition)
+        if let refusal = tagged.flatMap(reading.view.state.refusal) { throw problem(refusal) }
         var plan: MigrationPlan
         do { plan = try await makePlan(reading.view) } catch { throw problem(error) }
         if let change { plan.options = change.changed(plan.options) }
@@ -87,7 +77,8 @@ extension ControlHandlers {
         let now = service.wallMilliseconds()
         let document = MigrationListDocument(
             migrations: page.jobs.compactMap {
-                MigrationDocument($0, in: reading.view, at: now)
+                guard case .migration(let plan) = $0.kind else { return nil }
+                return MigrationDocument($0, plan, in: reading.view, at: now)
             }, next_page_token: page.next)
         return try reply(document, from: reading)
     }
@@ -111,6 +102,14 @@ extension ControlHandlers {
         }
     }
 
+    func getMigrationSlots(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        _ = try request.query("consistency")
+        let plan = try migrationJob(try jobID(in: request), reading).plan
+        return try reply(MigrationSlotListDocument(plan, in: reading.view.state), from: reading)
+    }
+
     /// Changes its rate, its priority, or when its slots change hands.
     func updateMigration(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
@@ -126,7 +125,7 @@ extension ControlHandlers {
         case .cutover: return try await steer(request, MigrationOptionsChange(cutOver: .automatic))
         case .cancel:
             let id = try jobID(in: request)
-            _ = try migration(id, localReading)
+            _ = try migrationJob(id, localReading)
             _ = try await asking { () throws(ClusterError) in
                 try await service.cancelJob(id.description)
             }
@@ -141,7 +140,7 @@ extension ControlHandlers {
         _ request: HTTPRequest, _ change: MigrationOptionsChange
     ) async throws(Problem) -> HTTPResponse {
         let id = try jobID(in: request)
-        _ = try migration(id, localReading)
+        _ = try migrationJob(id, localReading)
         try await asking { () throws(ClusterError) in
             try await service.steerMigration(id, change)
         }
@@ -151,52 +150,19 @@ extension ControlHandlers {
     private func migration(
         _ id: JobID, _ reading: Reading
     ) throws(Problem) -> MigrationDocument {
-        let view = reading.view
-        guard let job = view.state.jobs[id] else { throw problem(.unknownJob(id.description)) }
-        guard let document = MigrationDocument(job, in: view, at: service.wallMilliseconds())
+        let (job, plan) = try migrationJob(id, reading)
+        return MigrationDocument(job, plan, in: reading.view, at: service.wallMilliseconds())
+    }
+
+    private func migrationJob(
+        _ id: JobID, _ reading: Reading
+    ) throws(Problem) -> (job: Job, plan: MigrationPlan) {
+        guard let job = reading.view.state.jobs[id] else {
+            throw problem(.unknownJob(id.description))
+        }
+        guard case .migration(let plan) = job.kind
         else { throw missing("Operation \(id) moves no slots; see /v1/operations/\(id).") }
-        return document
-    }
-}
-
-extension RebalanceStrategy {
-    /// Nil where the number of slots counts.
-    fileprivate var measure: SlotMeasure? {
-        switch self {
-        case .slots: nil
-        case .keys: .keys
-        case .memory: .memory
-        case .traffic: .traffic
-        }
-    }
-}
-
-extension RebalanceRequestDocument {
-    fileprivate var checkedStrategy: RebalanceStrategy {
-        get throws(Problem) {
-            guard let strategy else { return .slots }
-            guard let known = RebalanceStrategy(rawValue: strategy) else {
-                let names = RebalanceStrategy.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Problem(fault: "must be one of \(names)", at: "/strategy")
-            }
-            return known
-        }
-    }
-
-    fileprivate var checkedWeights: [ShardID: Int] {
-        get throws(Problem) {
-            var result: [ShardID: Int] = [:]
-            for (position, weight) in (weights ?? []).enumerated() {
-                guard (0...1_000).contains(weight.weight) else {
-                    throw Problem(
-                        fault: "must be from 0 to 1000", at: "/weights/\(position)/weight")
-                }
-                guard result.updateValue(weight.weight, forKey: weight.shard_id.id) == nil else {
-                    throw Problem(fault: "names a shard twice", at: "/weights/\(position)/shard_id")
-                }
-            }
-            return result
-        }
+        return (job, plan)
     }
 }
 
@@ -251,9 +217,7 @@ extension MigrationOptionsDocument {
 }
 
 extension MigrationDocument {
-    /// Nil for another kind of operation.
-    fileprivate init?(_ job: Job, in view: ClusterView, at now: Int64) {
-        guard case .migration(let plan) = job.kind else { return nil }
+    fileprivate init(_ job: Job, _ plan: MigrationPlan, in view: ClusterView, at now: Int64) {
         let state = view.state
         let options = state.options(of: job.id, plan)
         let progress = MigrationProgress(of: job, plan, in: state, at: now)

@@ -71,3 +71,26 @@ extension SlotMoveDocument {
         "\((Double(count) / 100_000).rounded() / 10) MB"
     }
 }
+
+extension MigrationSlotListDocument {
+    init(_ plan: MigrationPlan, in state: ClusterState) {
+        let paused = state.pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
+        let ranges = plan.moves.flatMap { move in
+            let rest = state.remaining(of: move)
+            let parts: [(MigrationSlotsDocument.State, SlotSet)] = [
+                (.at_source, rest.subtracting(paused)), (.handing_over, rest.intersection(paused)),
+                (.at_target, move.slots.intersection(state.slots.slots(of: move.target))),
+                (.elsewhere, state.diverted(of: move)),
+            ]
+            return parts.flatMap { place, slots in
+                slots.ranges.map {
+                    MigrationSlotsDocument(
+                        start: $0.start.index, end: $0.end.index, state: place.rawValue,
+                        source_shard_id: move.source.description,
+                        target_shard_id: move.target.description)
+                }
+            }
+        }
+        self.init(ranges: ranges.sorted { $0.start < $1.start })
+    }
+}

@@ -33,6 +33,8 @@ extension Exchanges {
                 "getMigration", 200, .get("/v1/migrations/\(job)", ["Accept": "text/plain"]),
                 setUp: migrate),
             Exchange("getMigration", 404, .get("/v1/migrations/\(job)")),
+            Exchange("getMigrationSlots", 200, .get("/v1/migrations/\(job)/slots"), setUp: migrate),
+            Exchange("getMigrationSlots", 404, .get("/v1/migrations/\(job)/slots")),
             Exchange("listMigrations", 200, .get("/v1/migrations?state=running"), setUp: migrate),
             Exchange(
                 "updateMigration", 200,
