@@ -89,6 +89,10 @@ package struct ReplicationStatus: Hashable, Sendable {
     package var fullSyncs = 0
     package var failedSyncs = 0
     package var partialSyncs = 0
+    /// Of the copies to replicas that came to their end.
+    package var fullSyncTime = Duration.zero
+    /// Effects that this node has dropped, because a new primary lacked them.
+    package var givenUpBytes: UInt64 = 0
 
     package init(shard: ShardID, offset: UInt64) {
         self.shard = shard

@@ -202,14 +202,20 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if primary?.id == id {
+                let givenUp = primary?.givenUp ?? 0
                 try primary?.receive(bytes, into: store, at: now)
+                totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp
                 if primary?.phase == .following { failures = 0 }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset
                 endTaking(at: now)
             } else if let index = replicas.firstIndex(where: { $0.id == id }) {
                 let wasKnown = replicas[index].replica != nil
+                let wasCopying = replicas[index].isFull && !replicas[index].isComplete
                 try replicas[index].receive(bytes, for: store, at: now)
+                if wasCopying, replicas[index].isComplete {
+                    totals.fullTime += replicas[index].since.duration(to: now)
+                }
                 noteDigests(from: index, at: now)
                 // This may remove an older link. The index is not valid after that.
                 if !wasKnown { noteSynchronisation(on: replicas[index]) }
@@ -371,4 +377,8 @@ package struct ReplicationTotals: Hashable, Sendable {
     package internal(set) var failedCount = 0
     /// Replicas that went on where they were.
     package internal(set) var partialCount = 0
+    /// Of the copies that came to their end.
+    package internal(set) var fullTime = Duration.zero
+    /// Effects that this node has dropped, because a new primary lacked them.
+    package internal(set) var givenUpBytes: UInt64 = 0
 }

@@ -2,6 +2,10 @@
 package struct MigrationTotals: Hashable, Sendable {
     /// Slots that this node has handed over.
     package internal(set) var slotCount = 0
+    /// Keys of these slots.
+    package internal(set) var keyCount = 0
+    /// Bytes that this node has sent to targets, also in vain.
+    package internal(set) var byteCount = 0
     package internal(set) var failureCount = 0
     package private(set) var pauseCount = 0
     /// For how long clients had to wait for paused slots.

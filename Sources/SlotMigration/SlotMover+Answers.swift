@@ -14,6 +14,9 @@ extension SlotMover {
         }
     }
 
+    /// Bytes of the stream that the present target has not been sent.
+    package var backlogByteCount: UInt64 { sender?.lag(behind: store.offset) ?? 0 }
+
     private func memory(of slots: SlotSet) -> UInt64 {
         slots.slots.reduce(0) { $0 + UInt64(store.keyspace.load(of: $1).memoryBytes) }
     }

@@ -159,6 +159,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
         lastFailure = nil
         totals.slotCount += portion.count
+        totals.keyCount += sender?.keyCount ?? 0
         if let target = sender?.move.target { (delays[target], fullness[target]) = (nil, nil) }
         if let job = sender?.move.job { effects += obstacles.end(of: job) }
         guard let move, move.node == sender?.move.node,
@@ -411,6 +412,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// appends nothing; then again after each input and when the log says that somebody waits.
     package func write(_ id: LinkID, into output: inout [UInt8], limit: Int, at now: Instant) {
         if sender?.id == id {
+            let start = output.count
+            defer { totals.byteCount += output.count - start }
             do throws(LinkEnd) {
                 try sender?.write(into: &output, limit: limit, from: store, at: now)
             } catch {

@@ -57,7 +57,7 @@ package struct SlotSender: Identifiable, Sendable {
     private var allowance: CopyAllowance
     private(set) var rate: CopyRate
     /// Of the portion, when nothing changes it any more.
-    private var keyCount = 0
+    private(set) var keyCount = 0
     private var sample: SlotSample?
     /// What goes out before anything else.
     private var output: [UInt8] = []

@@ -127,12 +127,27 @@ extension Node {
         page.sample(["kind": "full", "result": "begun"], status.fullSyncs)
         page.sample(["kind": "full", "result": "failed"], status.failedSyncs)
         page.sample(["kind": "partial", "result": "begun"], status.partialSyncs)
+        page.family(
+            "ember_replication_sync_seconds_total", .counter,
+            "How long the copies of all keys to replicas have taken, of those that ended well.")
+        page.sample([:], Double(status.fullSyncTime.wholeMilliseconds) / 1_000)
+        page.counter(
+            "ember_replication_given_up_bytes_total",
+            "Effects that this node had and dropped, because its new primary lacked them.",
+            status.givenUpBytes)
     }
 
     private static func write(_ figures: MigrationFigures, to page: inout MetricsText) {
         page.counter(
             "ember_migration_slots_total", "Slots that this node has handed to other shards.",
             figures.slotCount)
+        page.counter("ember_migration_keys_total", "Keys of these slots.", figures.keyCount)
+        page.counter(
+            "ember_migration_bytes_total", "Bytes that this node has sent to other shards.",
+            figures.byteCount)
+        page.gauge(
+            "ember_migration_backlog_bytes", "Writes of clients that the target has not been sent.",
+            figures.backlogByteCount)
         page.counter(
             "ember_migration_failures_total", "Links to other shards that ended too early.",
             figures.failureCount)

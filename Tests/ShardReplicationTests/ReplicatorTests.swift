@@ -156,7 +156,7 @@ import Testing
         world.lead(1, since: 5)
         #expect(world.settle(1))
         #expect(world.nodes[0].send("GET", "key1") == "$1\r\n1\r\n")
-        #expect(world.nodes[0].replicator.primary?.givenUp ?? 0 > 50)
+        #expect(world.nodes[0].replicator.totals.givenUpBytes > 50)
         for index in [0, 2] {
             #expect(world.nodes[1].differences(from: world.nodes[index]) == [])
         }

@@ -20,3 +20,10 @@ public struct FailoverEstimate: Identifiable, Hashable, Sendable {
         self.keptUntil = keptUntil
     }
 }
+
+extension FailoverRecord {
+    /// The best guess of the lost bytes; nil if nothing is known about them.
+    public func estimatedLostBytes(by estimate: FailoverEstimate?) -> UInt64? {
+        account.lostBytes ?? estimate.map { max($0.lostBytes, knownLostBytes) }
+    }
+}

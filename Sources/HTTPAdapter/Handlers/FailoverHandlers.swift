@@ -113,8 +113,7 @@ extension FailoverDocument {
             detection_ms: estimate?.silenceMilliseconds, fencing_ms: account.fencingMilliseconds,
             collecting_ms: account.collectingMilliseconds, lost_bytes: account.lostBytes,
             known_lost_bytes: record.knownLostBytes,
-            estimated_lost_bytes: account.lostBytes
-                ?? estimate.map { max($0.lostBytes, record.knownLostBytes) },
+            estimated_lost_bytes: record.estimatedLostBytes(by: estimate),
             writes_kept_until: account.lostBytes == 0
                 ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
             is_acknowledged: record.isAcknowledged)

@@ -26,7 +26,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     private let plan: DataStreamPlanner
     private let propose: (ClusterCommand) -> Void
     private let claim: (SlotSet) -> Void
-    private let publish: (MigrationTotals) -> Void
+    private let publish: (MigrationFigures) -> Void
     private let connections = LinkConnections()
     private var timer: RepeatedTask?
     private var isSettling = false
@@ -35,13 +35,13 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     private var flushedOffset: UInt64 = 0
     private var isFlushing = false
     private var toldFailure: LinkEnd?
-    private var toldTotals = MigrationTotals()
+    private var toldFigures = MigrationFigures()
 
     init(
         _ member: ShardMember<Partitions, GuardedBacklog>, on loop: any EventLoop,
         keeper: (any StoreKeeper)?, log: Logger, plan: @escaping DataStreamPlanner,
         propose: @escaping (ClusterCommand) -> Void, claim: @escaping (SlotSet) -> Void,
-        publish: @escaping (MigrationTotals) -> Void
+        publish: @escaping (MigrationFigures) -> Void
     ) {
         self.member = member
         mover = SlotMover(member.replicator.store, node: member.replicator.node)
@@ -145,9 +145,10 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
         isSettling = false
         runTimer()
         tellFailure()
-        if mover.totals != toldTotals {
-            toldTotals = mover.totals
-            publish(toldTotals)
+        let figures = MigrationFigures(mover.totals, backlogByteCount: mover.backlogByteCount)
+        if figures != toldFigures {
+            toldFigures = figures
+            publish(figures)
         }
     }
 

@@ -2,8 +2,12 @@ import EmberCluster
 import SlotMigration
 
 /// Counters of the migrations from this node, since its start. The metrics show them.
-package struct MigrationFigures: Sendable {
+package struct MigrationFigures: Equatable, Sendable {
     package var slotCount = 0
+    package var keyCount = 0
+    package var byteCount = 0
+    /// Bytes that wait for the present target now.
+    package var backlogByteCount: UInt64 = 0
     /// Links to other shards that ended too early.
     package var failureCount = 0
     package var pauseCount = 0
@@ -13,7 +17,10 @@ package struct MigrationFigures: Sendable {
 
     init() {}
 
-    init(_ totals: MigrationTotals) {
+    init(_ totals: MigrationTotals, backlogByteCount: UInt64) {
+        self.backlogByteCount = backlogByteCount
+        keyCount = totals.keyCount
+        byteCount = totals.byteCount
         slotCount = totals.slotCount
         failureCount = totals.failureCount
         pauseCount = totals.pauseCount

@@ -49,7 +49,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
         plan: @escaping DataStreamPlanner,
         propose: @escaping (ClusterCommand) -> Void, claim: @escaping (SlotSet) -> Void,
         publish: @escaping (ReplicationStatus?) -> Void,
-        publishMigrations: @escaping (MigrationTotals) -> Void
+        publishMigrations: @escaping (MigrationFigures) -> Void
     ) {
         self.propose = propose
         self.replies = replies

@@ -153,8 +153,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
                 },
                 claim: claim,
                 publish: { [weak self] status in self?.published.withLock { $0 = status } },
-                publishMigrations: { [weak self] totals in
-                    self?.migrated.withLock { $0 = MigrationFigures(totals) }
+                publishMigrations: { [weak self] figures in
+                    self?.migrated.withLock { $0 = figures }
                 })
         }
     }

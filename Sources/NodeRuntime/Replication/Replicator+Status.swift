@@ -19,6 +19,8 @@ extension Replicator {
         status.fullSyncs = totals.fullCount
         status.failedSyncs = totals.failedCount
         status.partialSyncs = totals.partialCount
+        status.fullSyncTime = totals.fullTime
+        status.givenUpBytes = totals.givenUpBytes
         return status
     }
 

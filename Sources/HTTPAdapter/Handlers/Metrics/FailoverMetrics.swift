@@ -9,20 +9,8 @@ import Synchronization
 /// The log keeps the latest failovers only, so this counts them from scrape to scrape. Each node
 /// counts the same ones; rules take the maximum over nodes.
 final class FailoverMetrics: Sendable {
-    /// How long a phase of the failovers has taken.
-    private struct Timing {
-        /// Seconds. A lease that runs out takes less than two, and a handover milliseconds.
-        static let bounds: [Double] = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30]
-
-        var counts = [UInt64](repeating: 0, count: bounds.count + 1)
-        var seconds = 0.0
-
-        mutating func add(milliseconds: UInt64) {
-            let seconds = Double(milliseconds) / 1e3
-            counts[Self.bounds.firstIndex { seconds <= $0 } ?? Self.bounds.endIndex] += 1
-            self.seconds += seconds
-        }
-    }
+    /// Seconds. A lease that runs out takes less than two, and a handover milliseconds.
+    private static let bounds = [0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2, 5, 10, 30]
 
     private struct Totals {
         /// Index of the last one that was counted; nil before the first scrape.
@@ -30,8 +18,22 @@ final class FailoverMetrics: Sendable {
         var decided: [FailoverAccount.Cause: Int] = [:]
         var skipped: [SkippedFailover.Reason: Int] = [:]
         var lostBytes: UInt64 = 0
-        var fencing = Timing()
-        var collecting = Timing()
+        var estimatedLostBytes: UInt64 = 0
+        var detecting = DurationHistogram(bounds)
+        var fencing = DurationHistogram(bounds)
+        var collecting = DurationHistogram(bounds)
+        var whole = DurationHistogram(bounds)
+
+        mutating func add(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
+            let account = record.account
+            decided[account.cause, default: 0] += 1
+            lostBytes &+= record.knownLostBytes
+            estimatedLostBytes &+= record.estimatedLostBytes(by: estimate) ?? record.knownLostBytes
+            if let estimate { detecting.add(milliseconds: estimate.silenceMilliseconds) }
+            fencing.add(milliseconds: account.fencingMilliseconds)
+            collecting.add(milliseconds: account.collectingMilliseconds)
+            whole.add(milliseconds: account.fencingMilliseconds + account.collectingMilliseconds)
+        }
     }
 
     private let totals = Mutex(Totals())
@@ -48,10 +50,7 @@ final class FailoverMetrics: Sendable {
             let last = max(state.failovers.last?.id ?? 0, state.skippedFailovers.last?.id ?? 0)
             let seen = totals.seen ?? last
             for record in state.failovers where record.id > seen {
-                totals.decided[record.account.cause, default: 0] += 1
-                totals.lostBytes += record.knownLostBytes
-                totals.fencing.add(milliseconds: record.account.fencingMilliseconds)
-                totals.collecting.add(milliseconds: record.account.collectingMilliseconds)
+                totals.add(record, state.failoverEstimates[record.id])
             }
             for skipped in state.skippedFailovers where skipped.id > seen {
                 totals.skipped[skipped.reason, default: 0] += 1
@@ -78,13 +77,20 @@ final class FailoverMetrics: Sendable {
             "ember_failover_lost_bytes_total",
             "Bytes of the stream that new primaries are known to lack. The loss may be higher.",
             totals.lostBytes)
+        page.counter(
+            "ember_failover_estimated_lost_bytes_total",
+            "The same, with what old primaries may have taken after their last report.",
+            totals.estimatedLostBytes)
         page.family(
             "ember_failover_phase_duration_seconds", .histogram,
-            "Until the old primary served nothing any more, then until its successor was chosen.")
-        for (phase, timing) in [("fence", totals.fencing), ("collect", totals.collecting)] {
-            page.histogram(
-                ["phase": phase], bounds: Timing.bounds, counts: timing.counts, sum: timing.seconds)
-        }
+            "Until the failover began, the old primary was fenced, and its successor was chosen.")
+        totals.detecting.write(["phase": "detect"], to: &page)
+        totals.fencing.write(["phase": "fence"], to: &page)
+        totals.collecting.write(["phase": "collect"], to: &page)
+        page.family(
+            "ember_failover_duration_seconds", .histogram,
+            "From the beginning of a failover until the successor was chosen.")
+        totals.whole.write([:], to: &page)
     }
 
     private static func writeShards(_ view: ClusterView, to page: inout MetricsText) {

@@ -1,3 +1,4 @@
+import ClusterEngine
 import ClusterService
 import HTTPServer
 import HostSystem
@@ -7,6 +8,7 @@ import Synchronization
 final class MetricsCollector: Sendable {
     let http = HTTPMetrics()
     private let failovers = FailoverMetrics()
+    private let operations = OperationMetrics()
     private let sources = Mutex<[MetricsSource]>([])
 
     func add(_ more: [MetricsSource]) {
@@ -19,6 +21,7 @@ final class MetricsCollector: Sendable {
         page.sample(["version": about.version, "commit": about.commit ?? "", "api": "v1"], 1)
         ClusterMetrics.write(service, to: &page)
         failovers.write(service.view, at: service.wallMilliseconds(), to: &page)
+        operations.write(service.view.state, at: service.wallMilliseconds(), to: &page)
         http.write(to: &page)
         for source in sources.withLock({ $0 }) { source(&page) }
         ProcessMetrics.write(to: &page)
