@@ -16,7 +16,7 @@ package enum EffectError: Error, Hashable, Sendable {
 /// Owner: who reads the stream.
 package struct EffectReader: ~Copyable {
     /// A copied value has some bytes more than the largest one of a client.
-    private static let limits = {
+    static let limits = {
         var limits = RequestLimits()
         limits.bulkByteLimit += 1 << 20
         limits.requestByteLimit = Int(UInt32.max)
@@ -24,6 +24,7 @@ package struct EffectReader: ~Copyable {
     }()
 
     private var parser = RequestParser(limits: Self.limits)
+    private var prefetch = KeyPrefetch()
     private var reply = ReplyWriter(capacity: 256)
 
     package init() {}
@@ -39,11 +40,16 @@ package struct EffectReader: ~Copyable {
         to keyspace: EmbeddedKeyspace<Partitions>
     ) throws(EffectError) -> Int {
         var position = 0
+        var fetched = 0
         while position + EffectHead.byteCount <= stream.count {
             guard let head = EffectHead(UnsafeRawBufferPointer(rebasing: stream[position...]))
             else { throw .malformed }
             let end = position + head.unitByteCount
             guard end <= stream.count else { break }
+            if position >= fetched {
+                let rest = UnsafeRawBufferPointer(rebasing: stream[position...])
+                fetched = position + prefetch.fetch(rest, in: keyspace)
+            }
             if let arriving {
                 guard head.kind == .commands, let slot = head.slot, arriving.contains(slot)
                 else { throw .malformed }

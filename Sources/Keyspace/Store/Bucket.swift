@@ -56,19 +56,29 @@ struct Bucket: Equatable {
 
     private func clear(_ place: Int) { word &= ~(1 &<< UInt64(place)) }
 
+    /// Sets the highest bit of each tag in the word that matches. It may also set that of the next
+    /// tag, which the comparison of the key then refuses.
+    @inline(__always)
+    private static func candidates(in word: UInt64, for hash: UInt32) -> UInt64 {
+        let different = word ^ (UInt64(tag(of: hash)) &* 0x0101_0101_0101_0101)
+        return (different &- 0x0101_0101_0101_0100) & ~different & 0x8080_8080_8080_8000
+    }
+
+    /// The first entry of this bucket whose tag matches. The entry itself is not read.
+    @inline(__always)
+    func likelyEntry(for hash: UInt32) -> Entry? {
+        let place = Self.candidates(in: word, for: hash).trailingZeroBitCount &>> 3 &- 1
+        return (word & 0x7F) &>> UInt64(place) & 1 != 0 ? entry(at: place) : nil
+    }
+
     // MARK: Chains that begin here
 
     @inline(__always)
     func find(_ key: UnsafeRawBufferPointer, hash: UInt32) -> (bucket: Bucket, place: Int)? {
-        let pattern = UInt64(tag(of: hash)) &* 0x0101_0101_0101_0101
         var bucket = self
         while true {
             let word = bucket.word
-            // Bytes of `different` that are zero are places whose tag matches; the trick may also
-            // report a byte above a zero one, which the comparison of the key then refuses.
-            let different = word ^ pattern
-            var candidates =
-                (different &- 0x0101_0101_0101_0100) & ~different & 0x8080_8080_8080_8000
+            var candidates = Self.candidates(in: word, for: hash)
             while candidates != 0 {
                 let place = candidates.trailingZeroBitCount &>> 3 &- 1
                 if word &>> UInt64(place) & 1 != 0,

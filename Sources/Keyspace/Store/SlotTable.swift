@@ -93,6 +93,10 @@ struct SlotTable {
         return Location(bucket: found.bucket, place: found.place)
     }
 
+    /// The first bucket that a key with this hash may be in; nil in an empty table.
+    @inline(__always)
+    func home(of hash: UInt32) -> Bucket? { buckets.map { home(hash, $0) } }
+
     /// The entry's key must not be in the table.
     mutating func insert(_ entry: Entry) {
         growIfNeeded()
