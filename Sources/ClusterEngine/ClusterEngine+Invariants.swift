@@ -13,6 +13,7 @@ extension ClusterEngine {
         follower.checkInvariants()
         holder.checkInvariants()
         granter.checkInvariants(applied: applied)
+        duties.failovers.checkInvariants()
         checkAnswers()
         guard !isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
@@ -39,16 +40,85 @@ extension ClusterEngine {
         precondition(
             tally.begun == tally.answered + open,
             "\(tally.begun) calls, \(tally.answered) answers, \(open) under way")
+        for inquiry in inquiries {
+            precondition(!inquiry.awaited.isEmpty, "inquiry \(inquiry.request) waits for nobody")
+        }
     }
 
     /// Only the primary of a shard can serve, and only while nothing is wrong with it.
     private func checkLease() {
         guard leaseDeadline != .zero else { return }
+        precondition(standstill == nil, "a node serves while its data stands still")
+        precondition(state.processes[identity.node]?.boot == boot, "the log does not name \(boot)")
         precondition(readmission == nil, "a node serves although it waits to be readmitted")
         precondition(follower.dispute == nil, "a node serves from a wrong topology")
         let own = state.nodes[identity.node]
         precondition(
             own.flatMap { state.shards[$0.shard] }?.primary == identity.node,
             "node \(identity.node) serves and is no primary")
+    }
+}
+
+extension ClusterState {
+    /// Stops the process if entries have led to a state that contradicts itself.
+    package func checkInvariants() {
+        for node in nodes {
+            let members = shards[node.shard].map { [$0.primary] + $0.replicas } ?? []
+            precondition(members.contains(node.id), "shard \(node.shard) lacks node \(node.id)")
+        }
+        for run in slots.runs {
+            precondition(shards[run.shard] != nil, "the owner of \(run.range) is gone")
+        }
+        for shard in shards { check(shard) }
+        checkPauses()
+        checkRecords()
+    }
+
+    private func check(_ shard: Shard) {
+        let members = [shard.primary] + shard.replicas
+        precondition(Set(members).count == members.count, "\(shard.id) lists a node twice")
+        precondition(shard.replicas.count <= Shard.replicaLimit, "\(shard.id) is too large")
+        precondition(shard.revision <= revision, "\(shard.id) is newer than revision \(revision)")
+        for member in members {
+            precondition(nodes[member]?.shard == shard.id, "\(member) is not in \(shard.id)")
+        }
+        for member in shard.inSync {
+            precondition(members.contains(member.node), "\(member.node) is in sync and no member")
+        }
+    }
+
+    /// A pause can always lead to a move.
+    private func checkPauses() {
+        var paused = SlotSet()
+        for pause in pausedSlots {
+            let move = pause.move
+            precondition(pause.id <= revision, "pause \(pause.id) is newer than \(revision)")
+            precondition(jobs[pause.job]?.status == .running, "pause \(pause.id) has no job")
+            precondition(move.source != move.target, "pause \(pause.id) moves nothing")
+            precondition(remaining(of: move) == move.slots, "\(move.source) lacks paused slots")
+            precondition(paused.intersection(move.slots).isEmpty, "\(move.slots) are paused twice")
+            paused = paused.union(move.slots)
+        }
+    }
+
+    /// The records stay few, and go with what they tell of.
+    private func checkRecords() {
+        precondition(failovers.count <= Self.failoverLimit, "\(failovers.count) failovers")
+        precondition(
+            skippedFailovers.count <= Self.failoverLimit,
+            "\(skippedFailovers.count) skipped failovers")
+        precondition(jobs.count <= Self.endedJobLimit + Self.runningJobLimit, "\(jobs.count) jobs")
+        for job in jobs {
+            precondition(job.status.isEnded == (job.endedAt != nil), "\(job.id) has a wrong end")
+        }
+        for record in migrations {
+            precondition(jobs[record.id] != nil, "migration \(record.id) has no job")
+        }
+        for estimate in failoverEstimates {
+            precondition(failovers[estimate.id] != nil, "estimate \(estimate.id) has no failover")
+        }
+        for process in processes {
+            precondition(nodes[process.id] != nil, "process \(process.boot) has no node")
+        }
     }
 }

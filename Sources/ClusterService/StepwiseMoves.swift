@@ -125,6 +125,7 @@ package final class StepwiseMoves: Sendable {
     /// All that are open for one node.
     private func nextPromises() -> (SlotSet, NodeID)? {
         state.withLock { state in
+            precondition(state.isMoving, "two tasks keep the promises")
             guard let node = state.promises.first?.value else {
                 state.isMoving = false
                 return nil

@@ -99,6 +99,7 @@ package final class TopologyReaders: Sendable {
     /// The thread has looked at the board since it read the number of this round.
     package func looked(by id: ID, in number: Int) {
         let done = state.withLock { state in
+            precondition(number <= state.lastRound, "round \(number) has not begun")
             for index in state.rounds.indices where state.rounds[index].number <= number {
                 state.rounds[index].missing.removeAll { $0 == id }
             }

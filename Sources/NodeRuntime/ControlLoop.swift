@@ -283,6 +283,7 @@ final class ControlLoop: BusReceiver {
     }
 
     private func settle() {
+        precondition(isSettling, "nobody has asked for this turn")
         isSettling = false
         guard isRunning else { return }
         let (version, offset) = (topologyInUse, streamOffset)

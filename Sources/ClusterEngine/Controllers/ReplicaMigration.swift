@@ -65,6 +65,7 @@ struct ReplicaMigration: Sendable {
         guard let spare = spares.min(by: { $0.rank(besides: zone) < $1.rank(besides: zone) }) else {
             return nil
         }
+        precondition(spare.readyCount > barrier, "a shard gives away a replica that it must keep")
         nextMove = now.advanced(by: patience)
         return Move(node: spare.node, target: target.id, epoch: target.epoch)
     }

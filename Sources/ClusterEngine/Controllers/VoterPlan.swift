@@ -89,6 +89,12 @@ package struct VoterPlan: Equatable, Sendable {
         }
         let next = RaftConfiguration(
             voters: voters, learners: planner.standbys(beside: voters))
+        precondition(
+            voters.count <= max(voterTarget, current.voters.count),
+            "\(voters.count) voters for \(voterTarget)")
+        precondition(
+            voters.allSatisfy { current.contains($0) || $0 == leader },
+            "a voter of \(voters) was no learner")
         if next != current { step = .configure(next) }
     }
 }

@@ -62,35 +62,6 @@ struct FailoverController: Sendable {
         let at: Instant
     }
 
-    fileprivate enum Phase: Equatable {
-        case releasing
-        case fencing
-        case collecting(FailoverAccount.Fence, since: Instant)
-    }
-
-    fileprivate struct Attempt: Identifiable {
-        let id: ShardID
-        let primarySince: Revision
-        let mode: FailoverAccount.Mode
-        let cause: FailoverAccount.Cause
-        let job: JobID?
-        let named: NodeID?
-        let since: Instant
-        let beganAt: Int64
-        var phase: Phase
-        var fencedAt: Instant?
-        /// The end of the primary's stream, if it has told.
-        var target: UInt64?
-        var answers: [NodeID: FailoverPlan.Answer] = [:]
-        var asked: [NodeID] = []
-        var askedAt = Instant.zero
-        /// Number of the first request to a member. Answers to earlier ones belong to earlier
-        /// attempts, and the data of their members has gone on since.
-        var firstRequest: UInt64?
-        /// Whether the entry was proposed.
-        var isProposed = false
-    }
-
     /// Members that do not answer for so long are left out.
     static let collectingTime = Duration.milliseconds(100)
     /// How long an asked primary may take to stop, and its replicas to catch up. Clients wait
@@ -105,7 +76,7 @@ struct FailoverController: Sendable {
 
     /// ``EngineSettings/restartWait``.
     private let restartWait: Duration
-    private var attempts = OrderedTable<Attempt>()
+    private var attempts = OrderedTable<FailoverAttempt>()
     /// Primaries that have come back as other processes and ask for their shards.
     private var returned: [ShardID: Return] = [:]
     /// Since when restarted members wait for others that may have more data. The revision is that
@@ -135,6 +106,8 @@ struct FailoverController: Sendable {
 
     /// This node does not lead, so it decides nothing.
     mutating func stop() { self = FailoverController(restartWait: restartWait) }
+
+    func checkInvariants() { for attempt in attempts { attempt.checkInvariants() } }
 
     // MARK: Inputs
 
@@ -271,7 +244,8 @@ struct FailoverController: Sendable {
         _ view: View, _ mode: FailoverAccount.Mode, _ cause: FailoverAccount.Cause,
         job: JobID? = nil, named: NodeID? = nil, _ now: Instant
     ) {
-        attempts[view.shard.id] = Attempt(
+        precondition(attempts[view.shard.id] == nil, "two attempts for \(view.shard.id)")
+        attempts[view.shard.id] = FailoverAttempt(
             id: view.shard.id, primarySince: view.shard.primarySince, mode: mode, cause: cause,
             job: job, named: named, since: now, beganAt: view.wallClock,
             phase: cause == .requested ? .releasing : .fencing)
@@ -287,7 +261,7 @@ struct FailoverController: Sendable {
     // MARK: Phases
 
     private mutating func advance(
-        _ attempt: inout Attempt, in view: View, at now: Instant
+        _ attempt: inout FailoverAttempt, in view: View, at now: Instant
     ) -> [FailoverStep] {
         switch attempt.phase {
         case .releasing: return release(&attempt, in: view, at: now)
@@ -301,7 +275,7 @@ struct FailoverController: Sendable {
 
     /// Waits until the primary has stopped and given its lease back.
     private mutating func release(
-        _ attempt: inout Attempt, in view: View, at now: Instant
+        _ attempt: inout FailoverAttempt, in view: View, at now: Instant
     ) -> [FailoverStep] {
         let primary = view.shard.primary
         if let report = attempt.answers[primary]?.report, report.isComplete {
@@ -320,7 +294,7 @@ struct FailoverController: Sendable {
 
     /// The old primary serves nothing any more. Its replicas stop taking its effects.
     private mutating func collect(
-        _ attempt: inout Attempt, behind fence: FailoverAccount.Fence, in view: View,
+        _ attempt: inout FailoverAttempt, behind fence: FailoverAccount.Fence, in view: View,
         at now: Instant
     ) -> [FailoverStep] {
         attempt.fencedAt = now
@@ -330,7 +304,7 @@ struct FailoverController: Sendable {
     }
 
     private mutating func decide(
-        _ attempt: inout Attempt, behind fence: FailoverAccount.Fence, since: Instant,
+        _ attempt: inout FailoverAttempt, behind fence: FailoverAccount.Fence, since: Instant,
         in view: View, at now: Instant
     ) -> [FailoverStep] {
         let shard = view.shard
@@ -365,6 +339,10 @@ struct FailoverController: Sendable {
             rejected[shard.id] = plan.candidates
             return give(up: attempt, .notReady(plan.obstacle), at: now)
         }
+        precondition(members.contains(successor.process.id), "the successor is of another shard")
+        precondition(plan.awaited.isEmpty, "a successor is chosen without \(plan.awaited)")
+        precondition(
+            plan.candidates.first?.node == successor.process.id, "the record names another fork")
         attempt.isProposed = true
         var failover = attempt.failover(to: successor, by: plan, behind: fence, at: now)
         if fence != .released { failover.estimate = attempt.estimate(for: successor, in: view) }
@@ -372,7 +350,7 @@ struct FailoverController: Sendable {
     }
 
     private func ask(
-        _ members: [NodeID], _ attempt: inout Attempt, at now: Instant
+        _ members: [NodeID], _ attempt: inout FailoverAttempt, at now: Instant
     ) -> [FailoverStep] {
         guard attempt.askedAt.advanced(by: Self.retryInterval) <= now else { return [] }
         attempt.askedAt = now
@@ -385,7 +363,7 @@ struct FailoverController: Sendable {
     // MARK: Ending
 
     private mutating func give(
-        up attempt: Attempt, _ reason: ClusterError, at now: Instant
+        up attempt: FailoverAttempt, _ reason: ClusterError, at now: Instant
     ) -> [FailoverStep] {
         let steps = end(attempt, at: now)
         guard let job = attempt.job else { return steps }
@@ -399,7 +377,7 @@ struct FailoverController: Sendable {
         return [.end(last.job, .failed(last.reason))]
     }
 
-    private mutating func end(_ attempt: Attempt, at now: Instant) -> [FailoverStep] {
+    private mutating func end(_ attempt: FailoverAttempt, at now: Instant) -> [FailoverStep] {
         attempts[attempt.id] = nil
         pauses[attempt.id] = now.advanced(by: Self.pause)
         return attempt.asked.map { .resume($0, attempt.id) }
@@ -417,47 +395,5 @@ extension FailoverController.View {
         behind fence: FailoverAccount.Fence
     ) -> SkippedFailover.Reason? {
         restraint == .blocked && fence == .ended ? nil : restraint
-    }
-}
-
-extension FailoverController.Attempt {
-    /// Whether the successor has everything that the primary had when it handed over.
-    fileprivate func reaches(_ successor: FailoverPlan.Answer) -> Bool {
-        guard let target else { return true }
-        return successor.report.position.map { $0.offset >= target } ?? false
-    }
-
-    /// Nil without reports of the old primary, or if the successor has no whole copy of its data.
-    fileprivate func estimate(
-        for successor: FailoverPlan.Answer, in view: FailoverController.View
-    ) -> FailoverEstimate? {
-        guard let trail = view.trail, successor.report.isComplete,
-            let position = successor.report.position, position.history == primarySince
-        else { return nil }
-        let end = trail.expectedEnd(at: min(fencedAt ?? since, view.leaseEnd))
-        return FailoverEstimate(
-            silenceMilliseconds: UInt64(max(0, trail.last.duration(to: since).wholeMilliseconds)),
-            lostBytes: end - min(end, position.offset),
-            keptUntil: trail.lastTime(within: position.offset).map {
-                beganAt - $0.duration(to: since).wholeMilliseconds
-            })
-    }
-
-    fileprivate func failover(
-        to successor: FailoverPlan.Answer, by plan: FailoverPlan,
-        behind fence: FailoverAccount.Fence, at now: Instant
-    ) -> Failover {
-        let fencedAt = fencedAt ?? since
-        return Failover(
-            shard: id, primarySince: primarySince, successor: successor.process,
-            inSync: plan.inSync,
-            account: FailoverAccount(
-                mode: mode, cause: cause, fence: fence, job: job,
-                candidates: plan.candidates + [plan.absentPrimary].compactMap(\.self),
-                beganAt: beganAt,
-                fencingMilliseconds: UInt64(max(0, since.duration(to: fencedAt).wholeMilliseconds)),
-                collectingMilliseconds: UInt64(
-                    max(0, fencedAt.duration(to: now).wholeMilliseconds)),
-                lostBytes: plan.lostBytes))
     }
 }

@@ -198,7 +198,13 @@ struct LeaseGranter: Sendable {
         for ending in endings {
             precondition(ending.index > applied, "entry \(ending.index) is applied")
         }
+        precondition(
+            Set(early.map(\.peer.node)).count == early.count, "a node has two early requests")
+        precondition(
+            Set(unnamed.map(\.peer?.node)).count == unnamed.count, "a node has two unnamed requests"
+        )
         for report in reports {
+            report.trail.checkInvariants()
             precondition(
                 report.at >= leadsSince, "the report of \(report.id) is older than the leadership")
         }

@@ -48,4 +48,11 @@ struct StreamTrail: Hashable, Sendable {
             Double(end - mark.offset) * (last.duration(to: time) / mark.at.duration(to: last))
         return end + UInt64(min(growth, Self.growthLimit))
     }
+
+    func checkInvariants() {
+        precondition(marks.last?.at ?? last <= last, "a mark is newer than the last report")
+        for (older, newer) in zip(marks, marks.dropFirst()) {
+            precondition(older.at <= newer.at, "the mark of \(newer.at) follows \(older.at)")
+        }
+    }
 }

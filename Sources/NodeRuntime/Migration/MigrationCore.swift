@@ -129,6 +129,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     // MARK: Outputs
 
     private func settle() {
+        loop.assertInEventLoop()
         guard !isSettling else { return }
         isSettling = true
         var effects: [MoverEffect] = []
@@ -170,6 +171,7 @@ final class MigrationCore<Partitions: PartitionAccess & Sendable>: DataConnectio
     private func connect(_ link: LinkID, _ stream: OutboundDataStream?) {
         guard mover.sender?.id == link else { return }
         guard let stream else { return closed(link, "the target's address is not known") }
+        precondition(connections[link] == nil, "link \(link) has a connection")
         connections[link] = DataConnection.open(stream, as: link, for: self, on: loop)
     }
 

@@ -189,6 +189,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
 
     /// Sends what there is to send.
     func wake() {
+        loop.assertInEventLoop()
         guard !hasStopped else { return }
         wokenAt = now
         migration.wake()
@@ -238,6 +239,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
     private func connect(_ link: LinkID, _ stream: OutboundDataStream?) {
         guard replicator.primary?.id == link else { return }
         guard let stream else { return closed(link, "the primary's address is not known") }
+        precondition(connections[link] == nil, "link \(link) has a connection")
         connections[link] = DataConnection.open(stream, as: link, for: self, on: loop)
     }
 
@@ -352,6 +354,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
         for count: Int, at offset: UInt64, until deadline: Instant, as number: UInt64,
         then answer: @escaping (Int) -> Void
     ) {
+        assert(!waiters.contains { $0.number == number }, "wait \(number) began twice")
         waiters.append(
             Waiter(
                 number: number, offset: offset, count: count, deadline: deadline, answer: answer))

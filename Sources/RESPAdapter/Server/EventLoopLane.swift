@@ -182,6 +182,7 @@ final class EventLoopLane: @unchecked Sendable {
             // The connection stays in the list meanwhile, so that no second timer is set.
             let connection = self.state.pointee.yielding[0]
             connection.takeTurn()
+            precondition(self.state.pointee.yielding.first === connection, "two turns at a time")
             self.state.pointee.yielding.removeFirst()
             if !self.state.pointee.yielding.isEmpty { self.scheduleTurn() }
         }
@@ -214,6 +215,7 @@ final class EventLoopLane: @unchecked Sendable {
         server.persistence?.commit()
         writeReleased()
         // Two lists in turn: a connection that flushes may be called back and ask again.
+        assert(state.pointee.flushing.isEmpty, "a flush began within a flush")
         swap(&state.pointee.unflushed, &state.pointee.flushing)
         for connection in state.pointee.flushing { connection.endTurn() }
         state.pointee.flushing.removeAll(keepingCapacity: true)

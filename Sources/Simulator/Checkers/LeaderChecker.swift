@@ -28,10 +28,16 @@ final class LeaderChecker: Checker {
 /// The engines' own invariants, every so many steps.
 final class EngineChecker: Checker {
     private var steps = 0
+    /// The last state that was checked, by node.
+    private var checked: [Int: LogIndex] = [:]
 
     func stepped(_ node: SimNode, in world: World) {
         steps += 1
-        guard steps % world.plan.invariantInterval == 0 else { return }
-        node.process?.engine.checkInvariants()
+        guard steps % world.plan.invariantInterval == 0, let process = node.process else { return }
+        process.engine.checkInvariants()
+        // Members that lie can send any state.
+        guard world.attacker == nil, checked[node.index] != process.engine.applied else { return }
+        checked[node.index] = process.engine.applied
+        process.engine.state.checkInvariants()
     }
 }

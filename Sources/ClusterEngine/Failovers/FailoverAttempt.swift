@@ -1,0 +1,85 @@
+import EmberCluster
+import WireCodec
+
+/// One attempt of the leader to give a shard another primary. ``FailoverController`` moves it on.
+struct FailoverAttempt: Identifiable, Sendable {
+    enum Phase: Equatable {
+        case releasing
+        case fencing
+        case collecting(FailoverAccount.Fence, since: Instant)
+    }
+
+    let id: ShardID
+    let primarySince: Revision
+    let mode: FailoverAccount.Mode
+    let cause: FailoverAccount.Cause
+    let job: JobID?
+    let named: NodeID?
+    let since: Instant
+    let beganAt: Int64
+    var phase: Phase
+    var fencedAt: Instant?
+    /// The end of the primary's stream, if it has told.
+    var target: UInt64?
+    var answers: [NodeID: FailoverPlan.Answer] = [:]
+    var asked: [NodeID] = []
+    var askedAt = Instant.zero
+    /// Number of the first request to a member. Answers to earlier ones belong to earlier
+    /// attempts, and the data of their members has gone on since.
+    var firstRequest: UInt64?
+    /// Whether the entry was proposed.
+    var isProposed = false
+
+    /// Whether the successor has everything that the primary had when it handed over.
+    func reaches(_ successor: FailoverPlan.Answer) -> Bool {
+        guard let target else { return true }
+        return successor.report.position.map { $0.offset >= target } ?? false
+    }
+
+    /// Nil without reports of the old primary, or if the successor has no whole copy of its data.
+    func estimate(
+        for successor: FailoverPlan.Answer, in view: FailoverController.View
+    ) -> FailoverEstimate? {
+        guard let trail = view.trail, successor.report.isComplete,
+            let position = successor.report.position, position.history == primarySince
+        else { return nil }
+        let end = trail.expectedEnd(at: min(fencedAt ?? since, view.leaseEnd))
+        return FailoverEstimate(
+            silenceMilliseconds: UInt64(max(0, trail.last.duration(to: since).wholeMilliseconds)),
+            lostBytes: end - min(end, position.offset),
+            keptUntil: trail.lastTime(within: position.offset).map {
+                beganAt - $0.duration(to: since).wholeMilliseconds
+            })
+    }
+
+    func failover(
+        to successor: FailoverPlan.Answer, by plan: FailoverPlan,
+        behind fence: FailoverAccount.Fence, at now: Instant
+    ) -> Failover {
+        let fencedAt = fencedAt ?? since
+        return Failover(
+            shard: id, primarySince: primarySince, successor: successor.process,
+            inSync: plan.inSync,
+            account: FailoverAccount(
+                mode: mode, cause: cause, fence: fence, job: job,
+                candidates: plan.candidates + [plan.absentPrimary].compactMap(\.self),
+                beganAt: beganAt,
+                fencingMilliseconds: UInt64(max(0, since.duration(to: fencedAt).wholeMilliseconds)),
+                collectingMilliseconds: UInt64(
+                    max(0, fencedAt.duration(to: now).wholeMilliseconds)),
+                lostBytes: plan.lostBytes))
+    }
+
+    /// Stops the process if the attempt contradicts itself.
+    func checkInvariants() {
+        let isCollecting = if case .collecting = phase { true } else { false }
+        precondition(isCollecting == (fencedAt != nil), "\(id) is \(phase), and its fence is not")
+        precondition(fencedAt ?? since >= since, "\(id) was fenced before the attempt")
+        precondition(!isProposed || isCollecting, "\(id) gets a successor while it is \(phase)")
+        precondition((job != nil) == (cause == .requested), "the job does not fit \(cause)")
+        precondition(mode == .forced || job != nil, "nobody has asked for the mode \(mode)")
+        precondition(phase != .releasing || job != nil, "nobody has asked \(id) to hand over")
+        precondition(target == nil || mode == .graceful, "replicas catch up in the mode \(mode)")
+        precondition(answers.isEmpty || !asked.isEmpty, "members of \(id) answer no question")
+    }
+}
