@@ -1,10 +1,11 @@
+import Foundation
 import Testing
 
 extension RealProcesses {
     @Suite struct Migration {
         /// Writers, nodes and disks share one machine here. With the usual times a lease could run
         /// out because its process gets no turn.
-        private static let patientTimes = [
+        static let patientTimes = [
             "--election-timeout-ms", "1500", "--lease-ms", "6000",
         ]
 
@@ -23,22 +24,10 @@ extension RealProcesses {
                 try await rebalance(doors[0], "{}")
                 try await rebalance(doors[1], #"{"excluded_shard_ids":["\#(new)"]}"#)
 
-                var ledgers: [ClusterWriter.Ledger] = []
-                for writer in writers { ledgers.append(await writer.stop()) }
-                #expect(ledgers.flatMap(\.errors) == [])
-                #expect(ledgers.allSatisfy { $0.redirects > 0 && $0.values.count > 100 })
-                let reader = ClusterConnections(ports)
-                let counters = ledgers.reduce(into: [:]) { sums, ledger in
-                    sums.merge(ledger.counters, uniquingKeysWith: +)
-                }
-                let sums = counters.keys.map { reader.ask(["GET", $0], in: $0) }
-                #expect(sums == counters.values.map { "\($0)" })
-                let values = ledgers.flatMap(\.values)
-                let lost = values.filter { reader.ask(["GET", $0.key], in: $0.key) != $0.value }
-                #expect(lost.isEmpty, "\(lost.count) keys, such as \(lost.prefix(3))")
+                let written = await writers.stopAndCheck(through: ports)
                 // No key is counted where it was before.
                 let counts = try await count(doors)
-                #expect(counts.reduce(0, +) == values.count + counters.count)
+                #expect(counts.reduce(0, +) == written)
                 #expect(counts[2] == 0)
             }
         }
@@ -85,6 +74,37 @@ extension RealProcesses {
                     bytes.append(slots.list.compactMap { $0["memory_bytes"].int }.reduce(0, +))
                 }
                 #expect(abs(Double(bytes[0]) / Double(bytes[1]) - 1) < 0.1, "\(bytes)")
+            }
+        }
+
+        @Test func `the plan of a dry run is carried out once, and metrics count it`() async throws
+        {
+            try await withNodes(2) { nodes in
+                let doors = nodes.map(\.door)
+                try await Cluster.bootstrap(doors)
+                // Slot 3300.
+                #expect(try await doors[0].redis("set", "b", "1") == "OK")
+                _ = try await doors[0].get("/metrics")
+                let target = try await Cluster.shard(of: doors[1].id, seenFrom: doors[0])
+                let dry = try await doors[0].send(
+                    "POST", "/v1/migrations?dry_run",
+                    #"{"slots":["3300-3309"],"target_shard_id":"\#(target)"}"#)
+                let order = try await run(["jq", "{plan, based_on_revision}"], input: dry.text).text
+
+                let job = try await doors[0].send("POST", "/v1/rebalances?wait=60s", order).json
+                #expect(job["state"].string == "succeeded", "\(job)")
+                #expect(try await doors[0].send("POST", "/v1/rebalances", order).status == 412)
+                let path = "/v1/migrations/\(job["id"].string ?? "")/slots"
+                let ranges = try await doors[0].get(path).json["ranges"].list
+                #expect(ranges.map { [$0["start"].int, $0["end"].int] } == [[3_300, 3_309]])
+                #expect(ranges.first?["state"].string == "at_target")
+                try await eventually(
+                    "the metrics count the move",
+                    holds: {
+                        let page = try await doors[0].get("/metrics").text
+                        return page.contains("\nember_migration_keys_total 1\n")
+                            && page.contains(#"_count{kind="migration",outcome="succeeded"} 1"#)
+                    })
             }
         }
 

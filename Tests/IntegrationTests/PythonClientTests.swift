@@ -30,6 +30,20 @@ extension RealProcesses {
             }
         }
 
+        @Test func `redis-py and glide work with replicas`()
+            async throws
+        {
+            try await withReplicas { nodes in
+                for node in nodes { try await waitUntilReady(node.door) }
+                for text in [Self.glideTransactions, Self.replicas] {
+                    let script = try await run(
+                        [Environment.python, "-c", text, "\(nodes[0].door.port)"],
+                        within: .seconds(90))
+                    #expect(script.succeeded, "\(script)")
+                }
+            }
+        }
+
         @Test func `a generated client lists nodes and assigns slots`() async throws {
             try await withNodes(1) { nodes in
                 let door = nodes[0].door
@@ -139,6 +153,53 @@ extension RealProcesses {
             for thread in threads: thread.start()
             for thread in threads: thread.join()
             print(client.get("{t}n"), "increments")
+            """
+
+        static let replicas = """
+            import sys, time
+            from redis.cluster import LoadBalancingStrategy, RedisCluster
+
+            client = RedisCluster(
+                host="127.0.0.1", port=int(sys.argv[1]), decode_responses=True,
+                load_balancing_strategy=LoadBalancingStrategy.ROUND_ROBIN_REPLICAS)
+            assert len(client.get_replicas()) == 3, client.get_nodes()
+            primary = client.get_node_from_key("n")
+            replica = client.get_node_from_key("n", replica=True)
+            assert client.incr("n") == 1
+            assert primary.redis_connection.wait(1, 30_000) == 1
+            assert client.get("n") == "1"
+            assert replica.redis_connection.get("n") == "1"
+            assert list(client.cluster_replicas(client.cluster_myid(primary))) == [replica.name]
+
+            assert client.cluster_failover(replica)
+            count = 1
+            while client.get_node_from_key("n").name != replica.name:
+                count += 1
+                assert client.incr("n") == count
+                time.sleep(0.01)
+            """
+
+        static let glideTransactions = """
+            import asyncio, sys
+            from glide import (
+                ClusterBatch, GlideClusterClient, GlideClusterClientConfiguration, NodeAddress,
+                AdvancedGlideClusterClientConfiguration as Advanced)
+
+            async def main():
+                settings = GlideClusterClientConfiguration(
+                    [NodeAddress("127.0.0.1", int(sys.argv[1]))], request_timeout=30_000,
+                    advanced_config=Advanced(connection_timeout=30_000))
+                client, other = [await GlideClusterClient.create(settings) for _ in range(2)]
+                batch = ClusterBatch(is_atomic=True).set("{t}a", "1").incr("{t}a").get("{t}b")
+                assert await client.exec(batch, raise_on_error=True) == ["OK", 2, None]
+                await client.watch(["{t}a"])
+                await other.set("{t}a", "7")
+                assert await client.exec(batch, raise_on_error=True) is None
+                assert await client.get("{t}a") == b"7"
+                for connection in (client, other):
+                    await connection.close()
+
+            asyncio.run(main())
             """
 
         static let listsAndAssigns = """

@@ -1,6 +1,7 @@
 import Foundation
 import Glibc
 import Synchronization
+import Testing
 
 /// A client that follows redirects and repeats nothing. It writes until it is told to stop: one
 /// counter and new keys in each of some slots.
@@ -130,5 +131,28 @@ final class ClusterConnections {
             bytes.append(byte)
         }
         return nil
+    }
+}
+
+extension [ClusterWriter] {
+    /// Stops the writers. They must have seen redirects only, and all their writes must be there.
+    ///
+    /// - Returns: The number of their keys.
+    @discardableResult
+    func stopAndCheck(through ports: [Int]) async -> Int {
+        var ledgers: [ClusterWriter.Ledger] = []
+        for writer in self { ledgers.append(await writer.stop()) }
+        #expect(ledgers.flatMap(\.errors) == [])
+        #expect(ledgers.allSatisfy { $0.redirects > 0 && $0.values.count > 100 })
+        let counters = ledgers.reduce(into: [String: Int]()) { sums, ledger in
+            sums.merge(ledger.counters, uniquingKeysWith: +)
+        }
+        let values = ledgers.flatMap(\.values) + counters.mapValues { "\($0)" }
+        let reader = ClusterConnections(ports)
+        let wrong = values.filter { key, value in
+            reader.ask(["GET", key], in: String(key.prefix { $0 != "}" })) != value
+        }
+        #expect(wrong.isEmpty, "\(wrong.count) keys, such as \(wrong.prefix(3))")
+        return values.count
     }
 }

@@ -1,0 +1,117 @@
+import Foundation
+import RedisTools
+import Testing
+
+extension RealProcesses {
+    /// `redis-cli --cluster` changes a cluster that has keys.
+    @Suite struct RedisToolChanges {
+        @Test func `it adds a shard, gives it slots by weight, and removes it under load`()
+            async throws
+        {
+            try await withNodes(3, options: Migration.patientTimes) { nodes in
+                let doors = nodes.map(\.door)
+                let entry = doors[0].address
+                try await Cluster.bootstrap(Array(doors[..<2]))
+                let ports = doors[..<2].map(\.port)
+                let writers = [ClusterWriter(number: 0, through: ports)]
+                try await tool("add-node", doors[2].address, entry)
+                try await Cluster.waitUntilHealthy(doors)
+                let new = try await doors[2].id
+
+                try await tool(
+                    "rebalance", entry, "--cluster-use-empty-masters", "--cluster-weight",
+                    "\(new)=0.05")
+                #expect((398...402).contains(try await slotCount(of: doors[2])))
+                try await eventually("all nodes agree") { try await tool("check", entry) }
+                try await tool("rebalance", entry, "--cluster-weight", "\(new)=0")
+                try await tool("del-node", entry, new)
+
+                let count = await writers.stopAndCheck(through: ports)
+                #expect(try await tool("check", entry).contains("\(count) keys in 2 masters"))
+            }
+        }
+
+        @Test(arguments: 1...3)
+        func `it fixes a cluster after a script died at a step`(stepCount: Int) async throws {
+            try await withNodes(2) { nodes in
+                let (source, target) = (nodes[0].door, nodes[1].door)
+                try await Cluster.bootstrap([source, target])
+                // Slot 3300.
+                #expect(try await source.redis("set", "b", "kept") == "OK")
+                let steps = [
+                    (target, "importing", source), (source, "migrating", target),
+                    (target, "node", target),
+                ]
+                for (door, word, other) in steps.prefix(stepCount) {
+                    let reply = try await door.redis("cluster", "setslot", "3300", word, other.id)
+                    #expect(reply == "OK")
+                }
+                // And a slot has lost its owner.
+                #expect(try await source.redis("cluster", "delslots", "7") == "OK")
+                _ = try await target.get("/v1/slots?consistency=linearizable")
+
+                try await tool("fix", source.address)
+                let check = try await eventually("all nodes agree") {
+                    try await tool("check", source.address)
+                }
+                #expect(check.contains("1 keys in 2 masters"), "\(check)")
+                #expect(try await source.redisCluster("get", "b") == "kept")
+            }
+        }
+
+        @Test func `it imports the keys of a redis-server`() async throws {
+            let redis = try RedisServer(isCluster: false)
+            let source = ClusterConnections([Int(redis.port)])
+            for number in 0..<200 {
+                #expect(
+                    source.ask(["SET", "k\(number)", "\(number)", "EX", "999"], in: "") == "+OK")
+            }
+            try await withNodes(2) { nodes in
+                let door = nodes[0].door
+                try await Cluster.bootstrap(nodes.map(\.door))
+                try await tool("import", door.address, "--cluster-from", "127.0.0.1:\(redis.port)")
+                #expect(try await tool("check", door.address).contains("200 keys in 2 masters"))
+                #expect(try await door.redisCluster("get", "k7") == "7")
+                #expect(Int(try await door.redisCluster("ttl", "k7")) ?? 0 > 0)
+            }
+        }
+
+        @Test func `it creates a cluster with replicas, and adds another one`() async throws {
+            try await withNodes(7, options: Migration.patientTimes) { nodes in
+                let doors = nodes.map(\.door)
+                try await tool(
+                    ["create"] + doors[..<6].map(\.address) + ["--cluster-replicas", "1"])
+                try await Cluster.waitUntilHealthy(Array(doors[..<6]))
+                #expect(try await doors[0].redis("set", "b", "1") == "OK")
+                try await tool(
+                    "add-node", doors[6].address, doors[0].address, "--cluster-slave",
+                    "--cluster-master-id", doors[0].id)
+                try await eventually(
+                    "the new replica has the key",
+                    holds: { try await doors[6].redis("dbsize") == "1" })
+                let check = try await tool("check", doors[6].address)
+                #expect(check.components(separatedBy: "   replicates ").count == 5, "\(check)")
+            }
+        }
+
+        private func slotCount(of door: NodeDoor) async throws -> Int {
+            // This waits for the slots that the script was promised.
+            _ = try await door.redis("cluster", "nodes")
+            return try await door.get("/v1/nodes/\(door.id)").json["slot_count"].int ?? 0
+        }
+
+        @discardableResult
+        private func tool(_ arguments: String...) async throws -> String {
+            try await tool(arguments)
+        }
+
+        /// Agrees to all questions, and throws if the tool fails.
+        @discardableResult
+        private func tool(_ arguments: [String]) async throws -> String {
+            let output = try await run(
+                ["redis-cli", "--cluster"] + arguments, input: "yes\nyes\n", within: .seconds(120))
+            guard output.succeeded else { throw Loopback.Failure(description: "\(output)") }
+            return output.text
+        }
+    }
+}
