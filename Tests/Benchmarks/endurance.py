@@ -1,5 +1,6 @@
 """The measurement of Tests/Benchmarks/endurance, which checks that everything needed is installed."""
 
+import datetime
 import os
 import random
 import signal
@@ -9,12 +10,14 @@ import threading
 import time
 
 from bench import Cluster, Trouble, ask, cpu_seconds, main, report, run, wait_until
-from failovers import KEYS, SHARDS, Writer, settle, writers
+from failovers import KEYS, SHARDS, Writer, replicated, settle, writers
 from resize import measure_resize
 from steps import measure_steps
 
 # How long a stopped process stands still.
 STOP_SECONDS = 2
+# Seconds that a report to the leader, or a reply to a client, may be on its way.
+DELAY = 0.02
 # The ledger begins a new key after so many entries.
 ENTRIES_PER_KEY = 5_000
 # A gigabyte.
@@ -31,7 +34,8 @@ class Ledger(Writer):
         super().__init__(ports, key, pause=0.002, patience=0.5)
         self.key = key
         self.count = 0
-        self.kept = []
+        # When each number was acknowledged.
+        self.kept = {}
 
     def name(self, number):
         return f"{{{self.key}}}{number // ENTRIES_PER_KEY}"
@@ -42,7 +46,7 @@ class Ledger(Writer):
         self.line = f"APPEND {self.name(self.count)} {self.count};\r\n".encode()
         if not super().write():
             return False
-        self.kept.append(self.count)
+        self.kept[self.count] = time.time()
         return True
 
     def check(self, port):
@@ -68,11 +72,19 @@ def trouble(cluster, node):
     os.kill(pid, signal.SIGCONT)
 
 
+def admits(failover, when):
+    """Whether the record says that a write of this time may be lost."""
+    if failover["outcome"] != "succeeded" or failover["lost_bytes"] == 0:
+        return False
+    began, kept = (text and datetime.datetime.fromisoformat(text).timestamp()
+                   for text in (failover["began_at"], failover["writes_kept_until"]))
+    # A new leader has no report. The cluster was healthy a few seconds before.
+    start = kept or began - 2 * STOP_SECONDS
+    return start - DELAY <= when <= began + failover["fencing_ms"] / 1e3 + DELAY
+
+
 def measure_losses(arguments, directory, table, durability):
-    with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        cluster.patch("/v1/cluster/config",
-                      {"durability": durability, "sync_without_replicas": "degrade"})
-        settle(cluster)
+    with replicated(arguments, directory, durability) as cluster:
         ledgers = [Ledger(cluster.ports, key) for key in KEYS]
         for ledger in ledgers:
             ledger.start()
@@ -89,11 +101,14 @@ def measure_losses(arguments, directory, table, durability):
         lost, doubled = [], 0
         for ledger in ledgers:
             missing, twice = ledger.check(cluster.base_port)
-            lost += missing
+            lost += [ledger.kept[number] for number in missing]
             doubled += twice
         kept = sum(len(ledger.kept) for ledger in ledgers)
         what = f"{durability}, {arguments.rounds} kills and stops, {kept:,} writes"
         table.limit(f"{what}: lost", [len(lost)], "", 0 if durability == "sync" else None)
+        records = cluster.get("/v1/failovers")["failovers"]
+        untold = [when for when in lost if not any(admits(record, when) for record in records)]
+        table.limit("  lost outside of what the failover records say", [len(untold)], "", 0)
         table.limit("  doubled", [doubled], "", 0)
         table.limit("  longest wait of a client",
                     [max(ledger.longest_wait for ledger in ledgers)], " s", None)

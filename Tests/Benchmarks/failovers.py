@@ -24,7 +24,11 @@ PAUSE = 0.005
 # How long a client waits for a reply before it asks another node. That limits how exactly a stopped
 # process is measured.
 PATIENCE = 0.1
+# Milliseconds without writes: the median, and the longest.
+KILL_BARS = 200, 1_500
+STOP_BARS = 2_000, 3_000
 HANDOVERS = 50
+COUNTERS_PER_SHARD = 334
 
 
 # --- clients ----------------------------------------------------------------------------------
@@ -99,8 +103,8 @@ class Writer(threading.Thread):
 
 
 @contextlib.contextmanager
-def writers(ports, limit=20, **options):
-    threads = [Writer(ports, key, **options) for key in KEYS]
+def writers(ports, limit=20, kind=Writer, **options):
+    threads = [kind(ports, key, **options) for key in KEYS]
     for thread in threads:
         thread.start()
     wait_until(lambda: all(thread.owner for thread in threads), "the first writes", limit)
@@ -143,9 +147,19 @@ def lose(cluster, writer, ending, rest=1.0):
     return outage
 
 
-def measure_losses(arguments, directory, table, what, bars, ending=signal.SIGKILL, **settings):
-    with environment(**settings), Cluster(arguments.program, directory, SHARDS, 1) as cluster:
+@contextlib.contextmanager
+def replicated(arguments, directory, durability="async"):
+    """Three healthy shards of two nodes."""
+    with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
+        cluster.patch("/v1/cluster/config",
+                      {"durability": durability, "sync_without_replicas": "degrade"})
         settle(cluster)
+        yield cluster
+
+
+def measure_losses(arguments, directory, table, what, bars, ending=signal.SIGKILL,
+                   durability="async", **settings):
+    with environment(**settings), replicated(arguments, directory, durability) as cluster:
         outages = []
         with writers(cluster.ports) as threads:
             for turn in range(arguments.rounds):
@@ -154,9 +168,38 @@ def measure_losses(arguments, directory, table, what, bars, ending=signal.SIGKIL
         show(table, what, outages, *bars)
 
 
-def measure_leader(arguments, directory, table):
-    with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        settle(cluster)
+def measure_stalls(arguments, directory, table):
+    """How long writes in `sync` wait for a replica that is gone."""
+    stalls = {signal.SIGKILL: [], signal.SIGSTOP: []}
+    with replicated(arguments, directory, "sync") as cluster:
+        with writers(cluster.ports, patience=10) as threads:
+            for turn in range(arguments.rounds):
+                for ending, found in stalls.items():
+                    found.append(lose_replica(cluster, threads[turn % SHARDS], ending))
+                    settle(cluster)
+    show(table, "sync, replica killed", stalls[signal.SIGKILL], None, 300)
+    show(table, "sync, replica stopped", stalls[signal.SIGSTOP], None, 1_500)
+
+
+def lose_replica(cluster, writer, ending):
+    """The longest wait of `writer` in milliseconds when the replica of its shard gets the signal."""
+    node = cluster.ports.index(replicas(cluster.ports)[writer.owner])
+    pid = cluster.pids()[node]
+    writer.longest_wait = 0
+    with contextlib.ExitStack() as stack:
+        if ending == signal.SIGSTOP:
+            os.kill(pid, ending)
+            stack.callback(os.kill, pid, signal.SIGCONT)
+        else:
+            cluster.end([node], ending)
+            stack.callback(cluster.start_again, node)
+        count = writer.writes
+        wait_until(lambda: writer.writes > count + 10, "writes without the replica")
+        return writer.longest_wait * 1e3
+
+
+def measure_leader(arguments, directory, table, what, durability="async"):
+    with replicated(arguments, directory, durability) as cluster:
         outages = []
         with writers(cluster.ports) as threads:
             for _ in range(arguments.rounds):
@@ -174,7 +217,16 @@ def measure_leader(arguments, directory, table):
                 for node in nodes:
                     cluster.start_again(node)
                 settle(cluster)
-        show(table, "leader and primary killed", outages, None, 3_000)
+        show(table, what, outages, None, 3_000)
+
+
+def measure_failures(arguments, directory, table, what, durability):
+    """Each kind of failure, in other circumstances."""
+    for word, bars, ending in (("killed", KILL_BARS, signal.SIGKILL),
+                               ("stopped", STOP_BARS, signal.SIGSTOP)):
+        measure_losses(arguments, directory, table, f"{what}, primary {word}", bars, ending,
+                       durability)
+    measure_leader(arguments, directory, table, f"{what}, leader and primary killed", durability)
 
 
 def show(table, what, outages, middle_bar, worst_bar):
@@ -217,11 +269,31 @@ def replicas(ports):
     return primaries
 
 
-def measure_handovers(arguments, directory, table):
-    with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        settle(cluster)
+class Counters(Writer):
+    """Increments the counters of one slot in turn."""
+
+    def __init__(self, ports, key):
+        super().__init__(ports, key, pause=0.001, patience=10)
+        self.names = [f"{{{key}}}{number}" for number in range(COUNTERS_PER_SHARD)]
+        self.counts = [0] * COUNTERS_PER_SHARD
+
+    def write(self):
+        place = self.writes % COUNTERS_PER_SHARD
+        self.line = f"INCR {self.names[place]}\r\n".encode()
+        is_done = super().write()
+        self.counts[place] += is_done
+        return is_done
+
+    def wrong_increments(self):
+        values = run("redis-cli", "-p", self.owner, "MGET", *self.names).splitlines()
+        return sum(abs(int(value or 0) - count)
+                   for value, count in zip(values, self.counts, strict=True))
+
+
+def measure_handovers(arguments, directory, table, durability):
+    with replicated(arguments, directory, durability) as cluster:
         waits = []
-        with writers(cluster.ports, command="INCR {}", pause=0.001, patience=10) as threads:
+        with writers(cluster.ports, kind=Counters) as threads:
             for turn in range(HANDOVERS):
                 writer = threads[turn % SHARDS]
                 settle(cluster)
@@ -235,12 +307,9 @@ def measure_handovers(arguments, directory, table):
         refusals = {text for thread in threads for text in thread.refusals}
         for text in refusals:
             report(f"handovers: refused: {text}")
-        lost = 0
-        for thread, key in zip(threads, KEYS):
-            count = int(run("redis-cli", "-c", "-p", cluster.base_port, "GET", key))
-            lost += abs(count - thread.writes)
-        table.limit(f"{HANDOVERS} handovers: longest wait, p50", [statistics.median(waits)],
-                    " ms", 15)
+        lost = sum(thread.wrong_increments() for thread in threads)
+        table.limit(f"{durability}, {HANDOVERS} handovers: longest wait, p50",
+                    [statistics.median(waits)], " ms", 15)
         table.limit("  the longest", [max(waits)], " ms", None)
         table.limit("  increments lost or doubled", [lost], "", 0)
         table.limit("  errors beyond redirects", [len(refusals)], "", 0)
@@ -381,25 +450,29 @@ def compare_durability(rounds, table, cluster):
 
 def measure(arguments, table, directory):
     parts = arguments.parts or [
-        "killed", "busy", "unwitnessed", "stopped", "leader", "handovers", "redis", "rates"]
-    bars = 200, 1_500
+        "killed", "busy", "unwitnessed", "stopped", "leader", "sync", "stalls", "handovers",
+        "redis", "rates"]
     if "killed" in parts:
-        measure_losses(arguments, directory, table, "primary killed", bars)
+        measure_losses(arguments, directory, table, "primary killed", KILL_BARS)
     if "busy" in parts:
         with busy_loops():
-            measure_losses(arguments, directory, table, "the same, busy machine", bars)
+            measure_failures(arguments, directory, table, "busy machine", "async")
     if "unwitnessed" in parts:
         measure_losses(arguments, directory, table, "primary killed, no witness", (2_000, None),
                        EMBER_WITNESS="no")
     if "stopped" in parts:
-        measure_losses(arguments, directory, table, "primary stopped", (2_000, 3_000),
-                       signal.SIGSTOP)
+        measure_losses(arguments, directory, table, "primary stopped", STOP_BARS, signal.SIGSTOP)
     if "cut" in parts:
         measure_cuts(arguments, directory, table, KEYS)
     if "leader" in parts:
-        measure_leader(arguments, directory, table)
+        measure_leader(arguments, directory, table, "leader and primary killed")
+    if "sync" in parts:
+        measure_failures(arguments, directory, table, "sync", "sync")
+    if "stalls" in parts:
+        measure_stalls(arguments, directory, table)
     if "handovers" in parts:
-        measure_handovers(arguments, directory, table)
+        for durability in ("async", "sync"):
+            measure_handovers(arguments, directory, table, durability)
     if "redis" in parts:
         measure_redis(arguments, directory, table)
     if "rates" in parts:
