@@ -87,8 +87,10 @@ struct FailoverPlan: Equatable, Sendable {
             return
         }
         let chosen = InSyncMember(node: best.node, boot: successor.process.boot)
+        // A member that names a history which the successor does not know needs a new copy.
         let others = judged.filter {
             $0.node != best.node && $0.isWhole && $0.offset <= best.offset
+                && $0.history <= best.history
         }
         let former = situation.formerMember(upTo: best.offset)
         let listed = others.map { situation.member($0.answer, behind: successor) }
@@ -127,6 +129,9 @@ private struct Judged {
     let node: NodeID
     let answer: FailoverPlan.Answer?
     let verdict: FailoverCandidate.Verdict
+    /// The history in which its data ends. A replica names the history of its primary as soon as it
+    /// follows, also before it has reached the fork.
+    private let reachedHistory: Revision
     private let isFormerPrimary: Bool
     /// By the operator's rule, then whether it stands in the last primary's zone, where there is
     /// room for a primary. The lowest comes first.
@@ -135,6 +140,7 @@ private struct Judged {
     init(_ node: NodeID, _ situation: FailoverPlan.Situation) {
         self.node = node
         answer = situation.answers[node]
+        reachedHistory = answer?.report.position.map(situation.history(reachedAt:)) ?? 0
         isFormerPrimary = node == situation.shard.primary
         let (own, former) = (situation.nodes[node], situation.nodes[situation.shard.primary])
         preference = ((own?.promotion ?? .neutral).rank, own?.zone == former?.zone ? 0 : 1)
@@ -172,11 +178,13 @@ private struct Judged {
     var isAvailable: Bool { answer != nil && verdict != .notNamed && verdict != .forbidden }
 
     /// Data of a newer history is better than more data of an older one.
+    private var rank: (Int, Revision, UInt64, Revision) {
+        (answer?.report.isComplete == true ? 1 : 0, reachedHistory, offset, history)
+    }
+
     func precedes(_ other: Judged) -> Bool {
         if isFit != other.isFit { return isFit }
-        let own = (answer?.report.isComplete == true ? 1 : 0, history, offset)
-        let others = (other.answer?.report.isComplete == true ? 1 : 0, other.history, other.offset)
-        if own != others { return (own > others) != Mutant.leastDataWins.isPlanted }
+        if rank != other.rank { return (rank > other.rank) != Mutant.leastDataWins.isPlanted }
         // Nothing changes for clients when the old primary goes on.
         if isFormerPrimary || other.isFormerPrimary { return isFormerPrimary }
         return preference == other.preference ? node < other.node : preference < other.preference
@@ -184,6 +192,12 @@ private struct Judged {
 }
 
 extension FailoverPlan.Situation {
+    fileprivate func history(reachedAt position: StreamPosition) -> Revision {
+        guard let fork, position.history == shard.primarySince, position.offset < fork.offset
+        else { return position.history }
+        return fork.history
+    }
+
     /// The nodes that the shard waits for although some member could lead it.
     fileprivate func awaited(by judged: [Judged]) -> [NodeID] {
         let isGivenUp = mustHaveAll ? mode == .unsafe : isLate || isRequested

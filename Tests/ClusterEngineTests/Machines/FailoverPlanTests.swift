@@ -271,6 +271,14 @@ import WireCodec
         #expect(boots(kept) == [2, 1])
     }
 
+    @Test func `more data from before the fork beats the name of the new history`() {
+        let answers = [answer(2, 60), answer(3, 100, history: 10)]
+        let fork = StreamPosition(history: 10, offset: 100)
+        #expect(plan(answers, fork: fork).inSync.map(\.node) == [Self.node(3)])
+        let lagging = plan(answers, mode: .unsafe, fork: fork, leastOffset: 500)
+        #expect(lagging.successor?.process.id == Self.node(3))
+    }
+
     // MARK: The controller
 
     private func view(
