@@ -74,8 +74,8 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
     public var weights: [ShardWeightDocument]?
     /// Nothing moves while no shard is further from its share than this.
     public var threshold_percent: Int?
-    /// Exactly these moves, as a dry run has shown them. Goes with `based_on_revision`, and with none
-    /// of the fields above.
+    /// Exactly these moves, as a dry run has shown them. Goes with `based_on_revision`, and with
+    /// none of the fields above.
     public var plan: [PlanStepDocument]?
     public var based_on_revision: UInt64?
     public var options: MigrationOptionsDocument?

@@ -114,9 +114,8 @@ extension ClusterState {
         for record in migrations {
             precondition(jobs[record.id] != nil, "migration \(record.id) has no job")
         }
-        for estimate in failoverEstimates {
-            precondition(failovers[estimate.id] != nil, "estimate \(estimate.id) has no failover")
-        }
+        precondition(
+            failoverEstimates.count <= Self.failoverLimit, "\(failoverEstimates.count) estimates")
         for process in processes {
             precondition(nodes[process.id] != nil, "process \(process.boot) has no node")
         }

@@ -125,7 +125,7 @@ package final class StepwiseMoves: Sendable {
     /// All that are open for one node.
     private func nextPromises() -> (SlotSet, NodeID)? {
         state.withLock { state in
-            precondition(state.isMoving, "two tasks keep the promises")
+            precondition(state.isMoving, "promises are kept by a task that has ended")
             guard let node = state.promises.first?.value else {
                 state.isMoving = false
                 return nil

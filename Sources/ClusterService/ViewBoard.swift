@@ -171,7 +171,8 @@ package final class ViewBoard: Sendable {
         } else if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots {
             var state = view.state
             state.pausedSlots = OrderedTable()
-            publish(RoutingSnapshot(state: state, selfID: view.selfID, member: view.raft.selfID))
+            let open = RoutingSnapshot(state: state, selfID: view.selfID, member: view.raft.selfID)
+            publish(open.holding(SlotSet(), claiming: routing.claimed))
         }
         state.withLock { state in
             state.view = view

@@ -203,8 +203,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         do throws(LinkEnd) {
             if primary?.id == id {
                 let givenUp = primary?.givenUp ?? 0
+                defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
                 try primary?.receive(bytes, into: store, at: now)
-                totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp
                 if primary?.phase == .following { failures = 0 }
                 current = primary?.current ?? current
                 primaryOffset = primary?.primaryOffset ?? primaryOffset

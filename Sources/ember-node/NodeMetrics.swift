@@ -141,7 +141,9 @@ extension Node {
         page.counter(
             "ember_migration_slots_total", "Slots that this node has handed to other shards.",
             figures.slotCount)
-        page.counter("ember_migration_keys_total", "Keys of these slots.", figures.keyCount)
+        page.counter(
+            "ember_migration_keys_total", "Keys that this node has handed to other shards.",
+            figures.keyCount)
         page.counter(
             "ember_migration_bytes_total", "Bytes that this node has sent to other shards.",
             figures.byteCount)

@@ -182,7 +182,7 @@ def measure_stalls(arguments, directory, table):
 
 
 def lose_replica(cluster, writer, ending):
-    """The longest wait of `writer` in milliseconds when the replica of its shard gets the signal."""
+    """The longest wait of `writer` in milliseconds when its shard's replica gets the signal."""
     node = cluster.ports.index(replicas(cluster.ports)[writer.owner])
     pid = cluster.pids()[node]
     writer.longest_wait = 0

@@ -36,7 +36,7 @@ import Testing
                 return true
             }
             let paths = try Self.consistentReads()
-            #expect(paths.contains("/v1/topology") && paths.count == 20, "\(paths)")
+            #expect(paths.contains("/v1/topology") && paths.count == 21, "\(paths)")
             for path in paths {
                 #expect(isReady(path), "\(path)")
                 #expect(isReady(path, "consistency=local"), "\(path)")

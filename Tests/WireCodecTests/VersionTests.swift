@@ -83,7 +83,7 @@ import WireSpecimens
         state.settings = ClusterSettings()
         (state.pauses, state.skippedFailovers) = (OrderedTable(), OrderedTable())
         (state.pausedSlots, state.migrations) = (OrderedTable(), OrderedTable())
-        state.outages = OrderedTable()
+        (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
         var writer = WireWriter(appendingTo: state.wireBytes.dropLast())
         writer.varint(2)
         for tag in [99, 200] as [UInt8] {

@@ -96,7 +96,6 @@ struct LeadershipTransfers: Sendable {
     }
 
     private mutating func wake(_ id: UInt64) {
-        precondition(transfers[id] != nil, "transfer \(id) has ended")
         transfers[id]?.stage = .waiting(until: .zero)
         woken.append(id)
     }

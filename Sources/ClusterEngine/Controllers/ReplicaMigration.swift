@@ -65,7 +65,7 @@ struct ReplicaMigration: Sendable {
         guard let spare = spares.min(by: { $0.rank(besides: zone) < $1.rank(besides: zone) }) else {
             return nil
         }
-        precondition(spare.readyCount > barrier, "a shard gives away a replica that it must keep")
+        precondition(nodes[spare.node]?.shard != target.id, "\(target.id) has a replica already")
         nextMove = now.advanced(by: patience)
         return Move(node: spare.node, target: target.id, epoch: target.epoch)
     }

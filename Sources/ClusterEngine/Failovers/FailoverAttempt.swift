@@ -46,7 +46,7 @@ struct FailoverAttempt: Identifiable, Sendable {
         let end = trail.expectedEnd(at: min(fencedAt ?? since, view.leaseEnd))
         return FailoverEstimate(
             silenceMilliseconds: UInt64(max(0, trail.last.duration(to: since).wholeMilliseconds)),
-            lostBytes: end - min(end, position.offset),
+            lostBytes: min(end - min(end, position.offset), UInt64(WireLimit.peerCounter)),
             keptUntil: trail.lastTime(within: position.offset).map {
                 beganAt - $0.duration(to: since).wholeMilliseconds
             })
@@ -73,7 +73,8 @@ struct FailoverAttempt: Identifiable, Sendable {
     /// Stops the process if the attempt contradicts itself.
     func checkInvariants() {
         let isCollecting = if case .collecting = phase { true } else { false }
-        precondition(isCollecting == (fencedAt != nil), "\(id) is \(phase), and its fence is not")
+        precondition(
+            isCollecting == (fencedAt != nil), "\(id) is \(phase), fenced at \(fencedAt as Any)")
         precondition(fencedAt ?? since >= since, "\(id) was fenced before the attempt")
         precondition(!isProposed || isCollecting, "\(id) gets a successor while it is \(phase)")
         precondition((job != nil) == (cause == .requested), "the job does not fit \(cause)")

@@ -12,6 +12,8 @@ struct StreamTrail: Hashable, Sendable {
     private static let markCount = 10
     /// More bytes than a primary takes during one lease. Its reports may be wrong.
     private static let growthLimit = 1e12
+    /// Over a shorter time, one large write would look like a high rate.
+    private static let rateTimeMin = Duration.milliseconds(400)
 
     /// Oldest first.
     private var marks: [Mark] = []
@@ -42,7 +44,9 @@ struct StreamTrail: Hashable, Sendable {
 
     /// The end of the stream at a later time, if it grows as it did before the last report.
     func expectedEnd(at time: Instant) -> UInt64 {
-        guard time > last, let mark = marks.last(where: { $0.at < last }), mark.offset < end
+        guard time > last,
+            let mark = marks.last(where: { $0.at.advanced(by: Self.rateTimeMin) <= last }),
+            mark.offset < end
         else { return end }
         let growth =
             Double(end - mark.offset) * (last.duration(to: time) / mark.at.duration(to: last))

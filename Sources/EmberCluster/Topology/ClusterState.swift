@@ -38,7 +38,8 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
     /// The latest failovers that did not happen, by the index of their entries.
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()
-    /// For those of ``failovers`` that have one. No decision depends on them.
+    /// For those of ``failovers`` that have one. No decision depends on them: a node that ran an
+    /// older version at the time of a failover lacks its estimate.
     public package(set) var failoverEstimates: OrderedTable<FailoverEstimate> = OrderedTable()
     /// Shards whose primary does not do its work.
     public package(set) var outages: OrderedTable<Outage> = OrderedTable()

@@ -106,8 +106,9 @@ extension ControlHandlers {
         -> HTTPResponse
     {
         _ = try request.query("consistency")
-        let plan = try migrationJob(try jobID(in: request), reading).plan
-        return try reply(MigrationSlotListDocument(plan, in: reading.view.state), from: reading)
+        let (job, plan) = try migrationJob(try jobID(in: request), reading)
+        return try reply(
+            MigrationSlotListDocument(of: job.id, plan, in: reading.view.state), from: reading)
     }
 
     /// Changes its rate, its priority, or when its slots change hands.

@@ -73,8 +73,9 @@ extension SlotMoveDocument {
 }
 
 extension MigrationSlotListDocument {
-    init(_ plan: MigrationPlan, in state: ClusterState) {
-        let paused = state.pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
+    init(of job: JobID, _ plan: MigrationPlan, in state: ClusterState) {
+        let paused = state.pausedSlots.filter { $0.job == job }
+            .reduce(SlotSet()) { $0.union($1.move.slots) }
         let ranges = plan.moves.flatMap { move in
             let rest = state.remaining(of: move)
             let parts: [(MigrationSlotsDocument.State, SlotSet)] = [

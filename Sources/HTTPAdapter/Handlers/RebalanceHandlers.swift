@@ -37,7 +37,8 @@ extension ControlHandlers {
             throw Problem(fault: "must be that of the dry run", at: "/based_on_revision")
         }
         let slots = try steps.slotsByTarget
-        return try await migrate(request, .all, order.options, basedOn: revision) {
+        let all = slots.values.reduce(SlotSet()) { $0.union($1) }
+        return try await migrate(request, all, order.options, basedOn: revision) {
             (view) throws(ClusterError) in try ClusterService.moves(of: slots, in: view.state)
         }
     }

@@ -83,8 +83,11 @@ extension StorePartition {
             for index in lookups.indices {
                 lookups[index].entry = lookups[index].bucket?.likelyEntry(for: lookups[index].hash)
             }
-            // The compiler would drop a read whose result is not stored.
-            for index in lookups.indices { lookups[index].hash = lookups[index].entry?.hash ?? 0 }
+            // Head and key may lie in two cache lines. The compiler would drop a read whose result
+            // is not stored.
+            for index in lookups.indices {
+                lookups[index].hash = UInt32(lookups[index].entry?.key.last ?? 0)
+            }
         }
     }
 }

@@ -10,8 +10,8 @@ import SlotMigration
 /// Watches slots that change hands. ``KeyChecker`` follows their keys.
 ///
 /// M2: the next primary of a target has the moved keys, if a node that had to keep them could be
-/// chosen. M7: a primary has arriving keys only while a link brings them. M8: slots move only between
-/// the primaries that have copied them. M9: a target sends no client back to the source.
+/// chosen. M7: a primary has arriving keys only while a link brings them. M8: slots move only
+/// between the primaries that have copied them. M9: a target sends no client back to the source.
 final class MoveChecker: Checker {
     /// A target has asked the log for slots.
     private struct Claim: Identifiable {

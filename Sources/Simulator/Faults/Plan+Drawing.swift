@@ -248,8 +248,8 @@ extension Plan {
         schedule = Schedule(schedule.faults + faults)
     }
 
-    /// Ends each of the parties once at each of the steps. Each ambush finds a migration, because one
-    /// begins every 600 ms.
+    /// Ends each of the parties once at each of the steps. Each ambush finds a migration, because
+    /// one begins every 600 ms.
     mutating func addAmbushes(
         on parties: [MoveParty], at steps: [MoveStep], _ random: inout SplitMix64
     ) {

@@ -79,7 +79,7 @@ final class FailoverMetrics: Sendable {
             totals.lostBytes)
         page.counter(
             "ember_failover_estimated_lost_bytes_total",
-            "The same, with what old primaries may have taken after their last report.",
+            "Bytes of the stream that new primaries lack if clients wrote at their last rate.",
             totals.estimatedLostBytes)
         page.family(
             "ember_failover_phase_duration_seconds", .histogram,

@@ -9,6 +9,8 @@ final class MetricsCollector: Sendable {
     let http = HTTPMetrics()
     private let failovers = FailoverMetrics()
     private let operations = OperationMetrics()
+    /// These two count from view to view. An older view after a newer one would count twice.
+    private let counting = Mutex(())
     private let sources = Mutex<[MetricsSource]>([])
 
     func add(_ more: [MetricsSource]) {
@@ -20,8 +22,11 @@ final class MetricsCollector: Sendable {
         page.family("ember_build_info", .gauge, "The program that runs; always 1.")
         page.sample(["version": about.version, "commit": about.commit ?? "", "api": "v1"], 1)
         ClusterMetrics.write(service, to: &page)
-        failovers.write(service.view, at: service.wallMilliseconds(), to: &page)
-        operations.write(service.view.state, at: service.wallMilliseconds(), to: &page)
+        counting.withLock { _ in
+            let (view, now) = (service.view, service.wallMilliseconds())
+            failovers.write(view, at: now, to: &page)
+            operations.write(view.state, at: now, to: &page)
+        }
         http.write(to: &page)
         for source in sources.withLock({ $0 }) { source(&page) }
         ProcessMetrics.write(to: &page)
