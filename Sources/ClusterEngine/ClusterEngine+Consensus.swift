@@ -93,8 +93,9 @@ extension ClusterEngine {
         // A repeat has the outcome of the entry that made the change.
         let maker =
             command.stamp.flatMap { state.proposals.record(of: $0)?.index } ?? entry.index.rawValue
-        if outcome != .unchanged, maker == entry.index.rawValue, !history.contains(entry.index) {
-            note(.applied(command.change, outcome, index: entry.index))
+        if outcome != .unchanged, maker == entry.index.rawValue {
+            let event = history.contains(entry.index) ? EngineEvent.replayed : EngineEvent.applied
+            note(event(command.change, outcome, entry.index))
         }
         if case .admitNode(let admission) = command.action, outcome == .changed {
             noteMixedHosts(admission)

@@ -78,6 +78,8 @@ package enum EngineEvent: Equatable, Sendable {
     case replicaMigrates(NodeID, to: ShardID)
     case leaveFinished
     case applied(ClusterCommand, ApplyOutcome, index: LogIndex)
+    /// The same for an entry that is no news: it was in the log before this process began.
+    case replayed(ClusterCommand, ApplyOutcome, index: LogIndex)
     /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
     case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
     case joined(ClusterID)

@@ -1,7 +1,7 @@
 import RaftConsensus
 
 /// Entries that were committed before this process, or this membership, had its first leader. They
-/// are not news, so no event is emitted for them.
+/// are not news, so operators are not told of them.
 struct LogHistory: Sendable {
     private var last: LogIndex
     private var hasMetLeader = false

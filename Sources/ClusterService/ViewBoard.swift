@@ -171,7 +171,9 @@ package final class ViewBoard: Sendable {
         } else if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots {
             var state = view.state
             state.pausedSlots = OrderedTable()
-            let open = RoutingSnapshot(state: state, selfID: view.selfID, member: view.raft.selfID)
+            let open = RoutingSnapshot(
+                state: state, selfID: view.selfID, member: view.raft.selfID,
+                number: routing.owned.number)
             publish(open.holding(SlotSet(), claiming: routing.claimed))
         }
         state.withLock { state in

@@ -61,6 +61,7 @@ struct EventLog {
         case .handingOver(let node):
             log.notice("handing leadership on", metadata: member(node))
         case .leaveFinished: log.debug("farewell told")
+        case .replayed: break
         case .applied(let command, let outcome, let index):
             log.info(
                 "applied",

@@ -3,6 +3,7 @@ package import DataPath
 package import DurableLog
 package import EmberCluster
 package import GossipProtocol
+import RaftConsensus
 package import ShardReplication
 package import WireCodec
 
@@ -95,4 +96,14 @@ package func standardCheckers() -> [any Checker] {
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         StandstillChecker(), MoveChecker(),
     ]
+}
+
+extension EngineEffect {
+    /// The entry that has changed a node's state. After a restart of everything, all nodes may find
+    /// an entry in their logs that none of them has applied before.
+    var change: (command: ClusterCommand, index: LogIndex)? {
+        if case .log(.applied(let command, .changed, let index)) = self { return (command, index) }
+        if case .log(.replayed(let command, .changed, let index)) = self { return (command, index) }
+        return nil
+    }
 }

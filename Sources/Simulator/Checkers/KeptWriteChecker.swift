@@ -40,7 +40,7 @@ final class KeptWriteChecker: Checker {
 
     func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
-            case .log(.applied(let command, .changed, let index)) = effect,
+            let (command, index) = effect.change,
             let state = node.process?.engine.state, seenEntries.insert(index).inserted
         else { return }
         switch command {

@@ -209,7 +209,7 @@ final class KeyChecker: Checker {
 
     func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
-            case .log(.applied(let command, .changed, let index)) = effect,
+            let (command, index) = effect.change,
             seenEntries.insert(index.rawValue).inserted
         else { return }
         switch command {

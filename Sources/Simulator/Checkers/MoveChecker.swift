@@ -52,7 +52,7 @@ final class MoveChecker: Checker {
     // MARK: The log
 
     func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard world.hasMigrations, case .log(.applied(let command, .changed, let index)) = effect,
+        guard world.hasMigrations, let (command, index) = effect.change,
             seenEntries.insert(index).inserted
         else { return }
         switch command {
