@@ -168,7 +168,7 @@ import WireCodec
         #expect(record.account.lostBytes == nil)
         #expect(record.knownLostBytes == 200)
         let estimate = try #require(cluster.state(1)?.failoverEstimates[record.id])
-        #expect((200...1_000).contains(estimate.lostBytes))
+        #expect((200...1_000).contains(estimate.lostBytes ?? 0))
         #expect((1_500...1_600).contains(estimate.silenceMilliseconds))
         #expect(record.account.candidates.last?.node == cluster.node(0))
     }

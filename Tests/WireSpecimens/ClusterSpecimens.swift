@@ -374,7 +374,7 @@ extension Draw {
 
     private mutating func estimate() -> FailoverEstimate {
         FailoverEstimate(
-            id: counter(), silenceMilliseconds: counter(), lostBytes: counter(),
+            id: counter(), silenceMilliseconds: counter(), lostBytes: optional { $0.counter() },
             keptUntil: optional { $0.time() })
     }
 

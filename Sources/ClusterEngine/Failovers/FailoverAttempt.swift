@@ -43,10 +43,11 @@ struct FailoverAttempt: Identifiable, Sendable {
         guard let trail = view.trail, successor.report.isComplete,
             let position = successor.report.position, position.history == primarySince
         else { return nil }
-        let end = trail.expectedEnd(at: min(fencedAt ?? since, view.leaseEnd))
+        let end = min(fencedAt ?? since, view.leaseEnd)
+        let loss = trail.expectedLoss(behind: position.offset, at: end)
         return FailoverEstimate(
             silenceMilliseconds: UInt64(max(0, trail.last.duration(to: since).wholeMilliseconds)),
-            lostBytes: min(end - min(end, position.offset), UInt64(WireLimit.peerCounter)),
+            lostBytes: loss.map { min($0, UInt64(WireLimit.peerCounter)) },
             keptUntil: trail.lastTime(within: position.offset).map {
                 beganAt - $0.duration(to: since).wholeMilliseconds
             })

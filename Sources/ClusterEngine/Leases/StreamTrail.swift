@@ -42,15 +42,19 @@ struct StreamTrail: Hashable, Sendable {
         end <= offset ? last : marks.last { $0.offset <= offset }?.at
     }
 
-    /// The end of the stream at a later time, if it grows as it did before the last report.
-    func expectedEnd(at time: Instant) -> UInt64 {
-        guard time > last,
-            let mark = marks.last(where: { $0.at.advanced(by: Self.rateTimeMin) <= last }),
-            mark.offset < end
-        else { return end }
-        let growth =
-            Double(end - mark.offset) * (last.duration(to: time) / mark.at.duration(to: last))
-        return end + UInt64(min(growth, Self.growthLimit))
+    /// Bytes that data up to `offset` lacks, if the stream has grown at its last rate until `time`.
+    /// Nil if that data alone is more than twice this growth: then the rate says nothing.
+    func expectedLoss(behind offset: UInt64, at time: Instant) -> UInt64? {
+        let growth = growth(until: time)
+        guard offset <= end + 2 * growth else { return nil }
+        return end + growth - min(end + growth, offset)
+    }
+
+    private func growth(until time: Instant) -> UInt64 {
+        let mark = marks.last { $0.at.advanced(by: Self.rateTimeMin) <= last }
+        guard let mark, mark.offset < end, time > last else { return 0 }
+        let share = last.duration(to: time) / mark.at.duration(to: last)
+        return UInt64(min(Double(end - mark.offset) * share, Self.growthLimit))
     }
 
     func checkInvariants() {

@@ -6,14 +6,15 @@ public struct FailoverEstimate: Identifiable, Hashable, Sendable {
     /// From the last report until the failover began.
     public let silenceMilliseconds: UInt64
     /// Bytes that the successor lacks, if clients went on at their last rate for as long as the old
-    /// primary could serve.
-    public let lostBytes: UInt64
+    /// primary could serve. Nil if the successor's data shows that they have become much faster.
+    public let lostBytes: UInt64?
     /// When the leader got the last report whose writes the successor has, in milliseconds since
     /// 1970. Nil if the successor is behind all reports that the leader remembers.
     public let keptUntil: Int64?
 
-    public init(id: Revision = 0, silenceMilliseconds: UInt64, lostBytes: UInt64, keptUntil: Int64?)
-    {
+    public init(
+        id: Revision = 0, silenceMilliseconds: UInt64, lostBytes: UInt64?, keptUntil: Int64?
+    ) {
         self.id = id
         self.silenceMilliseconds = silenceMilliseconds
         self.lostBytes = lostBytes
@@ -24,6 +25,6 @@ public struct FailoverEstimate: Identifiable, Hashable, Sendable {
 extension FailoverRecord {
     /// The best guess of the lost bytes; nil if nothing is known about them.
     public func estimatedLostBytes(by estimate: FailoverEstimate?) -> UInt64? {
-        account.lostBytes ?? estimate.map { max($0.lostBytes, knownLostBytes) }
+        account.lostBytes ?? estimate?.lostBytes.map { max($0, knownLostBytes) }
     }
 }

@@ -7,7 +7,7 @@ package import EmberCluster
 // FailoverOrder      shard, optional successor, u8 mode
 // Failover           shard, varint primary since, process, list of in-sync members, account; then
 //                    the estimate, if there is one
-// FailoverEstimate   varint id, varint silence, varint lost bytes, optional signed varint time
+// FailoverEstimate   varint id, varint silence, optional varint lost bytes, optional signed time
 // FailoverRecord     varint id, shard, former primary, primary, account; then 1 if acknowledged
 
 extension StreamPosition: WireCodable {
@@ -98,7 +98,7 @@ extension FailoverEstimate: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.varint(id)
         writer.varint(silenceMilliseconds)
-        writer.varint(lostBytes)
+        writer.optionalCounter(lostBytes)
         writer.bool(keptUntil != nil)
         if let keptUntil { writer.signedVarint(keptUntil) }
     }
@@ -106,7 +106,7 @@ extension FailoverEstimate: WireCodable {
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
             id: try reader.counter("failover"), silenceMilliseconds: try reader.counter("silence"),
-            lostBytes: try reader.counter("lost bytes"),
+            lostBytes: try reader.optionalCounter("lost bytes"),
             keptUntil: try reader.bool("kept until") ? reader.signedVarint("kept until") : nil)
     }
 }

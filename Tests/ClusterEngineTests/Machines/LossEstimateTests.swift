@@ -17,8 +17,12 @@ import Testing
     }
 
     @Test func `a silent primary is taken to write at its last rate`() {
-        #expect(trail.expectedEnd(at: at(21_500)) == 21_500)
-        #expect(trail.expectedEnd(at: at(19_000)) == 20_000)
+        #expect(trail.expectedLoss(behind: 20_300, at: at(21_500)) == 1_200)
+        #expect(trail.expectedLoss(behind: 20_300, at: at(20_250)) == 0)
+    }
+
+    @Test func `a burst after the last report has no estimate`() {
+        #expect(trail.expectedLoss(behind: 900_000, at: at(20_250)) == nil)
     }
 
     @Test func `writes are kept until the last report that the successor has reached`() {
