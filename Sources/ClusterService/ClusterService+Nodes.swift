@@ -35,6 +35,21 @@ extension ClusterService {
         try await commit(.removeNode(id).expecting(condition))
     }
 
+    /// `CLUSTER FORGET`: as ``removeNode(_:expecting:)``, but a primary without slots first hands
+    /// its shard to a replica. `redis-cli --cluster del-node` finds the replicas another primary
+    /// only after it has begun to forget theirs.
+    package func forgetNode(_ id: NodeID, createdBy author: String) async throws(ClusterError) {
+        let state = try await settledState()
+        if let shard = state.shards.first(where: { $0.primary == id }), shard.hasOtherInSync,
+            state.slots.slots(of: shard.id).isEmpty
+        {
+            let order = FailoverOrder(shard: shard.id, mode: .graceful)
+            let job = try await startFailover(order, createdBy: author, idempotencyKey: nil)
+            _ = try await waitForEnd(of: job, within: .seconds(10))
+        }
+        try await removeNode(id)
+    }
+
     /// Cancels this node's join into another cluster. The node keeps its slots and keys.
     ///
     /// - Throws: ``ClusterError/notJoining`` when this node is not joining another cluster.

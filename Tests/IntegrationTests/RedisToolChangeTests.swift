@@ -31,6 +31,23 @@ extension RealProcesses {
             }
         }
 
+        @Test func `it removes a primary that has a replica and no slots`() async throws {
+            try await withNodes(3, options: Migration.patientTimes) { nodes in
+                let doors = nodes.map(\.door)
+                let (entry, empty) = (doors[0].address, try await doors[1].id)
+                try await Cluster.bootstrap([doors[0]])
+                try await tool("add-node", doors[1].address, entry)
+                try await tool(
+                    "add-node", doors[2].address, entry, "--cluster-slave", "--cluster-master-id",
+                    empty)
+                try await waitUntilReady(doors[2])
+                _ = try await doors[0].get("/v1/slots?consistency=linearizable")
+
+                try await tool("del-node", entry, empty)
+                #expect(try await !Cluster.members(seenFrom: doors[0]).contains(empty))
+            }
+        }
+
         @Test(arguments: 1...3)
         func `it fixes a cluster after a script died at a step`(stepCount: Int) async throws {
             try await withNodes(2) { nodes in
