@@ -9,7 +9,8 @@ extension ClusterView {
         guard case .migration(let plan) = job.kind, !job.status.isEnded else {
             return job.obstacles
         }
-        return (obstacles(of: plan) + job.obstacles).prefix(JobObstacle.countLimit).map(\.self)
+        let all = obstacles(of: plan) + job.obstacles + cutOvers(before: job.id, plan)
+        return Array(all.prefix(JobObstacle.countLimit))
     }
 
     /// The error of a failed job, or the first obstacle of a running one.
@@ -23,6 +24,25 @@ extension ClusterView {
         let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
         return Set(open.flatMap { [$0.source, $0.target] }).sorted()
             .compactMap { state.shards[$0].flatMap(obstacle) }
+    }
+
+    /// Migrations that keep a source of this one busy until their cut-over, which may be far away.
+    private func cutOvers(before id: JobID, _ plan: MigrationPlan) -> [JobObstacle] {
+        let queue = state.migrationQueue
+        guard let position = queue.firstIndex(where: { $0.job == id }) else { return [] }
+        return queue[..<position].compactMap { job, other in
+            guard !state.options(of: job, other).allowsCutOver,
+                let source = other.moves.first.flatMap({ state.shards[$0.source] }),
+                plan.moves.contains(where: {
+                    $0.source == source.id && !state.remaining(of: $0).isEmpty
+                })
+            else { return nil }
+            return JobObstacle(
+                address: state.nodes[source.primary]?.address.resp ?? "",
+                reason: .notReady(
+                    "migration \(job) goes first and waits for its cut-over; cut it over, pause "
+                        + "it, or give this one a higher priority"))
+        }
     }
 
     private func obstacle(in shard: Shard) -> JobObstacle? {

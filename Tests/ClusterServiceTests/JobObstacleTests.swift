@@ -70,4 +70,13 @@ import Testing
                 $0.health = dead
             } == nil)
     }
+
+    @Test func `a migration that goes first and waits for its cut-over is named`() throws {
+        var plan = MigrationPlan([SlotMove(slots(1, 1), from: shard(1), to: shard(2))])
+        plan.options.cutOver = .manual
+        let first = Job(
+            id: JobID(high: 0, low: 1), kind: .migration(plan), createdAt: 0, createdBy: "test")
+        let text = try #require(try trouble { $0.apply(.createJob(first)) })
+        #expect(text.contains("migration \(first.id) goes first"))
+    }
 }
