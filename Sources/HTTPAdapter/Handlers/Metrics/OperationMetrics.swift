@@ -58,11 +58,12 @@ final class OperationMetrics: Sendable {
     private func writeDurations(_ totals: Totals, to page: inout MetricsText) {
         page.family(
             "ember_operation_duration_seconds", .histogram,
-            "From the request until the end of an operation, by kind and outcome.")
+            "Operations that have ended since the first scrape, by kind and outcome.")
         for kind in OperationKind.allCases {
-            for outcome in OperationState.allCases {
-                totals.durations[kind]?[outcome]?.write(
-                    ["kind": kind.rawValue, "outcome": outcome.rawValue], to: &page)
+            // Each series begins at 0. Otherwise `increase` would miss the first operation.
+            for outcome in [OperationState.succeeded, .failed, .cancelled] {
+                let durations = totals.durations[kind]?[outcome] ?? DurationHistogram(Self.bounds)
+                durations.write(["kind": kind.rawValue, "outcome": outcome.rawValue], to: &page)
             }
         }
     }
