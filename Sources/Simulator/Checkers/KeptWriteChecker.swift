@@ -65,32 +65,37 @@ final class KeptWriteChecker: Checker {
             let lineage = replicator.store.lineage
         else { return }
         let current = Origin(shard: lineage.current.shard, since: lineage.current.since)
-        guard judged.insert(current).inserted else { return }
+        guard !judged.contains(current) else { return }
+        // A primary can die before it is judged. What its choice has lost shows only now.
+        let skipped = guards.keys.filter {
+            $0.shard == current.shard && $0.since < current.since && !judged.contains($0)
+        }
+        judged.formUnion(skipped + [current])
         let former = writes.keys.filter { $0.shard == current.shard && $0.since < current.since }
         for origin in former.sorted(by: { $0.since < $1.since }) {
             let end = lineage.former.last { $0.history.since == origin.since }?.end ?? 0
             let lost = writes[origin]?.first { $0.offset > end }
             writes[origin]?.removeAll { $0.offset > end }
-            guard let lost, let keepers = keepers(before: current, in: world),
-                let keeper = keepers.first(where: { node in
-                    !node.keyLosses.contains { $0.contains(lost.time) }
+            guard let lost, let holder = keeper(of: lost, before: current, in: world),
+                skipped.allSatisfy({
+                    $0.since <= origin.since || keeper(of: lost, before: $0, in: world) != nil
                 })
             else { continue }
             world.fail(
                 "F7",
                 "n\(node.index) leads \(current.shard) since \(current.since) without the write "
                     + "that ended at \(lost.offset) since \(origin.since); the primary has up to "
-                    + "\(end), and n\(keeper.index) had it")
+                    + "\(end), and n\(holder.index) had it")
         }
     }
 
-    /// The nodes that had every acknowledged write when the primary was chosen; nil if nobody knows
-    /// them.
-    private func keepers(before origin: Origin, in world: World) -> [SimNode]? {
-        guard let members = guards[origin], !members.isEmpty,
-            world.hasPromises || members.count == 1
+    /// A node that had to have the write when the primary was chosen, and has not lost it since.
+    private func keeper(of write: Write, before origin: Origin, in world: World) -> SimNode? {
+        guard let members = guards[origin], world.hasPromises || members.count == 1
         else { return nil }
-        return world.nodes.filter { node in node.identity.map { members.contains($0.node) } ?? false
+        return world.nodes.first { node in
+            members.contains { $0 == node.identity?.node }
+                && !node.keyLosses.contains { $0.contains(write.time) }
         }
     }
 }
