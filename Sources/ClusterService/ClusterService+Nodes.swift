@@ -35,17 +35,22 @@ extension ClusterService {
         try await commit(.removeNode(id).expecting(condition))
     }
 
-    /// `CLUSTER FORGET`: as ``removeNode(_:expecting:)``, but a primary without slots first hands
-    /// its shard to a replica. `redis-cli --cluster del-node` finds the replicas another primary
-    /// only after it has begun to forget theirs.
-    package func forgetNode(_ id: NodeID, createdBy author: String) async throws(ClusterError) {
+    /// `CLUSTER FORGET`: as ``removeNode(_:expecting:)``, but the replicas of a primary without
+    /// slots first go to the shards that have the fewest. `redis-cli --cluster del-node` does that
+    /// too, but only after it has begun to forget the primary.
+    package func forgetNode(_ id: NodeID) async throws(ClusterError) {
         let state = try await settledState()
-        if let shard = state.shards.first(where: { $0.primary == id }), shard.hasOtherInSync,
-            state.slots.slots(of: shard.id).isEmpty
+        let serving = Set(state.slots.runs.map(\.shard))
+        // The replicas may have the last keys of slots without an owner.
+        if let shard = state.shards.first(where: { $0.primary == id }),
+            !serving.contains(shard.id), state.slots.unassigned.isEmpty
         {
-            let order = FailoverOrder(shard: shard.id, mode: .graceful)
-            let job = try await startFailover(order, createdBy: author, idempotencyKey: nil)
-            _ = try await waitForEnd(of: job, within: .seconds(10))
+            for replica in shard.replicas {
+                let takers = view.state.shards.filter { serving.contains($0.id) }
+                guard let taker = takers.min(by: { $0.replicas.count < $1.replicas.count })
+                else { break }
+                try await commit(.replicate(replica, taker.id, expecting: nil))
+            }
         }
         try await removeNode(id)
     }

@@ -148,9 +148,8 @@ extension RESPConnection {
         guard id != server.board.view.selfID else {
             return reply.error("ERR I tried hard but I can't forget myself...")
         }
-        let author = "resp:\(card.address)"
         answerLater(reply: .ok) { service throws(ClusterError) in
-            try await service.forgetNode(id, createdBy: author)
+            try await service.forgetNode(id)
         }
     }
 
