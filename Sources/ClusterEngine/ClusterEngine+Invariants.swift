@@ -82,6 +82,9 @@ extension ClusterState {
         for member in members {
             precondition(nodes[member]?.shard == shard.id, "\(member) is not in \(shard.id)")
         }
+        precondition(
+            Set(shard.inSync.map(\.node)).count == shard.inSync.count,
+            "\(shard.id) has two processes of a node in sync")
         for member in shard.inSync {
             precondition(members.contains(member.node), "\(member.node) is in sync and no member")
         }
@@ -108,6 +111,7 @@ extension ClusterState {
             skippedFailovers.count <= Self.failoverLimit,
             "\(skippedFailovers.count) skipped failovers")
         precondition(jobs.count <= Self.endedJobLimit + Self.runningJobLimit, "\(jobs.count) jobs")
+        precondition(failovers.last?.id ?? 0 <= revision, "a failover is newer than \(revision)")
         for job in jobs {
             precondition(job.status.isEnded == (job.endedAt != nil), "\(job.id) has a wrong end")
         }
