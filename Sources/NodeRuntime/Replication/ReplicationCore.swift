@@ -31,7 +31,8 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
     private var toldEnd: EndedLink?
     private var timer: RepeatedTask?
     private var wokenAt = Instant.zero
-    private var isWakePlanned = false
+    /// End of the stream at the last batch; nil while no batch is planned.
+    private var batchStart: UInt64?
     private var hasStopped = false
 
     /// A client that waits until replicas have its writes.
@@ -173,14 +174,31 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
     func bytesCame() {
         let next = wokenAt.advanced(by: Self.gatheringTime)
         let now = now
-        guard next > now, !areReplicasAwaited, !migration.isMoving else { return wake() }
-        guard !isWakePlanned else { return }
-        isWakePlanned = true
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        loop.scheduleTask(in: TimeAmount(now.duration(to: next))) {
-            bound.value.isWakePlanned = false
-            bound.value.wake()
+        guard next > now, mayGather else { return wake() }
+        guard batchStart == nil else { return }
+        replicator.store.log.setPolled(true)
+        gather(from: 0, for: now.duration(to: next))
+    }
+
+    private var mayGather: Bool { !areReplicasAwaited && !migration.isMoving && !hasStopped }
+
+    private func gather(from offset: UInt64, for time: Duration) {
+        batchStart = offset
+        loop.assumeIsolated().scheduleTask(in: TimeAmount(time)) { self.sendBatch() }
+    }
+
+    /// One batch follows the other for as long as clients write. Their threads do not wake this one
+    /// meanwhile, and this one leaves the disk to them.
+    private func sendBatch() {
+        let offset = replicator.store.offset
+        guard offset != batchStart, mayGather, !replicator.replicas.isEmpty else {
+            batchStart = nil
+            replicator.store.log.setPolled(false)
+            return wake()
         }
+        for link in replicator.replicas { pump(link.id) }
+        carryOutEffects()
+        gather(from: offset, for: Self.gatheringTime)
     }
 
     private var areReplicasAwaited: Bool {
@@ -215,14 +233,18 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
         followDisk()
         replicator.diskHasMore(at: now)
         if let primary = replicator.primary { pump(primary.id) }
+        carryOutEffects()
+        answerComparison()
+        answerSettling()
+    }
+
+    private func carryOutEffects() {
         var effects = replicator.takeEffects()
         while !effects.isEmpty {
             for effect in effects { carryOut(effect) }
             effects = replicator.takeEffects()
         }
         tellEnd()
-        answerComparison()
-        answerSettling()
     }
 
     private func carryOut(_ effect: ReplicatorEffect) {
