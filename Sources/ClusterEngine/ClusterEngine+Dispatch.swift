@@ -34,9 +34,6 @@ extension ClusterEngine {
                 history.noteCommitted(through: request.commit)
             }
             raft.receive(body, from: from, at: now)
-            if case .append = body.body, holder.goesWithHeartbeat(at: now) {
-                renewLease(withHeartbeat: true, at: now)
-            }
         case .gossipSync(let sync):
             gossip.receive(sync, at: now)
         case .request(let id, let request):

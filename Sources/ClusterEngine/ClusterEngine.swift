@@ -353,7 +353,7 @@ package struct ClusterEngine: Sendable {
         nextHousekeeping = .distantFuture
         performDuties(at: now)
         watchLeader(at: now)
-        lookAgain(by: now.advanced(by: isBusy(at: now) ? .milliseconds(50) : .milliseconds(200)))
+        lookAgain(by: now.advanced(by: isBusy(at: now) ? .milliseconds(50) : .milliseconds(240)))
         lookAgain(by: followerDeadline(at: now))
         if let until = standstill?.until { lookAgain(by: until) }
         if holder.nextRequest > now { lookAgain(by: holder.nextRequest) }

@@ -23,7 +23,7 @@ final class ControlLoop: BusReceiver {
     private var engine: ClusterEngine
     let board: ViewBoard
     private var writer: LogWriter?
-    private var timer: (task: Scheduled<Void>, at: Instant)?
+    private var timer: (task: NIOScheduledCallback, at: Instant)?
     private var answers: [CallID: (Result<EngineAnswer, ClusterError>) -> Void] = [:]
     private var lastCall: UInt64 = 0
     private var leaveFinished: (() -> Void)?
@@ -278,8 +278,7 @@ final class ControlLoop: BusReceiver {
     private func settleLater() {
         guard !isSettling else { return }
         isSettling = true
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        loop.execute { bound.value.settle() }
+        loop.assumeIsolated().execute { self.settle() }
     }
 
     private func settle() {
@@ -404,19 +403,25 @@ extension ControlLoop: NodePorts {
     }
 
     func wake(at deadline: Instant) {
-        if let timer {
-            // A timer that comes too early only asks again; one that comes too late must be
-            // replaced.
-            if timer.at <= deadline { return }
-            timer.task.cancel()
-        }
+        guard timer?.at != deadline else { return }
+        timer?.task.cancel()
         let delay = max(0, NodeClock.now().duration(to: deadline).wholeNanoseconds)
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        let task = loop.scheduleTask(in: .nanoseconds(min(delay, 60_000_000_000))) {
-            bound.value.timer = nil
-            bound.value.tick()
-        }
-        timer = (task, deadline)
+        // This fails only when the loop has ended.
+        let task = try? loop.assumeIsolated().scheduleCallback(
+            in: .nanoseconds(min(delay, 60_000_000_000)), handler: self)
+        timer = task.map { ($0, deadline) }
+    }
+}
+
+extension ControlLoop: NIOScheduledCallbackHandler {
+    /// NIO has read the sockets before it runs timers. So no further input would share this turn.
+    func handleScheduledCallback(eventLoop: some EventLoop) {
+        timer?.task.cancel()
+        timer = nil
+        guard !isSettling else { return tick() }
+        isSettling = true
+        tick()
+        settle()
     }
 }
 

@@ -138,8 +138,12 @@ package struct BusFrameDecoder: Sendable {
 
     package init() {}
 
-    package mutating func receive(_ bytes: some Sequence<UInt8>) {
+    package mutating func receive(_ bytes: [UInt8]) {
         guard failure == nil else { return }
+        if consumed == buffer.count {
+            (buffer, consumed) = (bytes, 0)
+            return
+        }
         if consumed > 0, consumed * 2 >= buffer.count {
             buffer.removeFirst(consumed)
             consumed = 0

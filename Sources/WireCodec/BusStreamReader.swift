@@ -45,7 +45,7 @@ package struct BusStreamReader: Sendable {
 
     package init(level: Int) { self.level = level }
 
-    package mutating func receive(_ bytes: some Sequence<UInt8>) { frames.receive(bytes) }
+    package mutating func receive(_ bytes: [UInt8]) { frames.receive(bytes) }
 
     /// The bytes behind the last event, for the reader of a stream of data.
     package var rest: [UInt8] { frames.rest }

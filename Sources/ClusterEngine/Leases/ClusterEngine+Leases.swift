@@ -1,6 +1,6 @@
 // Leases (DESIGN D5): a primary serves only while it holds one. It renews the lease with the Raft
-// leader three times per length. The log names the shard's primary and the process that acts for
-// it.
+// leader before half of it is over. The log names the shard's primary and the process that acts
+// for it.
 
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
@@ -47,16 +47,15 @@ extension ClusterEngine {
         nextHousekeeping = now
     }
 
-    /// - Parameter isHeartbeat: Whether the leader gets an answer from this node now.
-    mutating func renewLease(withHeartbeat isHeartbeat: Bool = false, at now: Instant) {
+    mutating func renewLease(at now: Instant) {
         guard !isLoading, readmission == nil, standstill == nil, let key = leaseKey,
-            isHeartbeat || holder.isRequestDue(for: key, at: now),
+            holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
         // A replica answers clients sooner than the disk.
         if disk.holdsClients, shard.hasOtherInSync { return }
         let id = nextRequestNumber()
-        holder.requested(key, as: id, at: now)
+        holder.requested(key, as: id, at: now, wallClock: wallMilliseconds(at: now))
         let request = LeaseRequest(
             shard: key.shard, epoch: shard.epoch, place: place, applied: applied.rawValue,
             seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : streamOffset,
@@ -80,7 +79,7 @@ extension ClusterEngine {
             patience.primaryFound(at: now)
             note(.leaseGained)
         }
-        lookAgain(by: holder.nextRequest)
+        lookAgain(by: max(holder.nextRequest, now))
     }
 
     // MARK: Leader
@@ -106,7 +105,9 @@ extension ClusterEngine {
         guard !granter.isEnding(key),
             !duties.failovers.isDeciding(key.shard, since: key.primarySince)
         else { return keepIfEarly(lease, as: id, by: peer) }
-        let mustBegin = granter.add(request, remembering: state.settings.lagMax, at: now)
+        let isInTime = granter.round.map { raft.isRoundAhead(of: $0) } ?? false
+        let mustBegin = granter.add(
+            request, joinsRound: isInTime, remembering: state.settings.lagMax, at: now)
         if Mutant.leaseUnconfirmed.isPlanted { return grant(request, at: now) }
         if mustBegin {
             beginLeaseRound()

@@ -39,10 +39,13 @@ struct LeaseGranter: Sendable {
     private var leadsSince = Instant.zero
     private var reports = OrderedTable<Report>()
     /// The round of heartbeats that confirms leadership for `waiting`.
-    private var round: ReadToken?
+    private(set) var round: ReadToken?
     private var waiting: [Request] = []
     /// Requests that came during a round. It began before them, so they need the next one.
     private var queued: [Request] = []
+    /// Whether all requests can wait for the next heartbeat. A primary that renews its lease has
+    /// time. One that may not serve yet has none.
+    private(set) var isPatient = true
     /// Requests from processes that the log does not name yet. The command that names them is
     /// proposed.
     private var unnamed: [Request] = []
@@ -98,10 +101,13 @@ struct LeaseGranter: Sendable {
 
     /// Takes a request that may be granted after the next round.
     ///
-    /// - Parameter length: For how long it matters how far the shard's stream was.
+    /// - Parameters:
+    ///   - joinsRound: Whether the heartbeats of the present round have not left yet.
+    ///   - length: For how long it matters how far the shard's stream was.
     /// - Returns: Whether a round must begin now.
     mutating func add(
-        _ request: Request, remembering length: Duration = .zero, at now: Instant
+        _ request: Request, joinsRound: Bool = false, remembering length: Duration = .zero,
+        at now: Instant
     ) -> Bool {
         let key = request.key
         precondition(now >= leadsSince, "a request from before the leadership")
@@ -116,18 +122,14 @@ struct LeaseGranter: Sendable {
             isGranted: last?.isGranted == true)
         report.trail.note(request.lease.offset, at: now, keeping: length)
         reports[key.shard] = report
+        if !report.isGranted { isPatient = false }
         guard round == nil else {
-            queued.append(request)
+            if joinsRound { waiting.append(request) } else { queued.append(request) }
             return false
         }
         waiting = [request]
+        isPatient = report.isGranted
         return true
-    }
-
-    /// Whether all requests can wait for the next heartbeat. A primary that renews its lease has
-    /// time. One that may not serve yet has none.
-    var isPatient: Bool {
-        (waiting + queued).allSatisfy { reports[$0.key.shard]?.isGranted ?? false }
     }
 
     mutating func began(_ round: ReadToken) {
@@ -148,6 +150,7 @@ struct LeaseGranter: Sendable {
             round = nil
             waiting = queued
             queued = []
+            isPatient = waiting.allSatisfy { reports[$0.key.shard]?.isGranted ?? false }
         }
         return waiting
     }
@@ -155,7 +158,7 @@ struct LeaseGranter: Sendable {
     var needsRound: Bool { round == nil && !waiting.isEmpty }
 
     mutating func granted(_ key: LeaseKey) {
-        if reports[key.shard]?.key == key { reports[key.shard]?.isGranted = true }
+        if reports[key.shard]?.key == key { reports.update(key.shard) { $0.isGranted = true } }
     }
 
     // MARK: Early requests

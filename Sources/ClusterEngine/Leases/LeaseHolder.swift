@@ -26,15 +26,14 @@ struct LeaseHolder: Sendable {
     private var servesSince: Instant?
 
     private static let requestLimit = 16
-    /// A request leaves with the answer to a heartbeat if one comes so much before its time, or
-    /// after it. A leader of many shards is woken half as often then.
-    private static let tolerance = Duration.milliseconds(50)
+    /// A timer may be this early by the wall clock, in milliseconds.
+    private static let tolerance: Int64 = 5
     /// A node without a lease asks this often.
     private static let urgentInterval = Duration.milliseconds(50)
 
     init(settings: EngineSettings) {
         length = settings.holderLease
-        interval = settings.leaseLength / 3
+        interval = settings.leaseLength * 9 / 20
     }
 
     /// Until when this process may serve under the key; zero without such a lease.
@@ -45,20 +44,21 @@ struct LeaseHolder: Sendable {
 
     // MARK: Requests
 
-    /// Whether a request may leave with the answer to a heartbeat that has come now.
-    func goesWithHeartbeat(at now: Instant) -> Bool {
-        nextRequest <= now.advanced(by: Self.tolerance * 2)
-    }
-
     func isRequestDue(for key: LeaseKey, at now: Instant) -> Bool {
         if nextRequest <= now { return true }
-        return deadline(for: key) <= now.advanced(by: interval)
+        return deadline(for: key) <= now.advanced(by: length / 3)
             && lastRequest.advanced(by: Self.urgentInterval) <= now
     }
 
-    mutating func requested(_ key: LeaseKey, as id: UInt64, at now: Instant) {
+    /// The next request is due when the wall clock shows a multiple of the interval. So all
+    /// primaries ask together, and the leader wakes once for them. A wrong clock does no harm.
+    ///
+    /// - Parameter wallClock: Milliseconds since 1970.
+    mutating func requested(_ key: LeaseKey, as id: UInt64, at now: Instant, wallClock: Int64 = 0) {
+        let period = interval.wholeMilliseconds
+        let passed = ((wallClock + Self.tolerance) % period + period) % period - Self.tolerance
         lastRequest = now
-        nextRequest = now.advanced(by: interval + Self.tolerance)
+        nextRequest = now.advanced(by: .milliseconds(period - passed))
         requests.append(Request(id: id, key: key, sentAt: now))
         if requests.count > Self.requestLimit { requests.removeFirst() }
     }
@@ -82,9 +82,6 @@ struct LeaseHolder: Sendable {
     mutating func granted(_ id: UInt64, for key: LeaseKey?, at now: Instant) -> Bool {
         guard let request = requests.first(where: { $0.id == id }) else { return false }
         requests.removeAll { $0.id <= id }
-        // Counted from the answer: those who were answered together ask together again, so that
-        // the leader is not woken by each of them alone.
-        nextRequest = now.advanced(by: interval + Self.tolerance)
         guard request.key == key else {
             nextRequest = now
             return true

@@ -9,7 +9,7 @@ struct StreamTrail: Hashable, Sendable {
     }
 
     /// A replica's age is exact to this share of the remembered time.
-    private static let markCount = 10
+    private static let markCount: Int64 = 10
     /// More bytes than a primary takes during one lease. Its reports may be wrong.
     private static let growthLimit = 1e12
     /// Over a shorter time, one large write would look like a high rate.
@@ -26,7 +26,8 @@ struct StreamTrail: Hashable, Sendable {
     mutating func note(_ offset: UInt64, at now: Instant, keeping length: Duration) {
         last = now
         end = offset
-        let isDue = marks.last.map { $0.at.advanced(by: length / Self.markCount) <= now } ?? true
+        let step = length.wholeNanoseconds / Self.markCount
+        let isDue = marks.last.map { now.nanoseconds - $0.at.nanoseconds >= step } ?? true
         if isDue { marks.append(Mark(offset: offset, at: now)) }
         while marks.count > 1, marks[1].at.advanced(by: length) <= now { marks.removeFirst() }
     }

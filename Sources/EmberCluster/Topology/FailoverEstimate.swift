@@ -1,5 +1,5 @@
-/// What the leader concludes from the last reports of a primary that has failed (DESIGN D6). A
-/// primary reports the end of its stream about twice a second.
+/// The likely loss of a failover, judged by the last reports of the old primary (DESIGN D6). A
+/// primary reports the end of its stream with each renewal of its lease.
 public struct FailoverEstimate: Identifiable, Hashable, Sendable {
     /// ``FailoverRecord/id``; 0 in the entry itself.
     public var id: Revision

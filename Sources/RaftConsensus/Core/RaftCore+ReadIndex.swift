@@ -45,6 +45,12 @@ extension RaftCore {
         confirmReads()
     }
 
+    /// Whether the heartbeats that confirm this read have not left yet. Until they do, a later
+    /// request may share the outcome of the read (thesis 6.4).
+    public func isRoundAhead(of token: ReadToken) -> Bool {
+        leadership?.newReads.contains(token) ?? false
+    }
+
     mutating func confirmReads() {
         guard let leadership, !leadership.reads.isEmpty else { return }
         let confirmed = configuration.quorumValue { voter in

@@ -47,7 +47,8 @@ extension RaftCore {
     /// the leader no quorum and never campaigns, and still hears one within the election timeout.
     private func isResting(peerAt position: Int) -> Bool {
         guard let leadership, !leadership.round.isMultiple(of: 2),
-            settings.heartbeatInterval * 2 < settings.electionTimeout
+            settings.heartbeatInterval.wholeNanoseconds * 2
+                < settings.electionTimeout.wholeNanoseconds
         else { return false }
         let peer = leadership.peers[position]
         return !configuration.isVoter(peer.id) && peer.phase == .replicate
