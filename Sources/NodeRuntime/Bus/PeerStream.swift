@@ -1,6 +1,7 @@
 import BusSecurity
 import EmberCluster
 import Glibc
+import HostSystem
 import NIOCore
 import NIOPosix
 import WireCodec
@@ -54,6 +55,8 @@ final class PeerStream {
     /// The peer has a secret.
     private var isGreeted = false
     private var state = State.idle
+    /// Set while the stream is open.
+    private var output: SocketOutput?
     private var queue: [[UInt8]] = []
     private var queuedByteCount = 0
     private var pause = PeerStream.pauseMin
@@ -81,8 +84,7 @@ final class PeerStream {
         switch state {
         case .open(let channel, _):
             guard hasRoom(for: frame, on: channel) else { return false }
-            write(frame, to: channel)
-            isFlushPending = true
+            write(frame)
             return true
         case .connecting, .greeting: return enqueue(frame)
         case .resting(let until) where until > .now(): return false
@@ -110,8 +112,6 @@ final class PeerStream {
         }
     }
 
-    private var isFlushPending = false
-
     /// Datagrams go to the address of this stream again, if it is open. A failed send may have
     /// moved them to an address of the same name where nobody listens.
     func preferItsAddress() {
@@ -123,9 +123,7 @@ final class PeerStream {
 
     /// Hands what was sent since the last call to the kernel, in one go.
     func flush() {
-        guard isFlushPending, case .open(let channel, _) = state else { return }
-        isFlushPending = false
-        channel.flush()
+        output?.flush()
     }
 
     func close() {
@@ -135,6 +133,7 @@ final class PeerStream {
         case .idle, .connecting, .resting: break
         }
         state = .idle
+        output = nil
         queue = []
     }
 
@@ -145,9 +144,8 @@ final class PeerStream {
         return true
     }
 
-    private func write(_ frame: [UInt8], to channel: any Channel) {
-        let bytes = sealer?.seal(frame) ?? frame
-        channel.write(ByteBuffer(bytes: bytes), promise: nil)
+    private func write(_ frame: [UInt8]) {
+        output?.write(ByteBuffer(bytes: sealer?.seal(frame) ?? frame))
     }
 
     // MARK: Opening
@@ -213,9 +211,10 @@ final class PeerStream {
 
     private func opened(_ channel: any Channel, saying hello: [UInt8]) {
         state = .open(channel, since: .now())
-        write(hello, to: channel)
-        for frame in queue { write(frame, to: channel) }
-        channel.flush()
+        output = SocketOutput(channel)
+        write(hello)
+        for frame in queue { write(frame) }
+        flush()
         queue = []
         queuedByteCount = 0
     }
@@ -249,7 +248,7 @@ final class PeerStream {
         guard !isClosed else { return }
         queue = []
         queuedByteCount = 0
-        isFlushPending = false
+        output = nil
         state = .resting(until: .now() + pause)
         let isRejected = rejectionCount >= Self.rejectionLimit
         pause = min(pause * 2, isRejected ? Self.pauseMaxOfRejected : Self.pauseMax)

@@ -4,6 +4,7 @@
 
 import ClusterService
 import EmberCluster
+import HostSystem
 import Logging
 import NIOCore
 import RESPCodec
@@ -35,7 +36,7 @@ extension RESPConnection {
             noteLease()
             lane.state.pointee.dependsOnKeys = false
         }
-        context.write(Self.wrapOutboundOut(output), promise: nil)
+        socket.write(output)
     }
 
     @inline(__always)
@@ -58,7 +59,7 @@ extension RESPConnection {
                 return false
             }
         }
-        context.flush()
+        socket.flush()
         return true
     }
 
@@ -68,7 +69,7 @@ extension RESPConnection {
     private func writeOrHold(_ output: ByteBuffer, _ context: ChannelHandlerContext) {
         defer { lane.state.pointee.dependsOnKeys = false }
         guard lane.state.pointee.dependsOnKeys || state.pointee.heldReplies > 0 else {
-            return context.write(Self.wrapOutboundOut(output), promise: nil)
+            return socket.write(output)
         }
         countHeldReply(1, bytes: output.readableBytes)
         lane.hold(output, of: self)
@@ -91,7 +92,7 @@ extension RESPConnection {
         countHeldReply(-1, bytes: -output.readableBytes)
         guard let context = state.pointee.context else { return }
         noteLease()
-        context.write(Self.wrapOutboundOut(output), promise: nil)
+        socket.write(output)
         lane.flushLater(self, on: context.eventLoop)
     }
 

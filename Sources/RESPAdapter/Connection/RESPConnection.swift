@@ -27,12 +27,14 @@ final class RESPConnection: ChannelInboundHandler {
     let server: ServerContext
     let card: ConnectionCard
     let lane: EventLoopLane
+    let socket: SocketOutput
     let state: UnsafeMutablePointer<ConnectionState>
 
     init(_ server: ServerContext, card: ConnectionCard, lane: EventLoopLane) {
         self.server = server
         self.card = card
         self.lane = lane
+        socket = SocketOutput(card.channel)
         state = .allocate(capacity: 1)
         state.initialize(to: ConnectionState(limits: server.settings.requestLimits))
     }

@@ -1,0 +1,67 @@
+import Glibc
+package import NIOCore
+
+/// The output of a TCP channel that has no outbound handlers.
+///
+/// Most flushes carry one small buffer, and the kernel takes it at once. That buffer goes straight
+/// to the socket, which saves the work of NIO's pipeline and queue. Everything else goes through
+/// the channel: more bytes, a full socket, errors.
+///
+/// Confined to the channel's event loop. All writes to the channel must come through here.
+package final class SocketOutput {
+    /// The channel does not count a buffer that waits here, so a large one would hide a slow peer.
+    private static let byteLimit = 16 << 10
+
+    private let channel: any Channel
+    /// Valid only while the channel is active.
+    private let socket: NIOBSDSocket.Handle?
+    /// The only buffer since the last flush.
+    private var single: ByteBuffer?
+    /// Whether the channel may still have bytes. Later ones must not overtake them.
+    private var isQueueing = true
+
+    package init(_ channel: any Channel) {
+        self.channel = channel
+        socket = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
+            of: NIOBSDSocket.Handle.self
+        ) { $0 }
+    }
+
+    /// Nothing leaves before ``flush()``.
+    package func write(_ bytes: ByteBuffer) {
+        if single == nil, bytes.readableBytes <= Self.byteLimit, isQueueEmpty() {
+            single = bytes
+            return
+        }
+        if let earlier = single.take() { enqueue(earlier) }
+        enqueue(bytes)
+    }
+
+    package func flush() {
+        if var bytes = single.take() {
+            bytes.moveReaderIndex(forwardBy: send(bytes))
+            if bytes.readableBytes > 0 { enqueue(bytes) }
+        }
+        if isQueueing { channel.flush() }
+    }
+
+    private func isQueueEmpty() -> Bool {
+        if isQueueing {
+            isQueueing = (try? channel.syncOptions?.getOption(.bufferedWritableBytes)) != 0
+        }
+        return !isQueueing
+    }
+
+    private func enqueue(_ bytes: ByteBuffer) {
+        isQueueing = true
+        channel.write(bytes, promise: nil)
+    }
+
+    /// - Returns: The number of bytes that the kernel has taken.
+    private func send(_ bytes: ByteBuffer) -> Int {
+        guard let socket, channel.isActive else { return 0 }
+        return bytes.withUnsafeReadableBytes {
+            max(0, Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)))
+        }
+    }
+}
