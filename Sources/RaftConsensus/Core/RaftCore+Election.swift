@@ -224,10 +224,27 @@ extension RaftCore {
             let next = now.advanced(by: settings.heartbeatInterval)
             leadership?.isHeartbeatDue = true
             leadership?.heartbeatDeadline = next
+            let isQuiet = mayRepeatRound(at: now)
+            leadership?.repeatsRound = isQuiet
+            if isQuiet { leadership?.graceStart = now }
         }
         abortTransferIfOverdue(at: now)
         handOverIfUnfit(at: now)
         stepDownIfQuorumIsSilent(at: now)
+    }
+
+    /// Whether the next heartbeat need only keep the followers from an election: they have just
+    /// answered, and lack nothing. Their answers are a large part of an idle leader's work.
+    private func mayRepeatRound(at now: Instant) -> Bool {
+        guard let leadership, !leadership.isBeatLight, leadership.transfer == nil,
+            settings.allowsLightBeats
+        else { return false }
+        let limit = now.nanoseconds - settings.heartbeatInterval.wholeNanoseconds * 3 / 2
+        let end = log.lastIndex
+        return leadership.peers.allSatisfy {
+            $0.ackedRound == leadership.round && $0.hasEverything(through: end)
+                && $0.lastContact?.nanoseconds ?? .min > limit
+        }
     }
 
     private mutating func stepDownIfQuorumIsSilent(at now: Instant) {

@@ -26,7 +26,7 @@ extension RaftCore {
         beginReadRound()
         if leadership?.isHeartbeatDue == true {
             leadership?.isHeartbeatDue = false
-            leadership?.round += 1
+            if leadership?.repeatsRound == false { leadership?.round += 1 }
             broadcastHeartbeat()
         }
         for position in 0..<(leadership?.peers.count ?? 0) {
@@ -38,6 +38,8 @@ extension RaftCore {
     /// Every heartbeat goes ahead of the entries of its batch and carries none, so that neither
     /// their size nor the receiver's disk delays it.
     mutating func broadcastHeartbeat() {
+        leadership?.isBeatLight.toggle()
+        leadership?.repeatsRound = false
         for position in 0..<(leadership?.peers.count ?? 0) where !isResting(peerAt: position) {
             sendAppend([], toPeerAt: position)
         }
@@ -46,10 +48,9 @@ extension RaftCore {
     /// A learner that lacks nothing, as far as it has said, hears every other heartbeat: it gives
     /// the leader no quorum and never campaigns, and still hears one within the election timeout.
     private func isResting(peerAt position: Int) -> Bool {
-        guard let leadership, !leadership.round.isMultiple(of: 2),
-            settings.heartbeatInterval.wholeNanoseconds * 2
-                < settings.electionTimeout.wholeNanoseconds
-        else { return false }
+        guard let leadership, leadership.isBeatLight, settings.allowsLightBeats else {
+            return false
+        }
         let peer = leadership.peers[position]
         return !configuration.isVoter(peer.id) && peer.phase == .replicate
             && peer.match == log.lastIndex && peer.ackedRound + 1 >= leadership.round
@@ -246,7 +247,8 @@ extension RaftCore {
     }
 
     /// An answer to entries waits for their flush. An answer to a heartbeat leaves at once and
-    /// tells what is durable of the part that is known to agree.
+    /// tells what is durable of the part that is known to agree. A leader that wants the same answer
+    /// again begins a new round.
     private mutating func acknowledge(
         through last: LogIndex, of request: AppendRequest<Command>, to leader: RaftID
     ) {
@@ -254,7 +256,12 @@ extension RaftCore {
         if request.entries.isEmpty || last <= durable || Mutant.ackBeforeFlush.isPlanted {
             let vouched = Mutant.ackBeforeFlush.isPlanted ? log.lastIndex : durable
             let outcome = AppendReply.Outcome.accepted(match: min(agreed, vouched))
-            send(.appendReply(AppendReply(outcome: outcome, round: request.round)), to: leader)
+            let reply = AppendReply(outcome: outcome, round: request.round)
+            if request.entries.isEmpty {
+                if let lastAnswer, lastAnswer == (term, reply) { return }
+                lastAnswer = (term, reply)
+            }
+            send(.appendReply(reply), to: leader)
         } else {
             let outcome = AppendReply.Outcome.accepted(match: last)
             sendAfterFlush(
@@ -275,5 +282,12 @@ extension RaftCore {
                         hintTerm: log.term(at: hint) ?? .zero),
                     round: request.round)),
             to: leader)
+    }
+}
+
+extension RaftSettings {
+    /// Whether two heartbeats fit into the election timeout.
+    var allowsLightBeats: Bool {
+        heartbeatInterval.wholeNanoseconds * 2 < electionTimeout.wholeNanoseconds
     }
 }

@@ -48,6 +48,9 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     /// When a leader was last heard; nil when never since the start or when it was deposed.
     var leaderContact: Instant?
 
+    /// The last answer to a heartbeat. The same one is not sent twice.
+    var lastAnswer: (term: Term, reply: AppendReply)?
+
     var incomingSnapshot: IncomingSnapshot?
 
     /// This member has forgotten what it promised; see ``abstain(at:)``.

@@ -26,6 +26,12 @@ struct Leadership: Sendable {
     var isHeartbeatDue = false
     var round: UInt64 = 0
 
+    /// Whether the last heartbeat was a light one. Every other one is: learners that lack nothing
+    /// do not get it, and in a quiet group nobody answers it.
+    var isBeatLight = false
+    /// The heartbeat that is due repeats the last round, so it needs no answer.
+    var repeatsRound = false
+
     /// Silence before this instant is not held against anybody.
     var graceStart: Instant
 
