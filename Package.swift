@@ -106,8 +106,9 @@ let package = Package(
         .systemLibrary(
             name: "CIsal", pkgConfig: "libisal", providers: [.apt(["libisal-dev"])]),
 
-        // The process that tells the others when a node has died.
-        .target(name: "CWitness"),
+        // The process that tells the others when a node has died. It checksums and seals its own
+        // message, because it cannot run Swift.
+        .target(name: "CWitness", dependencies: ["CSodium", "CIsal"]),
 
         // Access to the operating system for adapters and runtime: clocks, descriptors, threads,
         // and the witness.

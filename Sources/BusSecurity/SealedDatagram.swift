@@ -27,23 +27,27 @@ package struct DatagramSealer: Sendable {
         sender = Sodium.randomBytes(16)
     }
 
-    package mutating func seal(_ datagram: [UInt8]) -> [UInt8] {
+    /// The header of the next datagram, which ends with the nonce, and its key. They seal one
+    /// datagram only.
+    package mutating func nextSeal() -> (header: [UInt8], key: [UInt8]) {
         counter += 1
-        let key = ring.primary
-        var output: [UInt8] = []
-        output.reserveCapacity(datagram.count + Self.overheadByteCount)
-        output += Self.magic
-        output.append(Self.version)
-        output.append(littleEndian: key.id)
-        let nonceStart = output.count
-        output += sender
-        output.append(littleEndian: counter)
-        let nonce = Array(output[nonceStart...])
-        let header = output
+        var header = Self.magic
+        header.reserveCapacity(Self.headerByteCount)
+        header.append(Self.version)
+        header.append(littleEndian: ring.primary.id)
+        header += sender
+        header.append(littleEndian: counter)
+        return (header, ring.primary.datagrams)
+    }
+
+    package mutating func seal(_ datagram: [UInt8]) -> [UInt8] {
+        let (header, key) = nextSeal()
+        let nonce = Array(header.suffix(Sodium.nonceByteCount))
+        var output = header
         datagram.withUnsafeBytes { plain in
             header.withUnsafeBytes { header in
                 Sodium.seal(
-                    plain, bound: header, nonce: nonce, key: key.datagrams, into: &output)
+                    plain, bound: header, nonce: nonce, key: key, into: &output)
             }
         }
         return output

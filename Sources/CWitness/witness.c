@@ -1,10 +1,14 @@
 #define _GNU_SOURCE
 #include "witness.h"
 
+#include <endian.h>
 #include <errno.h>
+#include <isa-l/crc.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <signal.h>
+#include <sodium.h>
+#include <spawn.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -14,16 +18,31 @@
 #include <time.h>
 #include <unistd.h>
 
+static char name[] = "ember-witness";
+
+enum { SEAL_BYTES = EMBER_WITNESS_HEADER + crypto_aead_xchacha20poly1305_ietf_ABYTES };
+
+/// The descriptors that a replacement gets.
+enum { MEMORY_DESCRIPTOR = 0, PARENT_DESCRIPTOR = 1 };
+
 struct letter {
     size_t byte_count;
     size_t receiver_count;
-    unsigned char message[EMBER_WITNESS_MESSAGE];
+    ptrdiff_t checksum_position;
+    bool is_sealed;
+    uint8_t header[EMBER_WITNESS_HEADER];
+    uint8_t key[EMBER_WITNESS_KEY];
+    uint8_t message[EMBER_WITNESS_MESSAGE];
     struct sockaddr_storage receivers[EMBER_WITNESS_RECEIVERS];
 };
 
 /// Shared by the two processes.
 struct ember_witness {
     pid_t process;
+    /// Descriptors in the node: of this memory, and of the node's own process.
+    int memory;
+    int parent;
+    _Atomic uint64_t offset;
     /// Of the letters, the one that is complete; -1 before the first.
     atomic_int current;
     /// While one is written, the other one stays as it is.
@@ -32,6 +51,31 @@ struct ember_witness {
 
 static socklen_t size_of(const struct sockaddr_storage *address) {
     return address->ss_family == AF_INET6 ? sizeof(struct sockaddr_in6) : sizeof(struct sockaddr_in);
+}
+
+/// The layout is that of GossipDatagram.swift.
+static void write_offset(struct letter *letter, uint64_t offset) {
+    offset = htole64(offset);
+    uint8_t *end = letter->message + letter->byte_count;
+    memcpy(end - sizeof(offset), &offset, sizeof(offset));
+    uint8_t *place = letter->message + letter->checksum_position;
+    uint8_t *rest = place + sizeof(uint32_t);
+    uint32_t checksum = crc32_iscsi(letter->message, (int)letter->checksum_position, ~0U);
+    checksum = htole32(~crc32_iscsi(rest, (int)(end - rest), checksum));
+    memcpy(place, &checksum, sizeof(checksum));
+}
+
+/// The layout is that of SealedDatagram.swift.
+static void seal(struct letter *letter) {
+    uint8_t plain[EMBER_WITNESS_MESSAGE];
+    memcpy(plain, letter->message, letter->byte_count);
+    memcpy(letter->message, letter->header, EMBER_WITNESS_HEADER);
+    const uint8_t *nonce =
+        letter->header + EMBER_WITNESS_HEADER - crypto_aead_xchacha20poly1305_ietf_NPUBBYTES;
+    crypto_aead_xchacha20poly1305_ietf_encrypt(
+        letter->message + EMBER_WITNESS_HEADER, NULL, plain, letter->byte_count, letter->header,
+        EMBER_WITNESS_HEADER, NULL, nonce, letter->key);
+    letter->byte_count += SEAL_BYTES;
 }
 
 /// Datagrams may be lost, so each receiver gets several.
@@ -55,12 +99,12 @@ static void send_letter(const struct letter *letter) {
 
 /// `ps` and `pkill` shall not take the witness for the node.
 static void take_name(int argument_count, char **arguments) {
-    prctl(PR_SET_NAME, "ember-witness");
+    prctl(PR_SET_NAME, name);
     if (argument_count < 1) return;
     char *last = arguments[argument_count - 1];
     size_t room = (size_t)(last + strlen(last) - arguments[0]);
     memset(arguments[0], 0, room);
-    strncpy(arguments[0], "ember-witness", room);
+    strncpy(arguments[0], name, room);
 }
 
 /// Whoever stops a group of processes, as a terminal does, means the node. The witness ends with it.
@@ -78,54 +122,71 @@ static void close_all_but(int descriptor) {
 
 /// A process descriptor is readable when all threads of the process have ended.
 static _Noreturn void watch(struct ember_witness *witness, int parent) {
+    close_all_but(parent);
+    ignore_signals();
     struct pollfd event = {.fd = parent, .events = POLLIN};
     while (poll(&event, 1, -1) < 0 && errno == EINTR) {}
     int current = atomic_load(&witness->current);
-    if (event.revents == POLLIN && current >= 0) send_letter(&witness->letters[current]);
+    if (!(event.revents & POLLIN) || current < 0) _exit(0);
+    struct letter *letter = &witness->letters[current];
+    if (letter->checksum_position >= 0) write_offset(letter, atomic_load(&witness->offset));
+    if (letter->is_sealed) seal(letter);
+    send_letter(letter);
     _exit(0);
 }
 
+static struct ember_witness *map(int memory) {
+    void *start =
+        mmap(NULL, sizeof(struct ember_witness), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
+    return start == MAP_FAILED ? NULL : start;
+}
+
 struct ember_witness *ember_witness_start(int argument_count, char **arguments) {
+    int memory = memfd_create(name, MFD_CLOEXEC);
     int parent = (int)syscall(SYS_pidfd_open, getpid(), 0);
-    if (parent < 0) return NULL;
-    struct ember_witness *witness = mmap(
-        NULL, sizeof(*witness), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (witness == MAP_FAILED) {
+    bool is_open = parent >= 0 && ftruncate(memory, sizeof(struct ember_witness)) == 0;
+    struct ember_witness *witness = is_open ? map(memory) : NULL;
+    if (witness == NULL) {
+        close(memory);
         close(parent);
         return NULL;
     }
+    witness->memory = memory;
+    witness->parent = parent;
     atomic_store(&witness->current, -1);
     pid_t process = fork();
     if (process == 0) {
-        close_all_but(parent);
-        ignore_signals();
         take_name(argument_count, arguments);
         watch(witness, parent);
     }
-    int error = errno;
-    close(parent);
-    if (process > 0) {
-        witness->process = process;
-        return witness;
-    }
-    munmap(witness, sizeof(*witness));
-    errno = error;
-    return NULL;
+    if (process > 0) witness->process = process;
+    return witness;
 }
 
 void ember_witness_tell(
     struct ember_witness *witness, const void *message, size_t byte_count,
+    ptrdiff_t checksum_position, const uint8_t *header, const uint8_t *key,
     const struct sockaddr_storage *receivers, size_t receiver_count
 ) {
-    if (byte_count > EMBER_WITNESS_MESSAGE) return;
+    if (byte_count + SEAL_BYTES > EMBER_WITNESS_MESSAGE) return;
     if (receiver_count > EMBER_WITNESS_RECEIVERS) receiver_count = EMBER_WITNESS_RECEIVERS;
     int next = atomic_load(&witness->current) == 0 ? 1 : 0;
     struct letter *letter = &witness->letters[next];
     letter->byte_count = byte_count;
     letter->receiver_count = receiver_count;
+    letter->checksum_position = checksum_position;
+    letter->is_sealed = key != NULL;
+    if (letter->is_sealed) {
+        memcpy(letter->header, header, EMBER_WITNESS_HEADER);
+        memcpy(letter->key, key, EMBER_WITNESS_KEY);
+    }
     memcpy(letter->message, message, byte_count);
     memcpy(letter->receivers, receivers, receiver_count * sizeof(*receivers));
     atomic_store(&witness->current, next);
+}
+
+void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset) {
+    atomic_store_explicit(&witness->offset, offset, memory_order_release);
 }
 
 bool ember_witness_is_running(struct ember_witness *witness) {
@@ -143,4 +204,25 @@ void ember_witness_dismiss(struct ember_witness *witness) {
     witness->process = 0;
 }
 
-pid_t ember_witness_id(const struct ember_witness *witness) { return witness->process; }
+void ember_witness_replace(struct ember_witness *witness) {
+    posix_spawn_file_actions_t actions;
+    if (witness->process != 0 || posix_spawn_file_actions_init(&actions) != 0) return;
+    char *arguments[] = {name, NULL};
+    pid_t process;
+    // This path still names the running program when an upgrade has replaced its file.
+    bool is_started =
+        posix_spawn_file_actions_adddup2(&actions, witness->memory, MEMORY_DESCRIPTOR) == 0
+        && posix_spawn_file_actions_adddup2(&actions, witness->parent, PARENT_DESCRIPTOR) == 0
+        && posix_spawn(&process, "/proc/self/exe", &actions, NULL, arguments, environ) == 0;
+    posix_spawn_file_actions_destroy(&actions);
+    if (is_started) witness->process = process;
+}
+
+/// The C library calls this before `main`, with the arguments of `main`.
+__attribute__((constructor)) static void become_replacement(int argument_count, char **arguments) {
+    if (argument_count != 1 || strcmp(arguments[0], name) != 0) return;
+    struct ember_witness *witness = map(MEMORY_DESCRIPTOR);
+    if (witness == NULL) _exit(1);
+    take_name(argument_count, arguments);
+    watch(witness, PARENT_DESCRIPTOR);
+}

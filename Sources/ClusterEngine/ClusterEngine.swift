@@ -48,6 +48,8 @@ package struct ClusterEngine: Sendable {
     var holder: LeaseHolder
     var granter: LeaseGranter
     var duties: LeaderDuties
+    /// Where the stream of each shard ended when a primary last died, by the word of its witness.
+    var streamEnds: [ShardID: StreamPosition] = [:]
     /// Set while the keys of this node are being read from its disk.
     var isLoading = false
     /// Set while the data of this node stands still.
@@ -181,6 +183,7 @@ package struct ClusterEngine: Sendable {
 
     package mutating func receive(_ packet: GossipPacket, at now: Instant) {
         guard !isAdopting, !isSilent else { return }
+        if let end = packet.streamEnd { streamEnded(at: end, of: packet.sender, packet.boot) }
         gossip.receive(packet, at: now)
         settleLater(at: now)
     }

@@ -35,6 +35,9 @@ public struct GossipPacket: Hashable, Sendable {
     public var body: Body
     /// At most ``rumorCountLimit``.
     public var rumors: [GossipRumor]
+    /// Only in the ``GossipCore/obituary`` of a primary: where the stream of its shard has ended.
+    /// The failure detector does not use it.
+    public var streamEnd: StreamPosition?
 
     public init(
         sender: NodeID, boot: Boot, topologyHint: TopologyHint, body: Body,

@@ -6,24 +6,48 @@ import Synchronization
 /// A small process that tells others when this one has died (DESIGN D5). It knows that for sure, so
 /// nobody has to wait until a lease has run out.
 ///
-/// It sends nothing but what it was last given. It ends with the process that it watches.
+/// It sends the message that it was last given. It ends with the process that it watches.
 package final class Witness: Sendable {
+    /// A number in memory that the witness reads after the death of this process.
+    ///
+    /// `@unchecked`: the memory is never freed, and the number is atomic.
+    package struct Offset: @unchecked Sendable {
+        fileprivate let witness: OpaquePointer
+
+        package func set(_ value: UInt64) { ember_witness_set_offset(witness, value) }
+    }
+
+    package let offset: Offset
     /// Guards the pointer. Nil after ``dismiss()``.
     private let process: Mutex<OpaquePointer?>
 
     /// Starts the witness. To be called before this process has much memory.
     ///
-    /// - Returns: Nil if the system refuses, with the reason in `errno`.
+    /// - Returns: Nil if the system refuses.
     package init?() {
         guard let process = ember_witness_start(CommandLine.argc, CommandLine.unsafeArgv) else {
             return nil
         }
-        self.process = Mutex(process)
+        let offset = Offset(witness: process)
+        self.offset = offset
+        self.process = Mutex(offset.witness)
     }
 
     /// The last message of this process, and who gets it. Receivers beyond ``receiverLimit`` and
     /// messages that fit in no datagram are left out.
-    package func keep(_ message: [UInt8], for receivers: [SocketAddress]) {
+    ///
+    /// - Parameters:
+    ///   - checksumPosition: If set, the witness writes ``offset`` into the last eight bytes, and
+    ///     here the CRC32C of all other bytes.
+    ///   - seal: If set, the witness seals the message last. The header ends with the nonce.
+    package func keep(
+        _ message: [UInt8], for receivers: [SocketAddress], checksumPosition: Int? = nil,
+        seal: (header: [UInt8], key: [UInt8])? = nil
+    ) {
+        if let seal {
+            precondition(seal.header.count == EMBER_WITNESS_HEADER, "the seal has another header")
+            precondition(seal.key.count == EMBER_WITNESS_KEY, "the seal has another key")
+        }
         let addresses = receivers.prefix(Self.receiverLimit).map { address in
             var storage = sockaddr_storage()
             address.withSockAddr { source, size in
@@ -35,14 +59,24 @@ package final class Witness: Sendable {
         }
         process.withLock { process in
             guard let process else { return }
-            ember_witness_tell(process, message, message.count, addresses, addresses.count)
+            ember_witness_tell(
+                process, message, message.count, checksumPosition ?? -1, seal?.header, seal?.key,
+                addresses, addresses.count)
         }
     }
 
     package static let receiverLimit = EMBER_WITNESS_RECEIVERS
 
-    package var isRunning: Bool {
-        process.withLock { process in process.map { ember_witness_is_running($0) } ?? false }
+    /// Whether the witness has ended although it was not dismissed.
+    package var isLost: Bool {
+        process.withLock { process in process.map { !ember_witness_is_running($0) } ?? false }
+    }
+
+    /// Starts a witness with the message of the lost one. If the system refuses, it stays lost.
+    package func replace() {
+        process.withLock { process in
+            if let process { ember_witness_replace(process) }
+        }
     }
 
     /// Ends the witness. This process has said goodbye itself.

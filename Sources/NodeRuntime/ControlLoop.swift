@@ -87,10 +87,7 @@ final class ControlLoop: BusReceiver {
                 }
             }
         }
-        board.report(
-            HostCondition(
-                .witness, isWell: true,
-                witness == nil ? "there is none" : "it would tell the death of this process"))
+        reportWitness()
         tick()
     }
 
@@ -104,15 +101,24 @@ final class ControlLoop: BusReceiver {
         board.close()
     }
 
-    /// Somebody may have ended the witness, or the system may have refused one.
+    /// Replaces a witness that somebody has ended.
     func watchWitness() {
-        guard let witness, !isWitnessLost, !witness.isRunning else { return }
-        isWitnessLost = true
-        board.report(
-            HostCondition(
-                .witness, isWell: false,
-                "it has ended; until this node is restarted, its death shows later"))
-        log.warning("the witness has ended; restart this node when it suits you")
+        guard let witness, isRunning else { return }
+        let wasLost = isWitnessLost
+        isWitnessLost = witness.isLost
+        if isWitnessLost != wasLost {
+            reportWitness()
+            if isWitnessLost { log.warning("the witness has ended; another one is started") }
+        }
+        if isWitnessLost { witness.replace() }
+    }
+
+    private func reportWitness() {
+        let text =
+            isWitnessLost
+            ? "lost: until another one runs, the death of this process would show later"
+            : "active: it would tell the death of this process"
+        board.report(HostCondition(.witness, isWell: !isWitnessLost, witness == nil ? "off" : text))
     }
 
     // MARK: Inputs

@@ -15,6 +15,7 @@ package import EmberCluster
 /// The header around a gossip packet.
 package enum GossipDatagram {
     package static let headerByteCount = 30
+    package static let checksumPosition = 26
     /// It does not change any more; see ``BusFrame``.
     package static let version: UInt8 = 2
 
@@ -33,7 +34,8 @@ package enum GossipDatagram {
         writer.uint32(0)
         writer.value(packet)
         guard writer.count <= WireLimit.datagramByteCount else { return nil }
-        writer.overwrite(writer.bytes.withUnsafeBytes { checksum(datagram: $0) }, at: 26)
+        writer.overwrite(
+            writer.bytes.withUnsafeBytes { checksum(datagram: $0) }, at: checksumPosition)
         return writer.bytes
     }
 
@@ -85,7 +87,7 @@ package enum GossipDatagram {
         let expected = checksum(datagram: bytes)
         guard found == expected else {
             throw reader.error(
-                "checksum", .wrongChecksum(expected: expected, found: found), at: 26)
+                "checksum", .wrongChecksum(expected: expected, found: found), at: checksumPosition)
         }
     }
 
@@ -93,7 +95,7 @@ package enum GossipDatagram {
 
     private static func checksum(datagram: UnsafeRawBufferPointer) -> UInt32 {
         var crc = CRC32C()
-        crc.add(UnsafeRawBufferPointer(rebasing: datagram[..<26]))
+        crc.add(UnsafeRawBufferPointer(rebasing: datagram[..<checksumPosition]))
         crc.add(UnsafeRawBufferPointer(rebasing: datagram[headerByteCount...]))
         return crc.value
     }

@@ -28,7 +28,7 @@ struct Node: Service {
         let keyspace = makeKeyspace()
         let replication = ReplicationService(
             keyspace, backlogByteLimit: settings.replicationBacklog << 20,
-            effects: runtime.board.effects, claim: runtime.board.claim, log: log)
+            effects: runtime.board.effects, witness: witness, claim: runtime.board.claim, log: log)
 
         var ports = BusyPorts(log: log)
         let api = ControlAPI(httpSettings(descriptors))

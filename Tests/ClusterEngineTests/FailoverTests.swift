@@ -68,8 +68,9 @@ import WireCodec
         _ = cluster.answer(2, .transferLeadership(to: heir))
         #expect(cluster.run(for: .seconds(5)) { cluster.nodes[leader].engine?.isLeader == true })
         cluster.run(for: .seconds(1))
-        cluster.killWithWitness(0)
+        cluster.killWithWitness(0, streamEndsAt: 620)
         expectHandover(to: 1, in: cluster, within: .milliseconds(500))
+        #expect(cluster.state(1)?.failovers.last?.account.lostBytes == 120)
         #expect(cluster.state(1)?.failovers.last?.account.fence == .ended)
         #expect(cluster.view(1)?.members[cluster.node(0)]?.health == .dead)
     }

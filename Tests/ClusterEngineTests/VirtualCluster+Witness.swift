@@ -4,12 +4,12 @@ import GossipProtocol
 
 extension VirtualCluster {
     /// A process dies, and its witness tells the others at once.
-    func killWithWitness(_ index: Int) {
+    func killWithWitness(_ index: Int, streamEndsAt end: UInt64 = 0) {
         let obituary = nodes[index].engine?.obituary
         kill(index)
         guard let obituary else { return }
         for node in nodes.indices where obituary.receivers.contains(nodes[node].address) {
-            deliver(obituary.packet, to: node)
+            deliver(obituary.packet(endingAt: end), to: node)
         }
     }
 

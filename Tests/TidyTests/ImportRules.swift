@@ -91,7 +91,7 @@ enum ImportRules {
         "CIsal": [],
         "CJansson": [],
         "CContract": [],
-        "CWitness": [],
+        "CWitness": ["CSodium", "CIsal"],
     ]
 
     static func imports(_ file: SourceFile) -> [Finding] {

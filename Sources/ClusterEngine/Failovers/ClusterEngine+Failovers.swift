@@ -51,6 +51,9 @@ extension ClusterEngine {
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         view.isSyncOrdered = state.settings.durability == .sync
         view.nodes = state.nodes
+        view.streamEnd = streamEnds[shard.id].flatMap {
+            $0.history == shard.primarySince ? $0 : nil
+        }
         if let trail = trail(of: shard) {
             // In `sync` the in-sync set alone decides.
             if !isSynchronous(shard) {

@@ -51,6 +51,8 @@ struct FailoverController: Sendable {
         var leastOffset: UInt64 = 0
         /// The reports of the primary; nil if this leader has not heard it.
         var trail: StreamTrail?
+        /// ``FailoverPlan/Situation/streamEnd``.
+        var streamEnd: StreamPosition?
     }
 
     private struct Return {
@@ -331,7 +333,7 @@ struct FailoverController: Sendable {
                 isSyncOrdered: view.isSyncOrdered,
                 isRequested: attempt.cause == .requested, hasHandedOver: fence == .released,
                 fork: view.fork, nodes: view.nodes, leastOffset: view.leastOffset,
-                lastHeard: view.lastHeard))
+                lastHeard: view.streamEnd ?? view.lastHeard, streamEnd: view.streamEnd))
         if !plan.awaited.isEmpty, waiting[shard.id] == nil {
             waiting[shard.id] = (shard.primarySince, now)
         }

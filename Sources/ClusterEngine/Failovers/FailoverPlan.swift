@@ -45,6 +45,8 @@ struct FailoverPlan: Equatable, Sendable {
         var leastOffset: UInt64 = 0
         /// The end of the primary's data when it was last heard.
         var lastHeard: StreamPosition?
+        /// The end of the primary's data when it died, if its witness has told it.
+        var streamEnd: StreamPosition?
     }
 
     /// Best first.
@@ -114,11 +116,9 @@ struct FailoverPlan: Equatable, Sendable {
         // The best one has at least as much as any other that is fit.
         let isPromiseKept = judged.contains { $0.isFit && situation.hasAll($0.answer) }
         if situation.isSynchronous, best.isFit, isPromiseKept { return 0 }
-        let shard = situation.shard
-        let told = situation.answers[shard.primary]
-        guard let position = best.answer?.report.position, position.history == shard.primarySince,
-            let report = told?.report, report.isComplete, situation.hasAll(told),
-            let end = report.position, end.history == position.history
+        guard let report = best.answer?.report, report.isComplete, let position = report.position,
+            position.history == situation.shard.primarySince,
+            let end = situation.streamEnd ?? situation.reportedEnd, end.history == position.history
         else { return nil }
         return end.offset - min(end.offset, position.offset)
     }
@@ -196,6 +196,14 @@ extension FailoverPlan.Situation {
         guard let fork, position.history == shard.primarySince, position.offset < fork.offset
         else { return position.history }
         return fork.history
+    }
+
+    /// The end of the primary's data by its own word, if it has lost none of it.
+    fileprivate var reportedEnd: StreamPosition? {
+        guard let told = answers[shard.primary], told.report.isComplete, hasAll(told) else {
+            return nil
+        }
+        return told.report.position
     }
 
     /// The nodes that the shard waits for although some member could lead it.

@@ -83,6 +83,7 @@ extension ClusterEngine {
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
         duties = LeaderDuties(settings: settings)
+        streamEnds = [:]
         disk.restart()
         raft = RaftCore(
             id: identity.raftID, recovered: RecoveredState(snapshot: identity.origin),

@@ -93,7 +93,28 @@ extension ClusterEngine {
         let others = state.nodes.filter { $0.id != identity.node && $0.address != .none }
         let voters = others.filter { raft.configuration.isVoter(RaftID($0.raftID)) }
         let rest = others.filter { !raft.configuration.isVoter(RaftID($0.raftID)) }
-        return Obituary(packet: gossip.obituary, receivers: (voters + rest).map(\.address))
+        var packet = gossip.obituary
+        packet.streamEnd = replicatedShard(ledBy: identity.node, boot).map {
+            StreamPosition(history: $0.primarySince, offset: 0)
+        }
+        return Obituary(packet: packet, receivers: (voters + rest).map(\.address))
+    }
+
+    /// A witness tells where the stream of a dead primary has ended. Every node keeps that, because
+    /// the next leader may need it.
+    mutating func streamEnded(at end: StreamPosition, of node: NodeID, _ boot: Boot) {
+        guard let shard = replicatedShard(ledBy: node, boot), shard.primarySince == end.history
+        else { return }
+        streamEnds[shard.id] = end
+    }
+
+    /// The shard with replicas whose primary the log says this process is.
+    private func replicatedShard(ledBy node: NodeID, _ boot: Boot) -> Shard? {
+        guard state.processes[node]?.boot == boot,
+            let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
+            shard.primary == node, !shard.replicas.isEmpty
+        else { return nil }
+        return shard
     }
 
     /// The log now names this process. Its waiting lease requests are handled again.

@@ -7,8 +7,12 @@ package struct Obituary: Hashable, Sendable {
     /// Voters come first, because they decide what follows.
     package let receivers: [NodeAddress]
 
-    package init(packet: GossipPacket, receivers: [NodeAddress]) {
-        self.packet = packet
-        self.receivers = receivers
+    /// The packet as the witness sends it. Only the witness knows the last offset of the stream.
+    package func packet(endingAt offset: UInt64) -> GossipPacket {
+        var packet = packet
+        packet.streamEnd = packet.streamEnd.map {
+            StreamPosition(history: $0.history, offset: offset)
+        }
+        return packet
     }
 }

@@ -190,8 +190,12 @@ final class Bus {
         let letter = Letter(packet: obituary?.packet, addresses: addresses, cluster: cluster)
         guard letter != lastLetter else { return }
         lastLetter = letter
-        let bytes = obituary.flatMap { GossipDatagram.bytes(cluster: cluster, $0.packet) }
-        witness.keep(bytes.map(`guard`.sealLastWord) ?? [], for: bytes == nil ? [] : addresses)
+        guard let packet = letter.packet, let bytes = GossipDatagram.bytes(cluster: cluster, packet)
+        else { return witness.keep([], for: []) }
+        witness.keep(
+            bytes, for: addresses,
+            checksumPosition: packet.streamEnd == nil ? nil : GossipDatagram.checksumPosition,
+            seal: `guard`.sealOfLastWord())
     }
 
     /// Gives everything that was sent since the last call to the kernel. Datagrams are already

@@ -53,12 +53,12 @@ final class BusGuard {
         seals ? sealer?.seal(datagram) ?? datagram : datagram
     }
 
-    /// Seals a datagram that is sent later, or never. As if from another sender: receivers refuse
-    /// what is much older than the last datagram of the same one.
-    func sealLastWord(_ datagram: [UInt8]) -> [UInt8] {
-        guard seals, let sealer else { return datagram }
+    /// The seal of a datagram that is sent later, or never; nil to speak in clear. It names another
+    /// sender, because receivers refuse what is much older than the last datagram of the same one.
+    func sealOfLastWord() -> (header: [UInt8], key: [UInt8])? {
+        guard seals, let sealer else { return nil }
         var other = DatagramSealer(ring: sealer.ring)
-        return other.seal(datagram)
+        return other.nextSeal()
     }
 
     /// - Returns: Nil when the bytes are in clear and may be.

@@ -1,4 +1,5 @@
 package import ClusterService
+package import HostSystem
 package import Keyspace
 package import ShardReplication
 import Synchronization
@@ -16,10 +17,12 @@ package final class GuardedBacklog: BacklogAccess {
     private let backlog: Mutex<Backlog>
     private let waker = Mutex(Waker())
     private let effects: EffectProgress
+    private let witnessed: Witness.Offset?
     private let journalByteCount = Atomic<UInt64>(0)
 
-    /// - Parameter effects: Always knows the end of the stream.
-    package init(byteLimit: Int, effects: EffectProgress) {
+    /// `effects` and `witness` always know the end of the stream.
+    package init(byteLimit: Int, effects: EffectProgress, witness: Witness? = nil) {
+        witnessed = witness?.offset
         backlog = Mutex(Backlog(byteLimit: byteLimit))
         self.effects = effects
     }
@@ -51,6 +54,7 @@ package final class GuardedBacklog: BacklogAccess {
     }
 
     private func publish(_ backlog: Backlog) {
+        witnessed?.set(backlog.end)
         effects.write(through: backlog.end)
         guard let count = backlog.journal?.byteCount else { return }
         journalByteCount.store(count, ordering: .releasing)

@@ -1,6 +1,6 @@
 package import ClusterService
 package import EmberCluster
-import HostSystem
+package import HostSystem
 package import Keyspace
 package import Logging
 import NIOCore
@@ -89,17 +89,18 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     /// - Parameters:
     ///   - backlogByteLimit: Of the stream, kept for replicas that are behind.
     ///   - effects: Where the threads of clients read which replies may leave.
-    ///   - claim: Tells these threads which slots this node asks the log for.
+    ///   - witness: Tells the end of the stream if this process dies.
+    ///   - claim: Tells the threads of clients which slots this node asks the log for.
     package init(
         _ keyspace: EmbeddedKeyspace<Partitions>, backlogByteLimit: Int,
-        effects: EffectProgress = EffectProgress(),
+        effects: EffectProgress = EffectProgress(), witness: Witness? = nil,
         claim: @escaping @Sendable (SlotSet) -> Void = { _ in }, log: Logger
     ) {
         self.claim = claim
         self.effects = effects
         self.keyspace = keyspace
         self.log = log
-        backlog = GuardedBacklog(byteLimit: backlogByteLimit, effects: effects)
+        backlog = GuardedBacklog(byteLimit: backlogByteLimit, effects: effects, witness: witness)
         loop = group.next()
         core = .makeEmptyBox(eventLoop: loop)
         store = .makeEmptyBox(eventLoop: loop)

@@ -139,12 +139,13 @@ extension World {
 
     private func tellDeath(of node: SimNode, _ process: SimProcess) {
         guard let obituary = process.engine.obituary else { return }
+        let packet = obituary.packet(endingAt: process.replicator.store.offset)
         for receiver in obituary.receivers {
             for checker in checkers {
-                checker.told(obituary.packet, to: receiver, byWitnessOf: node, in: self)
+                checker.told(packet, to: receiver, byWitnessOf: node, in: self)
             }
             send(
-                obituary.packet, from: node, to: receiver, in: process.engine.identity.cluster)
+                packet, from: node, to: receiver, in: process.engine.identity.cluster)
         }
     }
 

@@ -10,7 +10,8 @@ package import GossipProtocol
 //                   alive: address; suspect, dead: accuser; left: nothing
 // GossipPacket    u8 kind, sender, boot, hint, then
 //                   0 ping, 1 pingRequest: u64 sequence, target; 2 ack, 3 nack: u64 sequence;
-//                   4 gossip: nothing; then u8 count and the rumors
+//                   4 gossip: nothing; then u8 count and the rumors. Kind 4 may end with u64
+//                   history, u64 offset: the witness fills in these last eight bytes.
 // GossipSync      u8 kind, sender, boot, hint, then
 //                   0 digest: 32 words of u64; 1 request: u32 buckets, list of records;
 //                   2 reply: list of records
@@ -106,6 +107,9 @@ extension GossipPacket: WireCodable {
         }
         writer.uint8(UInt8(rumors.count))
         for rumor in rumors { writer.value(rumor) }
+        guard body == .gossip, let streamEnd else { return }
+        writer.uint64(streamEnd.history)
+        writer.uint64(streamEnd.offset)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -124,6 +128,9 @@ extension GossipPacket: WireCodable {
         for _ in 0..<count { rumors.append(try reader.value()) }
         self.init(
             sender: sender, boot: boot, topologyHint: hint, body: body, rumors: rumors)
+        guard body == .gossip, reader.remaining >= 16 else { return }
+        streamEnd = StreamPosition(
+            history: try reader.fixedCounter("history"), offset: try reader.fixedCounter("offset"))
     }
 
     private var kind: Kind {
