@@ -7,14 +7,14 @@ package import NIOCore
 /// to the socket, which saves the work of NIO's pipeline and queue. Everything else goes through
 /// the channel: more bytes, a full socket, errors.
 ///
-/// Confined to the channel's event loop. All writes to the channel must come through here.
+/// Confined to the channel's event loop. Before ``share()``, nobody else may write to the channel.
 package final class SocketOutput {
     /// The channel does not count a buffer that waits here, so a large one would hide a slow peer.
     private static let byteLimit = 16 << 10
 
     private let channel: any Channel
     /// Valid only while the channel is active.
-    private let socket: NIOBSDSocket.Handle?
+    private var socket: NIOBSDSocket.Handle?
     /// The only buffer since the last flush.
     private var single: ByteBuffer?
     /// Whether the channel may still have bytes. Later ones must not overtake them.
@@ -29,7 +29,7 @@ package final class SocketOutput {
 
     /// Nothing leaves before ``flush()``.
     package func write(_ bytes: ByteBuffer) {
-        if single == nil, bytes.readableBytes <= Self.byteLimit, isQueueEmpty() {
+        if single == nil, socket != nil, bytes.readableBytes <= Self.byteLimit, isQueueEmpty() {
             single = bytes
             return
         }
@@ -43,6 +43,12 @@ package final class SocketOutput {
             if bytes.readableBytes > 0 { enqueue(bytes) }
         }
         if isQueueing { channel.flush() }
+    }
+
+    /// From now on everything goes through the channel, so that others may write to it too.
+    package func share() {
+        socket = nil
+        if let earlier = single.take() { enqueue(earlier) }
     }
 
     private func isQueueEmpty() -> Bool {

@@ -9,8 +9,10 @@ from bench import (
     Cluster, Server, Trouble, ask, cpu_seconds, free_ports, main, report, request_rate,
     resident_mb, run, wait_for_pong, wait_until)
 
-DOOR_RATIO_MIN = 0.8
-IDLE_MEMORY_MB_MAX = 30.0
+# By the length of the pipeline.
+RESP_RATIO_MIN = {1: 1.0, 16: 1.4}
+HTTP_RATIO_MIN = 1.2
+IDLE_MEMORY_MB_MAX = 25.0
 IDLE_CPU_PERCENT_MAX = 1.0
 PONG_MS_MAX = 200.0
 # Requests of one run: about a second of work, so that a tick of the clock (10 ms) is 1 %.
@@ -55,7 +57,7 @@ def measure_resp(program, rounds, table, directory):
         for command in ("get", "set"):
             mine, other = (zip(*results[command, pipeline, server]) for server in (node, redis))
             what = f"{command.upper()}, 50 connections, P={pipeline}"
-            compare_doors(table, what, *mine, *other)
+            compare_doors(table, what, RESP_RATIO_MIN[pipeline], *mine, *other)
 
 
 def redis_benchmark(server, port, command, pipeline):
@@ -67,8 +69,8 @@ def redis_benchmark(server, port, command, pipeline):
     return rate, (server.cpu_seconds() - before) / count * 1e6
 
 
-def compare_doors(table, what, our_rates, our_costs, their_rates, their_costs):
-    table.compare(f"{what}: requests/s", our_rates, their_rates, True, DOOR_RATIO_MIN)
+def compare_doors(table, what, bar, our_rates, our_costs, their_rates, their_costs):
+    table.compare(f"{what}: requests/s", our_rates, their_rates, True, bar)
     table.compare("  CPU µs/request", our_costs, their_costs, False)
 
 
@@ -159,7 +161,7 @@ def measure_http(cluster, rounds, table, directory):
                 results.setdefault(server, []).append(wrk(server, address, HTTP_SECONDS))
     ours, theirs = (zip(*results[server]) for server, _ in doors)
     what = f"GET /v1/topology ({len(body):,} B), 64 connections"
-    compare_doors(table, what, *ours, *theirs)
+    compare_doors(table, what, HTTP_RATIO_MIN, *ours, *theirs)
 
 
 def wrk(server, url, seconds):

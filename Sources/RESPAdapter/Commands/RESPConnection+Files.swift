@@ -1,6 +1,7 @@
 // The keys as a file: on the disk of the node, or sent to `redis-cli --rdb` and `--cluster backup`.
 
 import ClusterService
+import HostSystem
 import EmberCluster
 import Keyspace
 import Logging
@@ -61,6 +62,7 @@ extension RESPConnection {
         let reader = FileReader(
             channel: channel, name: card.address, patience: server.settings.stallLimit,
             log: server.logger)
+        socket.share()
         answerLater { () async throws(ClusterError) -> LateReply in
             do throws(KeyFilesError) {
                 await reader.send(try await files.copy())
