@@ -56,17 +56,17 @@ extension RESPConnection {
         }
     }
 
-    /// One entry per peer that was heard of and is there. The bus buffers nothing per peer that
-    /// could be counted; `create-time` is since when the peer has its present health.
+    /// Both directions for each peer that was heard and is there. Buffers are not counted;
+    /// `create-time` is since when the peer has its present health.
     private func clusterLinks(_ view: ClusterView, into reply: inout ReplyWriter) {
         let peers = view.members.filter { $0.health.isPresent && $0.lastHeardAt != nil }
         let now = NodeClock.now()
         let wall = NodeClock.wallMilliseconds()
-        reply.array(peers.count)
-        for peer in peers {
+        reply.array(peers.count * 2)
+        for (peer, direction) in peers.flatMap({ [($0, "to"), ($0, "from")] }) {
             reply.map(6)
             reply.bulk("direction")
-            reply.bulk("to")
+            reply.bulk(text: direction)
             reply.bulk("node")
             reply.bulk(text: "\(peer.id)")
             reply.bulk("create-time")
