@@ -54,7 +54,7 @@ struct DiskWatch: Sendable {
     private var ranSince = Instant.zero
     /// A longer gap between two checks means that the process was paused. It is more than twice the
     /// interval of the checks.
-    private static let stall = Duration.milliseconds(500)
+    private static let stall = Duration.milliseconds(650)
 }
 
 extension ClusterEngine {

@@ -27,7 +27,7 @@ extension ClusterEngine {
         for change in batch.roleChanges { observe(change, at: now) }
         for request in batch.snapshotRequests { sendSnapshot(for: request) }
         for member in batch.forgetfulPeers { reportForgetful(member) }
-        // Housekeeping publishes the rest, at most 240 ms later: contact times, and the last index.
+        // Housekeeping publishes the rest, at most 300 ms later: contact times, and the last index.
         if !batch.committed.isEmpty || !batch.roleChanges.isEmpty || batch.installedSnapshot != nil
         {
             isViewStale = true

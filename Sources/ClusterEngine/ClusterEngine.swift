@@ -104,6 +104,7 @@ package struct ClusterEngine: Sendable {
     /// Whether the view that the service layer reads is out of date.
     package internal(set) var isViewStale = true
     var nextHousekeeping: Instant
+    private var lastHousekeeping = Instant.zero
 
     /// - Parameters:
     ///   - stored: The identity on disk, with this process recorded in it.
@@ -177,7 +178,9 @@ package struct ClusterEngine: Sendable {
         }
         raft.tick(at: now)
         gossip.tick(at: now)
-        if now >= nextHousekeeping { keepHouse(at: now) }
+        // An idle node keeps house when it is awake anyway.
+        let earliest = lastHousekeeping.advanced(by: Self.idleLook.lowerBound)
+        if now >= min(nextHousekeeping, earliest) { keepHouse(at: now) }
         settleLater(at: now)
     }
 
@@ -333,8 +336,12 @@ package struct ClusterEngine: Sendable {
         } while drainRaft(at: now)
     }
 
+    /// Time between two looks while nothing waits.
+    private static let idleLook = Duration.milliseconds(200)...Duration.milliseconds(300)
+
     /// Does the regular work that follows no input: retries, deadlines, leases, duties.
     private mutating func keepHouse(at now: Instant) {
+        lastHousekeeping = now
         watchDisk(at: now)
         watchLease(until: leaseDeadline, at: now)
         retryCalls(at: now)
@@ -356,7 +363,8 @@ package struct ClusterEngine: Sendable {
         nextHousekeeping = .distantFuture
         performDuties(at: now)
         watchLeader(at: now)
-        lookAgain(by: now.advanced(by: isBusy(at: now) ? .milliseconds(50) : .milliseconds(240)))
+        lookAgain(
+            by: now.advanced(by: isBusy(at: now) ? .milliseconds(50) : Self.idleLook.upperBound))
         lookAgain(by: followerDeadline(at: now))
         if let until = standstill?.until { lookAgain(by: until) }
         if holder.nextRequest > now { lookAgain(by: holder.nextRequest) }

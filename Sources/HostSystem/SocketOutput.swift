@@ -18,7 +18,7 @@ package final class SocketOutput {
     /// The only buffer since the last flush.
     private var single: ByteBuffer?
     /// Whether the channel may still have bytes. Later ones must not overtake them.
-    private var isQueueing = true
+    package private(set) var isQueueing = true
 
     package init(_ channel: any Channel) {
         self.channel = channel

@@ -96,8 +96,8 @@ final class PeerStream {
     }
 
     private func hasRoom(for frame: [UInt8], on channel: any Channel) -> Bool {
-        // The channel is writable, so almost no bytes are waiting.
-        if channel.isWritable { return true }
+        // Almost no bytes are waiting.
+        if output?.isQueueing == false || channel.isWritable { return true }
         let waiting = try? channel.syncOptions?.getOption(.bufferedWritableBytes)
         return (waiting ?? 0) + frame.count <= Self.queuedByteLimit
     }

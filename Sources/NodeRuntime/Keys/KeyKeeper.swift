@@ -128,8 +128,11 @@ final class KeyKeeper<Storage: Disk & Sendable>: StoreKeeper {
     // MARK: Writing
 
     var writingSince: Instant? {
-        [writeBegan.load(ordering: .relaxed), flushBegan.load(ordering: .relaxed)]
-            .filter { $0 != 0 }.min().map(Instant.init(nanoseconds:))
+        let (write, flush) = (
+            writeBegan.load(ordering: .relaxed), flushBegan.load(ordering: .relaxed)
+        )
+        guard write != 0 || flush != 0 else { return nil }
+        return [write, flush].filter { $0 != 0 }.min().map(Instant.init(nanoseconds:))
     }
 
     func commit() {

@@ -237,13 +237,11 @@ extension RaftCore {
     /// answered, and lack nothing. Their answers are a large part of an idle leader's work.
     private func mayRepeatRound(at now: Instant) -> Bool {
         guard let leadership, !leadership.isBeatLight, leadership.transfer == nil,
-            settings.allowsLightBeats
+            settings.allowsLightBeats, allPeersHaveEverything
         else { return false }
         let limit = now.nanoseconds - settings.heartbeatInterval.wholeNanoseconds * 3 / 2
-        let end = log.lastIndex
         return leadership.peers.allSatisfy {
-            $0.ackedRound == leadership.round && $0.hasEverything(through: end)
-                && $0.lastContact?.nanoseconds ?? .min > limit
+            $0.ackedRound == leadership.round && $0.lastContact?.nanoseconds ?? .min > limit
         }
     }
 

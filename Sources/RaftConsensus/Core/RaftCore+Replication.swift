@@ -29,10 +29,16 @@ extension RaftCore {
             if leadership?.repeatsRound == false { leadership?.round += 1 }
             broadcastHeartbeat()
         }
+        if allPeersHaveEverything { return }
         for position in 0..<(leadership?.peers.count ?? 0) {
             sendEntries(toPeerAt: position)
             sendCommit(toPeerAt: position)
         }
+    }
+
+    var allPeersHaveEverything: Bool {
+        let end = log.lastIndex
+        return leadership?.peers.allSatisfy { $0.hasEverything(through: end) } ?? false
     }
 
     /// Every heartbeat goes ahead of the entries of its batch and carries none, so that neither
@@ -105,7 +111,9 @@ extension RaftCore {
             to: peer.id)
         let last = entries.last?.index ?? previous
         let commitSent = max(peer.commitSent, min(committed, last))
-        self.leadership?.peers[position].commitSent = commitSent
+        if commitSent != peer.commitSent {
+            self.leadership?.peers[position].commitSent = commitSent
+        }
         if !entries.isEmpty {
             let byteCount = entries.reduce(0) { $0 + $1.byteCount }
             self.leadership?.peers[position].sent(entriesThrough: last, byteCount: byteCount)
