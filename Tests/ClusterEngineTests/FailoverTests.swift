@@ -121,6 +121,7 @@ import WireCodec
         #expect(cluster.state(1)?.failovers.count == count)
     }
 
+    /// Field report B22.
     @Test(arguments: 1...4 as ClosedRange<UInt64>)
     func `a primary that is cut off has stopped before another one begins`(seed: UInt64) throws {
         let cluster = try replicated(seed: seed)
@@ -378,6 +379,7 @@ import WireCodec
         #expect(gap == 0)
     }
 
+    /// Field report B15.
     @Test func `clients wait until a handover that is given up has ended`() throws {
         let cluster = try replicated(seed: 15)
         let whole = cluster.report(0)

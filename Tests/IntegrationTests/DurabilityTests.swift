@@ -27,30 +27,12 @@ extension RealProcesses {
             }
         }
 
-        /// One shard of three nodes that has all slots.
-        private func withShard(_ body: ([TestNode]) async throws -> Void) async throws {
-            try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
-                #expect(try await doors[0].redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
-                let primary = try await doors[0].id
-                for door in doors[1...] {
-                    let body = #"{"address":"\#(door.address)"}"#
-                    let reply = try await doors[0].send("POST", "/v1/nodes?wait=30s", body)
-                    #expect(reply.status == 200, "\(reply.text)")
-                    try await eventually(
-                        "node \(door.port) becomes a replica",
-                        holds: { try await door.redis("CLUSTER", "REPLICATE", primary) == "OK" })
-                }
-                let reply = try await doors[1].send(
-                    "PATCH", "/v1/cluster/config", #"{"durability":"sync"}"#)
-                #expect(reply.status == 200, "\(reply.text)")
-                try await body(nodes)
-            }
-        }
-
         @Test func `no acknowledged write is lost, whoever is killed`() async throws {
             try await withShard { nodes in
                 let doors = nodes.map(\.door)
+                let reply = try await doors[1].send(
+                    "PATCH", "/v1/cluster/config", #"{"durability":"sync"}"#)
+                #expect(reply.status == 200, "\(reply.text)")
                 let writer = Writer()
                 let writing = Task { await writer.run(doors) }
                 // Without a replica in sync the primary refuses, so each write shows that there is

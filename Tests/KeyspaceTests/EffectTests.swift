@@ -163,6 +163,7 @@ private struct TapeText {
 
     // MARK: Replicas
 
+    /// Field report B9.
     @Test func `a replica hides what has expired and waits for the primary's DEL`() {
         var store = StoreHarness()
         _ = store.send("SET", "k", "1", "PX", "5")
@@ -189,6 +190,7 @@ private struct TapeText {
         #expect(tape.unitCount == 1)
     }
 
+    /// Field report B10.
     @Test func `a replica applies what its primary did, whatever the time is here`() throws {
         let primary = StoreHarness()
         var replica = StoreHarness(partitionCount: 8, seed: 9)

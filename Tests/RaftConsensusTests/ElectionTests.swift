@@ -267,4 +267,18 @@ import Testing
         #expect(group.highestTerm > Term(8))
         #expect(group.core(ahead).leader == group.leader)
     }
+
+    @Test func `a quiet group answers every other heartbeat, and keeps its leader`() {
+        let group = Group(voters: [1, 2, 3])
+        let leader = group.elect()
+        group.run(for: .milliseconds(1_050))
+        var (heartbeats, answers) = (0, 0)
+        group.filter = { sender, _ in
+            if sender == leader { heartbeats += 1 } else { answers += 1 }
+            return true
+        }
+        group.run(for: .seconds(2))
+        #expect((heartbeats, answers) == (40, 20))
+        #expect(group.leader == leader)
+    }
 }

@@ -130,4 +130,15 @@ import Testing
         #expect(answer(match: 1, round: 1) == [], "the round begins after the commit")
         #expect(answer(match: 1, round: 2) == [.ready(ReadToken(1), index: LogIndex(1))])
     }
+
+    @Test func `a read can be shared only until its heartbeats have left`() throws {
+        let group = Group(voters: [1, 2, 3])
+        var leader = group.core(group.elect())
+        try leader.readIndex(ReadToken(1), isPatient: true)
+        _ = leader.takeEffects()
+        #expect(leader.isRoundAhead(of: ReadToken(1)))
+        leader.tick(at: leader.nextDeadline)
+        _ = leader.takeEffects()
+        #expect(!leader.isRoundAhead(of: ReadToken(1)))
+    }
 }

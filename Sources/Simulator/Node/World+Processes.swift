@@ -10,6 +10,7 @@ import KeyStorage
 import NodeDriver
 import NodeStore
 import RaftConsensus
+import ShardReplication
 import WireCodec
 
 extension World {

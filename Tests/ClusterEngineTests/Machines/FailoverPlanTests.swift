@@ -140,6 +140,7 @@ import WireCodec
         #expect(unsafe.successor?.process.id == Self.node(2))
     }
 
+    /// Field report B19.
     @Test func `a member that has not reached the last primary may follow it`() {
         let fork = StreamPosition(history: 10, offset: 100)
         let before = answer(2, 100, history: 10)

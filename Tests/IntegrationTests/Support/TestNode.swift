@@ -82,6 +82,16 @@ final class TestNode {
         _ = try await process?.waitForEnd(within: patience)
     }
 
+    func send(_ signal: Int32) { process?.send(signal) }
+
+    /// The processes that the node has started, also those that have ended and are not removed.
+    var children: [pid_t] {
+        let tasks = "/proc/\(process?.pid ?? 0)/task"
+        return ((try? FileManager.default.contentsOfDirectory(atPath: tasks)) ?? [])
+            .compactMap { try? String(contentsOfFile: "\(tasks)/\($0)/children", encoding: .utf8) }
+            .flatMap { $0.split(separator: " ") }.compactMap { pid_t($0) }
+    }
+
     func beginStop() { process?.send(SIGTERM) }
 
     /// SIGTERM, and how it ended.

@@ -1,0 +1,167 @@
+import Foundation
+import Testing
+
+extension RealProcesses {
+    /// Failures that users of other clusters have reported.
+    @Suite struct FieldReports {
+        private func write(_ value: String, at door: NodeDoor, replicas: Int) async throws {
+            try await eventually(
+                "the key is set", holds: { try await door.redis("SET", "k", value) == "OK" })
+            try await eventually(
+                "\(replicas) replicas have it",
+                holds: { try await door.redis("WAIT", "\(replicas)", "1000") == "\(replicas)" })
+        }
+
+        /// B8 and B12: valkey-io/valkey 2301, StackExchange.Redis 1938.
+        @Test func `a handover shows one primary at a time, and writers are redirected`()
+            async throws
+        {
+            try await withShard { nodes in
+                for heir in [1, 2, 0].map({ nodes[$0].door }) {
+                    try await eventually(
+                        "a handover begins",
+                        holds: { try await heir.redis("CLUSTER", "FAILOVER") == "OK" })
+                    try await eventually(
+                        "all nodes send writers to node \(heir.port)",
+                        holds: {
+                            var isKnown = true
+                            for door in nodes.map(\.door) {
+                                let lines = try await door.redis("CLUSTER", "NODES").split(
+                                    separator: "\n")
+                                #expect(lines.count { $0.contains("master") } == 1)
+                                let reply = try await door.redis("SET", "k", "v")
+                                #expect(!reply.contains("READONLY"))
+                                let last =
+                                    door.port == heir.port ? "OK" : "MOVED 7629 \(heir.address)"
+                                isKnown = isKnown && reply == last
+                            }
+                            return isKnown
+                        })
+                }
+            }
+        }
+
+        /// B13: valkey-io/valkey 743.
+        @Test func `a write that WAIT has counted outlives its primary`() async throws {
+            try await withShard { nodes in
+                try await nodes[1].kill()
+                try await write("counted", at: nodes[0].door, replicas: 1)
+                #expect(try await nodes[0].door.redis("WAIT", "2", "200") == "1")
+                try await nodes[0].kill()
+                try await nodes[1].start()
+                let primary = try await waitForPrimary(among: nodes[1...])
+                #expect(try await primary.door.redis("GET", "k") == "counted")
+            }
+        }
+
+        /// B14: apache/kvrocks 513.
+        @Test func `links outlive their secret, and new ones use the next`() async throws {
+            let (old, new) = ("first+secret+first+secret+first", "second+secret+second+secret+2nd")
+            try await withSecret(old) { options, path in
+                try await withShard(options: options + ["--lease-ms", "10000"]) { nodes in
+                    for (step, ring) in ["\(old)\n\(new)", "\(new)\n\(old)", new].enumerated() {
+                        try ring.write(toFile: path, atomically: false, encoding: .utf8)
+                        for node in nodes {
+                            node.send(SIGHUP)
+                            try await eventually(
+                                "the node has read the file",
+                                holds: {
+                                    node.logText.ranges(of: "secrets read again").count > step
+                                })
+                        }
+                        try await write("\(step)", at: nodes[0].door, replicas: 2)
+                    }
+                    try await nodes[1].kill()
+                    try await nodes[1].start()
+                    try await write("last", at: nodes[0].door, replicas: 2)
+                }
+            }
+        }
+
+        /// B21: valkey-io/valkey-operator 43.
+        @Test func `a dead primary is forgotten only after its failover, and returns alone`()
+            async throws
+        {
+            try await withShard(options: ["--witness", "no"]) { nodes in
+                try await write("kept", at: nodes[0].door, replicas: 2)
+                let id = try await nodes[0].door.id
+                try await nodes[0].kill()
+                try await eventually(
+                    "the node is forgotten",
+                    holds: {
+                        _ = try await nodes[1].door.redis("CLUSTER", "FORGET", id)
+                        return try await !Cluster.members(seenFrom: nodes[1].door).contains(id)
+                    })
+                let primary = try await waitForPrimary(among: nodes[1...])
+                #expect(try await primary.door.redis("GET", "k") == "kept")
+                try await nodes[0].start()
+                try await eventually(
+                    "the node is alone",
+                    holds: {
+                        let reply = try await nodes[0].door.redis("GET", "k")
+                        #expect(reply != "kept")
+                        return try await Cluster.members(seenFrom: nodes[0].door) == [id]
+                    })
+            }
+        }
+
+        /// B23: patroni/patroni 3572.
+        @Test func `without a quorum a primary stops, says why, and keeps its keys`() async throws {
+            try await withShard { nodes in
+                let door = nodes[0].door
+                try await write("kept", at: door, replicas: 2)
+                for node in nodes[1...] { node.send(SIGSTOP) }
+                try await eventually(
+                    "the lease ends",
+                    holds: { try await door.redis("GET", "k").hasPrefix("CLUSTERDOWN") })
+                try await eventually(
+                    "the quorum is named",
+                    holds: {
+                        try await door.get("/v1/cluster").json["conditions"].description.contains(
+                            "NOQUORUM")
+                    })
+                for node in nodes[1...] { node.send(SIGCONT) }
+                #expect(try await waitForPrimary(among: nodes).door.redis("GET", "k") == "kept")
+            }
+        }
+
+        /// B26: valkey-io/valkey 2768.
+        @Test func `a primary and its replica come back at each other's port`() async throws {
+            try await withShard { nodes in
+                try await write("kept", at: nodes[0].door, replicas: 2)
+                for node in nodes[..<2] { try await node.kill() }
+                let swapped = [0, 1].map {
+                    TestNode(port: nodes[1 - $0].door.port, data: nodes[$0].data)
+                }
+                defer { swapped.forEach { $0.destroy() } }
+                for node in swapped { try await node.start() }
+                let all = swapped + [nodes[2]]
+                let primary = try await waitForPrimary(among: all)
+                #expect(try await primary.door.redis("GET", "k") == "kept")
+                try await write("next", at: primary.door, replicas: 2)
+                for node in all where node !== primary {
+                    let role = "slave\n127.0.0.1\n\(primary.door.port)\nconnected"
+                    try await eventually(
+                        "the replica names the new port",
+                        holds: { try await node.door.redis("ROLE").hasPrefix(role) })
+                }
+            }
+        }
+
+        /// B20: redis/redis 4896.
+        @Test func `a primary that loses its last slot stays a primary`() async throws {
+            try await withNodes(2, options: Migration.patientTimes) { nodes in
+                let (source, target) = (nodes[0].door, nodes[1].door)
+                try await Cluster.bootstrap([source, target])
+                let shard = try await Cluster.shard(of: target.id, seenFrom: target)
+                let body = #"{"slots":[{"start":0,"end":8191}],"target_shard_id":"\#(shard)"}"#
+                let reply = try await source.send("POST", "/v1/migrations", body)
+                #expect(reply.status == 202, "\(reply.text)")
+                try await eventually(
+                    "the target has all slots",
+                    holds: { try await source.redis("CLUSTER", "NODES").contains(" 0-16383") })
+                #expect(try await source.redis("ROLE").hasPrefix("master"))
+            }
+        }
+    }
+}

@@ -1,0 +1,53 @@
+import Glibc
+import Testing
+
+extension RealProcesses {
+    @Suite struct Witness {
+        /// Kills the primary, which has a write that its replicas lack if `losesWrite`.
+        ///
+        /// - Returns: The lost bytes in the record of the failover.
+        private func lossOfKill(in nodes: [TestNode], losesWrite: Bool) async throws -> Int? {
+            #expect(try await nodes[0].door.redis("SET", "kept", "1") == "OK")
+            #expect(try await nodes[0].door.redis("WAIT", "2", "30000") == "2")
+            if losesWrite {
+                // The sockets to the stopped replicas take only a part of this value.
+                for node in nodes[1...] { node.send(SIGSTOP) }
+                let value = String(repeating: "v", count: Self.valueLength)
+                let command = ["redis-cli", "-p", "\(nodes[0].door.port)", "-x", "SET", "lost"]
+                #expect(try await run(command, input: value).line == "OK")
+            }
+            try await nodes[0].kill()
+            for node in nodes[1...] { node.send(SIGCONT) }
+            let door = try await waitForPrimary(among: nodes[1...]).door
+            #expect(try await door.redis("EXISTS", "kept") == "1")
+            #expect(try await door.redis("EXISTS", "lost") == "0")
+            let records = try await door.get("/v1/failovers").json["failovers"].list
+            return records.first { $0["outcome"].string == "succeeded" }?["lost_bytes"].int
+        }
+
+        private static let valueLength = 48_000_000
+        /// The primary serves on while the others are stopped, also on a slow machine.
+        private let longLease = ["--lease-ms", "30000", "--persistence", "none"]
+
+        @Test func `the record of a failover names the exact loss`() async throws {
+            try await withShard(options: longLease) { nodes in
+                let loss = try #require(try await lossOfKill(in: nodes, losesWrite: true))
+                // A few bytes stand around the value.
+                #expect((1..<100).contains(loss - Self.valueLength))
+            }
+        }
+
+        @Test func `a lost witness is replaced, and the new one seals its message`() async throws {
+            try await withSecret("secret+secret+secret+secret+secr") { options, _ in
+                try await withShard(options: options + longLease) { nodes in
+                    let first = try #require(nodes[0].children.first)
+                    kill(first, SIGKILL)
+                    try await eventually(
+                        "another witness is the only child",
+                        holds: { nodes[0].children.map { $0 != first } == [true] })
+                    #expect(try await lossOfKill(in: nodes, losesWrite: false) == 0)
+                }
+            }
+        }
+    }
+}
