@@ -195,7 +195,7 @@ public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
 
 /// Consecutive slots of one move that are equally far.
 public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
-    /// Who has the slots now.
+    /// The present owner of the slots.
     public enum State: String, Hashable, Sendable, CaseIterable {
         case at_source
         /// Their clients wait for a moment.

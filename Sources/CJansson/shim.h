@@ -1,4 +1,4 @@
-// What Swift cannot see: function-like macros.
+// Wraps function-like macros, which Swift cannot see.
 #ifndef EMBER_CJANSSON_SHIM_H
 #define EMBER_CJANSSON_SHIM_H
 

@@ -1,4 +1,4 @@
-// What Swift cannot call by itself: libmicrohttpd's variadic functions and its va_list logger.
+// Wraps libmicrohttpd's variadic functions and its va_list logger, which Swift cannot call.
 // Everything else is used through the imported header.
 #ifndef EMBER_CMICROHTTPD_SHIM_H
 #define EMBER_CMICROHTTPD_SHIM_H
@@ -30,7 +30,7 @@ static inline int ember_mhd_descriptor(struct MHD_Connection *connection) {
     return info ? info->connect_fd : -1;
 }
 
-/// What the notification of the connection's begin has left with it.
+/// The pointer that was stored when the connection began.
 static inline void *ember_mhd_socket_context(struct MHD_Connection *connection) {
     const union MHD_ConnectionInfo *info =
         MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT);

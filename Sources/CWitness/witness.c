@@ -107,7 +107,7 @@ static void take_name(int argument_count, char **arguments) {
     strncpy(arguments[0], name, room);
 }
 
-/// Whoever stops a group of processes, as a terminal does, means the node. The witness ends with it.
+/// A signal to the process group is meant for the node. The witness ends with it.
 static void ignore_signals(void) {
     static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGPIPE, SIGUSR1, SIGUSR2};
     for (size_t index = 0; index < sizeof(signals) / sizeof(*signals); index++) {

@@ -79,7 +79,7 @@ extension ClusterView {
 }
 
 extension ClusterState {
-    /// The shards that migrations have left without slots, or will. Who drains several nodes does
+    /// The shards that migrations have left without slots, or will. Operators who drain nodes do
     /// not want the slots of the next one to go to the last one.
     fileprivate var emptiedShards: Set<ShardID> {
         let moves = jobs.flatMap { job in

@@ -43,7 +43,7 @@ extension ClusterService {
 
 // MARK: Before a stop
 
-/// What became of the shard of a node that is about to stop.
+/// The outcome of the handover of a node that is about to stop.
 package enum Handover: Hashable, Sendable {
     /// The node is no primary, or nobody else has the shard's data.
     case notNeeded

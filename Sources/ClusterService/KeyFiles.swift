@@ -1,4 +1,4 @@
-/// What `INFO` says of the last `SAVE` or `BGSAVE`.
+/// The outcome of the last `SAVE` or `BGSAVE`.
 package struct SaveStatus: Hashable, Sendable {
     package var isSaving = false
     /// Unix seconds; the start of the process while nothing was saved.

@@ -25,7 +25,7 @@ package struct PersistenceStatus: Hashable, Sendable {
     package var failure: String?
     /// Written and not flushed.
     package var isFlushDue = false
-    /// What the start of the process has read, and how long that took.
+    /// The bytes that were read at the start, and how long that took.
     package var recoveredByteCount = 0
     package var recoveryTime = Duration.zero
 

@@ -22,7 +22,7 @@ package final class StepwiseMoves: Sendable {
 
     /// So many small slots arrive within some tens of milliseconds.
     private static let promiseLimit = 64
-    /// In bytes. Who moves a larger slot sees how long that takes.
+    /// In bytes. The caller waits for the move of a larger slot.
     private static let sizeLimit = 1 << 20
     private static let trustTime = Duration.seconds(1)
     /// A script comes back within this time, or has ended.

@@ -36,7 +36,7 @@ package final class ViewBoard: Sendable {
 
     private let state: Mutex<State>
     private let routingState: Mutex<RoutingSnapshot>
-    /// Who changes the routing has this lock.
+    /// This lock is held for every change of the routing.
     private let waiting = Mutex(WaitingSlots())
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let generation = Atomic<UInt64>(1)

@@ -7,7 +7,7 @@ package struct RecoveredKeyLog<Storage: Disk> {
     package let log: KeyLog<Storage>
     package let recordCount: UInt64
     package let byteCount: Int
-    /// What a crash had left, in words; nil when nothing was to be repaired.
+    /// The damage of a crash, in words; nil when nothing was to be repaired.
     package let repair: String?
 }
 

@@ -26,7 +26,7 @@ extension KeyLog: Sendable where Storage: Sendable {}
 /// Invariants: `segments` follow each other without a gap; `flushed < nextNumber`; all records from
 /// the start of the last whole base on are in `segments`.
 package struct KeyLog<Storage: Disk> {
-    /// What one flush makes durable.
+    /// The part of the log that one flush makes durable.
     package struct Flush: Sendable {
         fileprivate let files: [String]
         fileprivate let hasNewNames: Bool
@@ -160,7 +160,7 @@ package struct KeyLog<Storage: Disk> {
 
     // MARK: Flushing
 
-    /// What a flush has to do now; nil when everything is flushed.
+    /// The work of the next flush; nil when everything is flushed.
     package mutating func beginFlush() -> Flush? {
         guard !dirty.isEmpty else { return nil }
         defer { (dirty, hasNewNames, unflushedByteCount) = ([], false, 0) }

@@ -2,7 +2,7 @@ import DurableLog
 import EmberCluster
 import ShardReplication
 
-/// What a former process has left: the result of one walk over all records.
+/// The log of a former process: the result of one walk over all records.
 struct KeyLogScan {
     private(set) var segments: [KeyLogPart] = []
     /// Files behind the end of the log, which a crash or an unfinished copy has left.

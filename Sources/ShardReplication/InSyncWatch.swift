@@ -119,7 +119,7 @@ package struct InSyncWatch: Sendable {
         // Until the next look at the links, nothing is wrong with the set.
         if target == self.committed { target = committed.sorted() }
         self.committed = committed.sorted()
-        // What was refused before may be right now.
+        // The log may now accept a change that it has refused.
         (refusalCount, pauseEnd, isPaused) = (0, .zero, false)
         listAwaited()
     }

@@ -194,7 +194,7 @@ private struct KeptProgress: Sendable {
 
     private(set) var offset: UInt64 = 0
     private(set) var isComplete = false
-    /// What the store has and the disk perhaps not, oldest first.
+    /// Progress of the store that the disk may lack, oldest first.
     private var steps: [Step] = []
 
     var isAllKept: Bool { steps.isEmpty }

@@ -25,7 +25,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package var boot = Boot.none
     /// Nil when the keys are in memory only.
     package var disk: (any StoreDisk)?
-    /// Who has written the last record of a former process.
+    /// The writer of the last record of a former process.
     private var formerWriter: JournalWriter?
     /// Whether the keys may have changed without an effect in the log.
     private var hasUntoldChanges = true

@@ -1,4 +1,4 @@
-// What a member of a shard may promise depends on its disk (DESIGN D6). After a restart it must
+// The promises of a shard's member depend on its disk (DESIGN D6). After a restart it must
 // have all that it has acknowledged, or know that something may be missing.
 
 package import EmberCluster
@@ -14,7 +14,7 @@ package protocol StoreDisk {
     func hasRoom(for byteCount: Int) -> Bool
 }
 
-/// Who writes a journal. The next process compares it with itself, to find out what may be missing.
+/// The process that writes a journal. The next one learns from it whether records may be missing.
 package struct JournalWriter: Hashable, Sendable {
     /// The last process of the node whose acknowledged effects are all in the store.
     /// ``Boot/none``: of each process, some may be missing.

@@ -170,7 +170,7 @@ package struct JournalPlace: Hashable, Sendable {
     package var cluster: ClusterID?
     package var lineage: Lineage?
     package var offset: UInt64
-    /// Who has written the record; nil for one of an older version.
+    /// The writer of the record; nil for one of an older version.
     package var writer: JournalWriter?
 
     package init(

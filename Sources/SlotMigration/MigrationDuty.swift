@@ -1,11 +1,11 @@
 package import EmberCluster
 
-/// What the log asks of a shard's primary about moves of slots.
+/// The moves of slots that the log asks of a shard's primary.
 package struct MigrationDuty: Hashable, Sendable {
     /// Slots that go to another shard.
     package struct Move: Hashable, Sendable {
         package let job: JobID
-        /// What is left to move.
+        /// The slots that have not moved yet.
         package let slots: SlotSet
         package let target: ShardID
         /// ``Shard/primarySince`` of the target.
@@ -53,7 +53,7 @@ package struct MigrationDuty: Hashable, Sendable {
         self.pauses = pauses
     }
 
-    /// What the log asks of a node. Nil while it leads no shard, and for a new process of a
+    /// The duty of a node. Nil while it leads no shard, and for a new process of a
     /// primary, until the log says that it is the primary.
     package init?(of node: NodeID, _ boot: Boot, in state: ClusterState) {
         guard let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),

@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// What the records of jobs say is in the way of their moves. Each obstacle is told once.
+/// The obstacles that the records of migration jobs show. Each obstacle is told once.
 struct MoveObstacles: Sendable {
     private var told: Set<JobID> = []
     /// The batch that a target has to make safe, and the time of the question.

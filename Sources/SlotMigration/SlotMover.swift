@@ -427,7 +427,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
         if sender?.id == id { return endSender(reason, at: now) }
         guard let index = receivers.firstIndex(where: { $0.id == id }) else { return }
-        // What is whole and waits for the log stays.
+        // Complete slots that wait for the log are kept.
         store.keyspace.cancelArrival(in: receivers.remove(at: index).batch)
         close(id, reason)
     }

@@ -4,7 +4,7 @@ package import ShardReplication
 
 /// The target's end of a move: keeps the keys that come where no client sees them.
 package struct SlotReceiver: Identifiable, Sendable {
-    /// What the source asks the target to make safe.
+    /// The source's request to make a batch safe at the target.
     struct Settlement: Sendable {
         let number: UInt64
         /// Of the target's stream.

@@ -59,7 +59,7 @@ package struct SlotSender: Identifiable, Sendable {
     /// Of the portion, when nothing changes it any more.
     private(set) var keyCount = 0
     private var sample: SlotSample?
-    /// What goes out before anything else.
+    /// These bytes are sent first.
     private var output: [UInt8] = []
     private var input = LinkInput()
 

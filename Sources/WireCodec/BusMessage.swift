@@ -82,7 +82,7 @@ package enum BusReply: Equatable, Sendable {
     case refused(ClusterError)
     case standing(NodeStanding)
     case topology(TopologyReply)
-    /// The leader of this term hands over to the member. Who asked sees for itself whether it
+    /// The leader of this term hands over to the member. The caller checks whether it
     /// leads.
     case handingOver(to: RaftID, from: Term)
     /// The answerer has seen this later life of the asker.

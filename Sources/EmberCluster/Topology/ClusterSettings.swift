@@ -1,4 +1,4 @@
-/// What operators have set for the whole cluster. The log holds it, so all nodes agree.
+/// The settings of the whole cluster. The log holds them, so all nodes agree.
 public struct ClusterSettings: Hashable, Sendable {
     /// When a client hears that its write is done (DESIGN D6).
     public enum Durability: UInt8, Hashable, Sendable, CaseIterable {
@@ -8,7 +8,7 @@ public struct ClusterSettings: Hashable, Sendable {
         case sync = 1
     }
 
-    /// What a primary does in ``Durability/sync`` when no replica is in sync.
+    /// The behaviour of a primary in ``Durability/sync`` when no replica is in sync.
     public enum WithoutReplicas: UInt8, Hashable, Sendable, CaseIterable {
         /// It refuses writes with `-NOREPLICAS`.
         case refuse = 0

@@ -34,7 +34,7 @@ public struct ClusterState: Hashable, Sendable {
     /// The latest failovers, by the index of their entries.
     public internal(set) var failovers: OrderedTable<FailoverRecord> = OrderedTable()
     public package(set) var settings = ClusterSettings()
-    /// What operators have stopped. A pause may have run out.
+    /// The automation that operators have stopped. A pause may have run out.
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
     /// The latest failovers that did not happen, by the index of their entries.
     public package(set) var skippedFailovers: OrderedTable<SkippedFailover> = OrderedTable()

@@ -30,7 +30,7 @@ public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
     }
 }
 
-/// What an operator says about a node. What is nil stays as it is.
+/// An operator's changes to a node. A nil field stays as it is.
 public struct NodeDescription: Hashable, Sendable {
     public var promotion: PromotionRule?
     /// Empty: from now on the node says itself where it stands.

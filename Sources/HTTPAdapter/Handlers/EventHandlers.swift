@@ -39,7 +39,7 @@ extension ControlHandlers {
             throw Problem(
                 parameter: "types", "must be types of events, separated by commas: \(known)")
         }
-        // Whoever misses events must know it, whatever else is of interest.
+        // A reader always learns that it has missed events, whatever its filter is.
         return Set(types.compactMap(\.self)).union([.streamStarted, .gap, .clusterChanged])
     }
 }

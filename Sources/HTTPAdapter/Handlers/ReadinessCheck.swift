@@ -91,7 +91,7 @@ struct ReadinessCheck {
     private static func caughtUp(_ view: ClusterView) -> ReadinessCheck {
         let (commit, applied) = (view.raft.commit.rawValue, view.raft.applied.rawValue)
         let lag = commit - min(commit, applied)
-        // What the disk says of this node's role may be outdated.
+        // The role on this node's disk may be outdated.
         guard view.remembered == nil else {
             return ReadinessCheck(.caughtUp, false, "the state on disk is not confirmed yet")
         }

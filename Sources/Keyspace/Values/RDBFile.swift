@@ -13,7 +13,7 @@ package import EmberCluster
 /// Composes an RDB file, piece by piece.
 package struct RDBFile: Sendable {
     private var checksum = CRC64()
-    /// What was composed since the last ``take()``.
+    /// The bytes that were composed since the last ``take()``.
     private var bytes: [UInt8]
 
     /// Begins the file.

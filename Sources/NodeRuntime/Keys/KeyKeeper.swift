@@ -25,7 +25,7 @@ protocol StoreKeeper: KeyPersistence, StoreDisk {
 
 /// Keeps the journal of the node's store on its disk.
 ///
-/// Whoever executes writes also hands their effects to the kernel, in one call for all commands of
+/// The thread that executes writes hands their effects to the kernel, in one call for all commands of
 /// a turn. `loop` is a thread of its own that waits for the device. A failed flush ends the
 /// process, because the kernel may have dropped what was written. A full disk does not: the effects
 /// wait here, and clients' writes are refused until they are written.

@@ -152,7 +152,7 @@ final class DataConnection: ChannelInboundHandler {
         }
     }
 
-    /// Whoever has a secret greets, also when this side speaks in clear.
+    /// A peer with a secret greets, also when this side speaks in clear.
     ///
     /// - Returns: What follows the greeting.
     private func receiveGreeting(

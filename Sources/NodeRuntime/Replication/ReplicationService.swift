@@ -71,7 +71,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop: any EventLoop
     private let core: NIOLoopBoundBox<ReplicationCore<Partitions>?>
-    /// What a former process has left; nil when nobody has looked.
+    /// The keys of a former process; nil if the disk was not read.
     let store: NIOLoopBoundBox<ReplicatedStore<Partitions, GuardedBacklog>?>
     /// Nil when the keys are in memory only.
     let keeper = Mutex<(any StoreKeeper)?>(nil)

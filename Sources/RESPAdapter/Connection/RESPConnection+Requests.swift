@@ -156,7 +156,7 @@ extension RESPConnection {
                 if mustWait { return postpone() }
                 return shared.pointee.gate.refuseAnySlot(into: &shared.pointee.reply)
             }
-            // What a replica tells waits for no effects.
+            // A replica's reply waits for no effects.
             let depended = shared.pointee.dependsOnKeys
             executeInKeyspace(id, frame, HashSlot(0)!)
             if !isAdmitted { shared.pointee.dependsOnKeys = depended }

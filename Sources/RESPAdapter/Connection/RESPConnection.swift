@@ -202,8 +202,8 @@ final class RESPConnection: ChannelInboundHandler {
         endIfServed()
     }
 
-    /// Whether commands that need keys wait for the shard's primary to be decided. Who reads from a
-    /// replica does not need one.
+    /// Whether commands that need keys wait for the shard's primary to be decided. Reads from a
+    /// replica do not need one.
     var mustWait: Bool { lane.state.pointee.gate.mustWait && !state.pointee.readsCopies }
 
     /// Has the present request wait until this node has a lease, or knows who has it. The requests

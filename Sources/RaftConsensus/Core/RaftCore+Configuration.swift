@@ -14,7 +14,7 @@ extension RaftCore {
     /// Asks for these members. Nil when they are the members already.
     ///
     /// - `voters`: members now, as voters or learners; may differ from today's in any number.
-    /// - `learners`: anybody else. Who stands in neither list is removed.
+    /// - `learners`: anybody else. A member in neither list is removed.
     public mutating func proposeConfiguration(
         voters: [RaftID], learners: [RaftID]
     ) throws(RaftRefusal) -> LogPosition? {

@@ -3,7 +3,7 @@
 /// One member's side of Raft (Ongaro and Ousterhout 2014; "thesis": Ongaro 2014), as a value.
 ///
 /// Inputs are messages, ticks, proposals and reports of finished disk writes; they return at once.
-/// What is to be done about them is drained with ``takeEffects()``, after one input or after many:
+/// Their effects are drained with ``takeEffects()``, after one input or after many:
 /// proposals and reads that arrive between two drains share their messages, write and heartbeat
 /// round. The core reads no clock, sends nothing, and has no randomness but what it is seeded with.
 ///
@@ -149,7 +149,7 @@ extension RaftCore {
         electionDeadline = now.advanced(by: electionTimeout)
         // This node was stopped, and what the leader sent may still wait to be read.
         if lateness > settings.electionTimeout, !isSoleVoter { return }
-        // Whoever could write what it is asked to write makes the better leader.
+        // A member whose disk works is the better leader.
         if !isFitToLead, !isSoleVoter { return }
         beginPreVote(at: now)
     }

@@ -38,7 +38,7 @@ package protocol Checker: AnyObject {
         in world: World)
     /// Effects of clients or of a primary have changed the node's store.
     func moved(_ node: SimNode, in world: World)
-    /// The slots of this pause are at the node with all their keys. Who could take over from it has
+    /// The slots of this pause are at the node with all their keys. Its possible successors have
     /// them, too.
     func secured(_ pause: Revision, by node: SimNode, in world: World)
     /// A link between the node and another member of its shard has ended.

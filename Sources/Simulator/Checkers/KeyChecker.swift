@@ -46,7 +46,7 @@ final class KeyChecker: Checker {
     }
 
     private struct Part {
-        /// What the primary had when it began, if it had something.
+        /// The primary's data when it began; nil if it had none.
         var base: (origin: Origin, end: UInt64)?
         /// Whether it had nothing then. Without a base, nobody knows otherwise.
         let beganEmpty: Bool
@@ -168,7 +168,7 @@ final class KeyChecker: Checker {
         return find(key, in: base.origin, upTo: min(base.end, end))
     }
 
-    /// What a store would answer; nil when any answer is right.
+    /// The reply of a correct store; nil when any answer is right.
     private static func execute(
         _ command: [[UInt8]], on content: inout Content, hearing reply: [UInt8]
     ) -> [UInt8]? {

@@ -133,7 +133,7 @@ package final class SimProcess {
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()
     var nextHeldLook: Int64?
-    /// What takes the effects in runs that only pretend to have replicas.
+    /// Takes the effects in runs that only pretend to have replicas.
     var replicas: SimReplicas?
     /// Nil when the keys are in memory only.
     let keeper: SimKeeper?

@@ -97,7 +97,7 @@ extension World {
 
     private typealias Store = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
 
-    /// What the comparison finds, for each replica and its primary.
+    /// The differences between each replica and its primary.
     private func differences(of compare: (Store, Store) -> String?) -> [String] {
         guard let state = reference?.state else { return [] }
         return state.shards.flatMap { shard in

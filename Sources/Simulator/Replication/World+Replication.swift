@@ -15,14 +15,14 @@ typealias SimMember = ShardMember<UnguardedPartitions, UnguardedBacklog>
 typealias SimReplicator = Replicator<UnguardedPartitions, UnguardedBacklog>
 typealias SimMover = SlotMover<UnguardedPartitions, UnguardedBacklog>
 
-/// What the control thread asks of the data thread.
+/// A request of the control thread to the data thread.
 enum DataTask {
     /// Replies wait from this hold on.
     case follow(MemberDuty, EffectProgress.Hold?)
     /// The log has decided on a change of the in-sync set, or nobody knows.
     case proposalEnded(ClusterCommand, isDecided: Bool)
     case settle(SettleRequest, StandstillID)
-    /// What a dead primary has sent has had its time to arrive.
+    /// The last bytes of a dead primary have had time to arrive.
     case endTaking
     case resume
     /// There are effects that replicas wait for.

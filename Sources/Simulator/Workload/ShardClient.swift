@@ -1,4 +1,4 @@
-// What clients ask of shards with replicas. The keys are chosen so that an effect which is lost,
+// The clients of shards with replicas. The keys are chosen so that an effect which is lost,
 // repeated or out of order shows: counters, texts that grow, values that expire, and large units.
 
 import EmberCluster
