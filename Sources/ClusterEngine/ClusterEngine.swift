@@ -337,7 +337,7 @@ package struct ClusterEngine: Sendable {
     }
 
     /// Time between two looks while nothing waits.
-    private static let idleLook = Duration.milliseconds(200)...Duration.milliseconds(300)
+    static let idleLook = Duration.milliseconds(200)...Duration.milliseconds(300)
 
     /// Does the regular work that follows no input: retries, deadlines, leases, duties.
     private mutating func keepHouse(at now: Instant) {

@@ -17,7 +17,8 @@ struct SocketOutputTests {
         let loop = channel.eventLoop
         let output = try await loop.submit { NIOLoopBound(SocketOutput(channel), eventLoop: loop) }
             .get()
-        // The largest part always goes through the channel. The smallest ones never fill the socket.
+        // The largest part always goes through the channel. The smallest ones never fill the
+        // socket.
         for sizes in [[10], [9_000], [10, 40_000, 10], [10, 10], [10]] {
             let flushes = (0..<100 as Range<UInt8>).map { number in
                 sizes.indices.map { [UInt8](repeating: number + UInt8($0), count: sizes[$0]) }

@@ -115,10 +115,10 @@ extension RealProcesses {
                     "the lease ends",
                     holds: { try await door.redis("GET", "k").hasPrefix("CLUSTERDOWN") })
                 try await eventually(
-                    "the quorum is named",
+                    "the lack of a leader is named",
                     holds: {
                         try await door.get("/v1/cluster").json["conditions"].description.contains(
-                            "NOQUORUM")
+                            "no_leader")
                     })
                 for node in nodes[1...] { node.send(SIGCONT) }
                 #expect(try await waitForPrimary(among: nodes).door.redis("GET", "k") == "kept")
@@ -160,6 +160,14 @@ extension RealProcesses {
                 try await eventually(
                     "the target has all slots",
                     holds: { try await source.redis("CLUSTER", "NODES").contains(" 0-16383") })
+                let job = try #require(try reply.json["id"].string)
+                try await eventually(
+                    "the migration has ended",
+                    holds: {
+                        try await source.get("/v1/operations/\(job)").json["state"].string
+                            == "succeeded"
+                    })
+                try await Cluster.waitUntilLed(source)
                 #expect(try await source.redis("ROLE").hasPrefix("master"))
             }
         }

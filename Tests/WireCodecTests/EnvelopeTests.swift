@@ -19,7 +19,7 @@ struct EnvelopeTests {
         var decoder = BusFrameDecoder()
         var result: [BusFrame] = []
         for start in stride(from: 0, to: bytes.count, by: pieces) {
-            decoder.receive(bytes[start..<min(start + pieces, bytes.count)])
+            decoder.receive(Array(bytes[start..<min(start + pieces, bytes.count)]))
             while let frame = try decoder.next(in: cluster) { result.append(frame) }
         }
         return result

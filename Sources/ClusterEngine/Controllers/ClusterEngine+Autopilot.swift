@@ -55,7 +55,9 @@ extension ClusterEngine {
 
     private func isInContact(_ peer: RaftStatus.Peer?, at now: Instant) -> Bool {
         guard let contact = peer?.lastContact else { return false }
-        return contact.advanced(by: settings.raft.electionTimeout) >= now
+        // In a quiet group only every other heartbeat is answered.
+        return contact.duration(to: now) <= settings.raft.electionTimeout
+            + settings.raft.heartbeatInterval
     }
 
     private func isCaughtUp(_ peer: RaftStatus.Peer?) -> Bool {

@@ -33,7 +33,7 @@ struct LeaseHolder: Sendable {
 
     init(settings: EngineSettings) {
         length = settings.holderLease
-        interval = settings.leaseLength * 9 / 20
+        interval = settings.leaseLength * 2 / 5
     }
 
     /// Until when this process may serve under the key; zero without such a lease.

@@ -36,12 +36,13 @@ extension ClusterEngine {
             autopilot: autopilotStatus)
     }
 
-    /// A leader steps down one election time-out after the last answers of a quorum. Views show
-    /// these late, so they allow for three.
+    /// A leader steps down within two election time-outs after the last answers of a quorum. A view
+    /// shows these answers up to one look late.
     private func quorumDeadline(after contact: Instant) -> Instant {
         // The only voter needs no answer.
         contact == .distantFuture
-            ? contact : contact.advanced(by: settings.raft.electionTimeout * 3)
+            ? contact
+            : contact.advanced(by: settings.raft.electionTimeout * 2 + Self.idleLook.upperBound)
     }
 
     private var role: RaftView.Role {

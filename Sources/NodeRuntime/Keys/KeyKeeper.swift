@@ -25,8 +25,8 @@ protocol StoreKeeper: KeyPersistence, StoreDisk {
 
 /// Keeps the journal of the node's store on its disk.
 ///
-/// The thread that executes writes hands their effects to the kernel, in one call for all commands of
-/// a turn. `loop` is a thread of its own that waits for the device. A failed flush ends the
+/// The thread that executes writes hands their effects to the kernel, in one call for all commands
+/// of a turn. `loop` is a thread of its own that waits for the device. A failed flush ends the
 /// process, because the kernel may have dropped what was written. A full disk does not: the effects
 /// wait here, and clients' writes are refused until they are written.
 final class KeyKeeper<Storage: Disk & Sendable>: StoreKeeper {

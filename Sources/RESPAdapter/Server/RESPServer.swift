@@ -72,8 +72,8 @@ package final class RESPServer: Sendable {
     /// The work of the server since its start.
     package var totals: RESPServerTotals { context.statistics.totals }
 
-    /// Waits until clients have gone elsewhere: none has sent a command for `silence`. A client that sends
-    /// one is told the new primary, which is better than a connection that ends.
+    /// Waits until clients have gone elsewhere: none has sent a command for `silence`. A client
+    /// that sends one is told the new primary, which is better than a connection that ends.
     package func waitUntilQuiet(for silence: Duration, within limit: Duration) async {
         let end = NodeClock.now().advanced(by: limit)
         let start = NodeClock.now()

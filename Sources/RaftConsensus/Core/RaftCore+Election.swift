@@ -226,6 +226,7 @@ extension RaftCore {
             leadership?.heartbeatDeadline = next
             let isQuiet = mayRepeatRound(at: now)
             leadership?.repeatsRound = isQuiet
+            // Silence counts from here, because this heartbeat gets no answers.
             if isQuiet { leadership?.graceStart = now }
         }
         abortTransferIfOverdue(at: now)

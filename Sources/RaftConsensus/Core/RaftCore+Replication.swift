@@ -255,8 +255,8 @@ extension RaftCore {
     }
 
     /// An answer to entries waits for their flush. An answer to a heartbeat leaves at once and
-    /// tells what is durable of the part that is known to agree. A leader that wants the same answer
-    /// again begins a new round.
+    /// tells what is durable of the part that is known to agree. A leader that wants the same
+    /// answer again begins a new round.
     private mutating func acknowledge(
         through last: LogIndex, of request: AppendRequest<Command>, to leader: RaftID
     ) {

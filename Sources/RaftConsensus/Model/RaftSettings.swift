@@ -7,8 +7,9 @@ public struct RaftSettings: Hashable, Sendable {
     public var heartbeatInterval: Duration = .milliseconds(100)
 
     /// T. A follower that hears nothing for a random time in [T, 2T) campaigns; a leader without
-    /// a quorum's answers for T steps down. Default 300 ms: far above a LAN round trip and a slow
-    /// flush. Lower reacts faster and campaigns on every stall; higher prolongs each outage.
+    /// a quorum's answers for T steps down, in a quiet group one heartbeat later. Default 300 ms:
+    /// far above a LAN round trip and a slow flush. Lower reacts faster and campaigns on every
+    /// stall; higher prolongs each outage.
     public var electionTimeout: Duration = .milliseconds(300)
 
     /// Append messages under way to one peer before the leader waits for an answer. Default 64:

@@ -98,7 +98,7 @@ struct LeaseMachineTests {
         #expect(holder.deadline(for: key) == .zero)
     }
 
-    @Test(arguments: [(6_750, 675), (6_751, 674), (7_400, 25), (6_749, 676), (-100, 100)])
+    @Test(arguments: [(6_000, 600), (6_001, 599), (6_575, 25), (5_999, 601), (-100, 100)])
     func `primaries renew at the same time of the wall clock`(wallClock: Int64, pause: Int64) {
         var holder = LeaseHolder(settings: settings)
         holder.requested(LeaseKey(of: shard, boot: 1), as: 1, at: start, wallClock: wallClock)
