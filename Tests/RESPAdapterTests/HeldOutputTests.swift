@@ -33,6 +33,17 @@ import Testing
         }
     }
 
+    @Test func `SYNC is refused behind replies that wait`() async throws {
+        try await withReplicas { node, client, effects in
+            try await client.send("SET k 1\r\nSYNC\r\n")
+            try await wait(node) { $0 > 0 }
+            effects.release(through: 1)
+            try await client.expectReply(is: "+OK\r\n")
+            try await client.expectReply(
+                is: "-ERR SYNC and PSYNC are invalid with pending output\r\n")
+        }
+    }
+
     @Test func `a pipeline waits once and keeps its order`() async throws {
         try await withReplicas { node, client, effects in
             try await client.send(

@@ -1,8 +1,8 @@
 // The keys as a file: on the disk of the node, or sent to `redis-cli --rdb` and `--cluster backup`.
 
 import ClusterService
-import HostSystem
 import EmberCluster
+import HostSystem
 import Keyspace
 import Logging
 import NIOCore
@@ -23,7 +23,7 @@ extension RESPConnection {
             }
         case .bgsave: saveInBackground(frame, into: &reply)
         case .lastsave: reply.integer(Int(files.status.lastSuccess))
-        case .sync where !state.pointee.isReplica: sendFile()
+        case .sync where !state.pointee.isReplica: sendFile(or: &reply)
         case .replconf: configureReplication(frame, into: &reply)
         default:
             reply.error(
@@ -56,7 +56,11 @@ extension RESPConnection {
     }
 
     /// `SYNC`: a length, then the file. Nothing follows it, so the connection closes.
-    private func sendFile() {
+    private func sendFile(or reply: inout ReplyWriter) {
+        // The file would overtake replies that wait for replicas or for the disk.
+        guard state.pointee.heldReplies == 0, !lane.state.pointee.dependsOnKeys else {
+            return reply.error("ERR SYNC and PSYNC are invalid with pending output")
+        }
         guard let channel = state.pointee.context?.channel else { return }
         let files = server.service.keyFiles
         let reader = FileReader(
