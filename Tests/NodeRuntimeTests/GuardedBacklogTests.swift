@@ -34,4 +34,18 @@ import Testing
         #expect(found.count == 1_000)
         #expect(found.first == found.last)
     }
+
+    @Test func `a reader that polls is not woken`() {
+        let keyspace = EmbeddedKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
+        let backlog = GuardedBacklog(byteLimit: 1 << 20, effects: EffectProgress())
+        keyspace.setSink(backlog)
+        let wakeCount = Mutex(0)
+        backlog.onBytes { wakeCount.withLock { $0 += 1 } }
+        for isPolled in [true, false] {
+            backlog.setPolled(isPolled)
+            _ = backlog.withBacklog { $0.read(from: $0.end) == nil }
+            keyspace.removeAll()
+            #expect(wakeCount.withLock { $0 } == (isPolled ? 0 : 1))
+        }
+    }
 }

@@ -31,8 +31,7 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
     private var toldEnd: EndedLink?
     private var timer: RepeatedTask?
     private var wokenAt = Instant.zero
-    /// End of the stream at the last batch; nil while no batch is planned.
-    private var batchStart: UInt64?
+    private var isGathering = false
     private var hasStopped = false
 
     /// A client that waits until replicas have its writes.
@@ -175,24 +174,25 @@ final class ReplicationCore<Partitions: PartitionAccess & Sendable>: DataConnect
         let next = wokenAt.advanced(by: Self.gatheringTime)
         let now = now
         guard next > now, mayGather else { return wake() }
-        guard batchStart == nil else { return }
+        guard !isGathering else { return }
+        isGathering = true
         replicator.store.log.setPolled(true)
-        gather(from: 0, for: now.duration(to: next))
+        gather(from: nil, for: now.duration(to: next))
     }
 
     private var mayGather: Bool { !areReplicasAwaited && !migration.isMoving && !hasStopped }
 
-    private func gather(from offset: UInt64, for time: Duration) {
-        batchStart = offset
-        loop.assumeIsolated().scheduleTask(in: TimeAmount(time)) { self.sendBatch() }
+    /// - Parameter start: End of the stream at the last batch; nil before the first one.
+    private func gather(from start: UInt64?, for time: Duration) {
+        loop.assumeIsolated().scheduleTask(in: TimeAmount(time)) { self.sendBatch(from: start) }
     }
 
     /// One batch follows the other for as long as clients write. Their threads do not wake this one
     /// meanwhile, and this one leaves the disk to them.
-    private func sendBatch() {
+    private func sendBatch(from start: UInt64?) {
         let offset = replicator.store.offset
-        guard offset != batchStart, mayGather, !replicator.replicas.isEmpty else {
-            batchStart = nil
+        guard offset != start, mayGather, !replicator.replicas.isEmpty else {
+            isGathering = false
             replicator.store.log.setPolled(false)
             return wake()
         }
