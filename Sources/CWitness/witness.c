@@ -3,6 +3,7 @@
 
 #include <endian.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <isa-l/crc.h>
 #include <netinet/in.h>
 #include <poll.h>
@@ -135,6 +136,13 @@ static _Noreturn void watch(struct ember_witness *witness, int parent) {
     _exit(0);
 }
 
+/// A node may start without its standard streams. Its log must not end up in these descriptors.
+static int move_up(int descriptor) {
+    int moved = fcntl(descriptor, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    close(descriptor);
+    return moved;
+}
+
 static struct ember_witness *map(int memory) {
     void *start =
         mmap(NULL, sizeof(struct ember_witness), PROT_READ | PROT_WRITE, MAP_SHARED, memory, 0);
@@ -142,8 +150,8 @@ static struct ember_witness *map(int memory) {
 }
 
 struct ember_witness *ember_witness_start(int argument_count, char **arguments) {
-    int memory = memfd_create(name, MFD_CLOEXEC);
-    int parent = (int)syscall(SYS_pidfd_open, getpid(), 0);
+    int memory = move_up(memfd_create(name, 0));
+    int parent = move_up((int)syscall(SYS_pidfd_open, getpid(), 0));
     bool is_open = parent >= 0 && ftruncate(memory, sizeof(struct ember_witness)) == 0;
     struct ember_witness *witness = is_open ? map(memory) : NULL;
     if (witness == NULL) {
@@ -213,6 +221,7 @@ void ember_witness_replace(struct ember_witness *witness) {
     bool is_started =
         posix_spawn_file_actions_adddup2(&actions, witness->memory, MEMORY_DESCRIPTOR) == 0
         && posix_spawn_file_actions_adddup2(&actions, witness->parent, PARENT_DESCRIPTOR) == 0
+        && posix_spawn_file_actions_addclosefrom_np(&actions, PARENT_DESCRIPTOR + 1) == 0
         && posix_spawn(&process, "/proc/self/exe", &actions, NULL, arguments, environ) == 0;
     posix_spawn_file_actions_destroy(&actions);
     if (is_started) witness->process = process;

@@ -32,6 +32,9 @@ enum EmberNode {
         LoggingSystem.bootstrap { _ in LineLogHandler(logLevel: settings.logLevel, queue: queue) }
         let log = Logger(label: "ember-node")
         for warning in warnings { log.warning("\(warning)") }
+        if settings.hasWitness, witness == nil {
+            log.warning("the system allows no witness; failovers wait until a lease has run out")
+        }
         let node = Node(settings: settings, witness: witness, log: log, logQueue: queue)
         let group = ServiceGroup(
             configuration: .init(

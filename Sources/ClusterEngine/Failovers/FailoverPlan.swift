@@ -58,7 +58,7 @@ struct FailoverPlan: Equatable, Sendable {
     let inSync: [InSyncMember]
     /// Bytes of the old primary's effects that the successor lacks. Nil when nobody knows the end
     /// of the primary's stream: it may have executed more than anybody has received, and its disk
-    /// may have lost some. In `sync` only what clients may know of counts.
+    /// may have lost some. It is 0 in `sync` if the successor has all that clients know of.
     let lostBytes: UInt64?
     /// The nodes that may have more data than those that have answered. Without them there would be
     /// a successor.
@@ -118,7 +118,7 @@ struct FailoverPlan: Equatable, Sendable {
         if situation.isSynchronous, best.isFit, isPromiseKept { return 0 }
         guard let report = best.answer?.report, report.isComplete, let position = report.position,
             position.history == situation.shard.primarySince,
-            let end = situation.streamEnd ?? situation.reportedEnd, end.history == position.history
+            let end = situation.end(behind: position), end.history == position.history
         else { return nil }
         return end.offset - min(end.offset, position.offset)
     }
@@ -198,8 +198,11 @@ extension FailoverPlan.Situation {
         return fork.history
     }
 
-    /// The end of the primary's data by its own word, if it has lost none of it.
-    fileprivate var reportedEnd: StreamPosition? {
+    /// The end of the primary's data: by its witness, unless a member has more than that; else by
+    /// its own word, if it has lost none of it.
+    fileprivate func end(behind known: StreamPosition) -> StreamPosition? {
+        if let streamEnd, streamEnd.offset >= known.offset { return streamEnd }
+        if Mutant.lossByLastReport.isPlanted { return lastHeard }
         guard let told = answers[shard.primary], told.report.isComplete, hasAll(told) else {
             return nil
         }

@@ -106,6 +106,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case tombstoneIgnored = "D4-tombstone-ignored"
     case tombstoneNotTold = "D4-tombstone-not-told"
     case leaseFromReceipt = "D5-lease-from-receipt"
+    case lossByLastReport = "D5-loss-by-last-report"
     case leaseUnconfirmed = "D5-lease-unconfirmed"
     case repliesLeaveLate = "D5-replies-leave-late"
     case unfitServesOn = "D5-unfit-serves-on"

@@ -252,8 +252,25 @@ final class KeyChecker: Checker {
 
     // MARK: Failovers
 
+    /// Whether the record names the loss of a primary that did not answer. In `sync` a 0 only says
+    /// that no acknowledged write is lost.
+    private func namesLossOfDead(_ failover: Failover, in world: World) -> Bool {
+        let states = world.nodes.compactMap { $0.process?.engine.state }
+        let primary = states.compactMap { $0.shards[failover.shard] }.first {
+            $0.primarySince == failover.primarySince
+        }?.primary
+        let isSilent = failover.account.candidates.contains {
+            $0.node == primary && $0.verdict == .silent
+        }
+        guard isSilent, let lost = failover.account.lostBytes else { return false }
+        return lost > 0
+            || states.allSatisfy {
+                $0.settings.durability == .async && $0.settings.revision < failover.primarySince
+            }
+    }
+
     private func judge(_ failover: Failover, in world: World) {
-        guard failover.account.fence == .released,
+        guard failover.account.fence == .released || namesLossOfDead(failover, in: world),
             let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
         else { return }
         let fork = failover.account.candidates.first?.position
@@ -263,7 +280,7 @@ final class KeyChecker: Checker {
         guard lost > limit else { return }
         world.fail(
             "F3",
-            "\(lost) bytes of \(failover.shard) are lost by a handover that names "
+            "\(lost) bytes of \(failover.shard) are lost by a failover that names "
                 + "\(failover.account.lostBytes.map { "\($0)" } ?? "no number")")
     }
 
