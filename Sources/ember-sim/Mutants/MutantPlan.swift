@@ -36,7 +36,7 @@ enum MutantPlan {
         case .appliedBeforeDurable: ["raft-storage", "raft-3"]
         case .badRecordAccepted, .failedFlushIgnored: ["raft-storage", "swarm"]
         case .oldKeysServed: ["slots-return"]
-        case .fenceSkipped, .emptyPrimaryServed: ["failovers"]
+        case .fenceSkipped, .emptyPrimaryServed, .lossByLastReport: ["failovers"]
         case .backlogSentAgain, .effectsSkipped, .forkIgnored, .copyMissesEffects, .copyOffByOne,
             .unfinishedInSync, .handoverEarly, .leastDataWins, .formerPrimaryHeard,
             .promiseBroken, .keysNotFlushed, .reportedDataMoves:
