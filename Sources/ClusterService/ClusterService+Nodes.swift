@@ -43,7 +43,8 @@ extension ClusterService {
         let serving = Set(state.slots.runs.map(\.shard))
         // The replicas may have the last keys of slots without an owner.
         if let shard = state.shards.first(where: { $0.primary == id }),
-            !serving.contains(shard.id), state.slots.unassigned.isEmpty
+            !serving.contains(shard.id), state.slots.unassigned.isEmpty,
+            !state.jobs.contains(where: { $0.bringsSlots(to: shard.id) })
         {
             for replica in shard.replicas {
                 let takers = view.state.shards.filter { serving.contains($0.id) }
@@ -113,5 +114,12 @@ extension ClusterService {
                 message: "bus port \(bus) is not a port; name the bus port of the node")
         }
         return JoinTarget(host: host, respPort: resp, busPort: busNumber)
+    }
+}
+
+extension Job {
+    fileprivate func bringsSlots(to shard: ShardID) -> Bool {
+        guard case .migration(let plan) = kind, !status.isEnded else { return false }
+        return plan.moves.contains { $0.target == shard }
     }
 }

@@ -43,6 +43,18 @@ extension RealProcesses {
                 try await waitUntilReady(doors[2])
                 _ = try await doors[0].get("/v1/slots?consistency=linearizable")
 
+                // The shard keeps its replica while slots are on their way to it.
+                let shard = try await Cluster.shard(of: empty, seenFrom: doors[0])
+                let body =
+                    #"{"slots":["0-9"],"target_shard_id":"\#(shard)","#
+                    + #""options":{"cutover":"manual"}}"#
+                let started = try await doors[0].send("POST", "/v1/migrations", body).json
+                let job = try #require(started["id"].string)
+                #expect(try await doors[0].redis("CLUSTER", "FORGET", empty).hasPrefix("ERR"))
+                #expect(try await Cluster.shard(of: doors[2].id, seenFrom: doors[0]) == shard)
+                _ = try await doors[0].send("POST", "/v1/migrations/\(job)/cancel")
+                _ = try await doors[0].get("/v1/operations/\(job)?wait=30s")
+
                 try await tool("del-node", entry, empty)
                 #expect(try await !Cluster.members(seenFrom: doors[0]).contains(empty))
             }
