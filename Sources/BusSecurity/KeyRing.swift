@@ -15,6 +15,9 @@ package struct KeyRing: Equatable, Sendable {
 
     var primary: BusKey { keys[0] }
 
+    /// The public names of the secrets, in their order.
+    package var ids: [UInt32] { keys.map(\.id) }
+
     func key(_ id: UInt32) -> BusKey? { keys.first { $0.id == id } }
 
     /// Reads a secret file: one secret a line, the one that seals first; empty lines and lines that

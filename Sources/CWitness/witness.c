@@ -200,7 +200,10 @@ void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset) {
 bool ember_witness_is_running(struct ember_witness *witness) {
     if (witness->process == 0) return false;
     // An ended child is also removed by this.
-    if (waitpid(witness->process, NULL, WNOHANG) == 0) return true;
+    int status;
+    pid_t changed = waitpid(witness->process, &status, WNOHANG | WUNTRACED);
+    if (changed == 0) return true;
+    if (changed > 0 && WIFSTOPPED(status)) return kill(witness->process, SIGCONT) == 0;
     witness->process = 0;
     return false;
 }

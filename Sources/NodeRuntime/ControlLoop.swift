@@ -164,7 +164,10 @@ final class ControlLoop: BusReceiver {
     func refused(_ error: any Error, from address: String) {
         counters.refused.add()
         log.debug("bus message refused", metadata: ["from": "\(address)", "error": "\(error)"])
-        if error is BusSecurityError { warn(error, about: address) }
+        // A witness repeats its message, and so may a network.
+        if let error = error as? BusSecurityError, error != .replayed {
+            warn(error, about: address)
+        }
         switch (error as? WireError)?.reason {
         case .foreignCluster: warnOfStranger(at: address)
         case .unknownVersion: warnOfVersion(error, at: address)

@@ -1,3 +1,4 @@
+import BusSecurity
 import ClusterService
 import EmberCluster
 import HTTPAdapter
@@ -144,8 +145,11 @@ struct Node: Service {
             return log.notice("SIGHUP: there is no --cluster-secret-file to read again")
         }
         do throws(SecretProblem) {
-            runtime.replaceRing(try SecretSettings.read(file))
-            log.notice("cluster secrets read again", metadata: ["file": "\(file)"])
+            let ring = try SecretSettings.read(file)
+            runtime.replaceRing(ring)
+            log.notice(
+                "cluster secrets read again",
+                metadata: ["file": "\(file)", "key_ids": .array(ring.ids.map { "\($0)" })])
         } catch {
             log.error("cluster secrets stay as they were", metadata: ["error": "\(error)"])
         }

@@ -115,10 +115,10 @@ extension RealProcesses {
                     "the lease ends",
                     holds: { try await door.redis("GET", "k").hasPrefix("CLUSTERDOWN") })
                 try await eventually(
-                    "the lack of a leader is named",
+                    "the lost quorum is named",
                     holds: {
                         try await door.get("/v1/cluster").json["conditions"].description.contains(
-                            "no_leader")
+                            "most voters are not alive")
                     })
                 for node in nodes[1...] { node.send(SIGCONT) }
                 #expect(try await waitForPrimary(among: nodes).door.redis("GET", "k") == "kept")

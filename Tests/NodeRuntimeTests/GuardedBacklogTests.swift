@@ -23,12 +23,7 @@ import Testing
         }
         for _ in 0..<1_000 {
             _ = backlog.withBacklog { $0.read(from: $0.end) == nil }
-            var reply = ReplyWriter()
-            withCommandFrame(["SET", "a", "1"].map { Array($0.utf8) }) { frame in
-                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                keyspace.execute(
-                    KeyspaceCall(id, frame, slot: keySlot("a"), now: 0), into: &reply)
-            }
+            write(to: keyspace)
         }
         let found = depths.withLock { $0 }
         #expect(found.count == 1_000)
@@ -44,8 +39,17 @@ import Testing
         for isPolled in [true, false] {
             backlog.setPolled(isPolled)
             _ = backlog.withBacklog { $0.read(from: $0.end) == nil }
-            keyspace.removeAll()
+            write(to: keyspace)
             #expect(wakeCount.withLock { $0 } == (isPolled ? 0 : 1))
+        }
+    }
+
+    private func write(to keyspace: NodeKeyspace) {
+        var reply = ReplyWriter()
+        withCommandFrame(["SET", "a", "1"].map { Array($0.utf8) }) { frame in
+            guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+            keyspace.execute(
+                KeyspaceCall(id, frame, slot: keySlot("a"), now: 0), into: &reply)
         }
     }
 }

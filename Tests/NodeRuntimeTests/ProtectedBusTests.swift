@@ -98,6 +98,7 @@ import WireCodec
             counters.refused.value >= 2 && counters.datagramsReceived.value >= 1
         }
         #expect(counters.refused.value == 2)
+        #expect(counters.disbelieved.value == 1, "a repetition raises no alarm")
         #expect(counters.datagramsReceived.value == 1)
         await node.stop()
     }

@@ -48,7 +48,7 @@ void ember_witness_tell(
 /// Any thread may call this.
 void ember_witness_set_offset(struct ember_witness *witness, uint64_t offset);
 
-/// Whether the witness still runs.
+/// Whether the witness still runs. One that was stopped is continued.
 bool ember_witness_is_running(struct ember_witness *witness);
 
 /// Ends the witness without a message.

@@ -74,7 +74,7 @@ enum StreamTarget: FuzzTarget {
         while !rest.isEmpty {
             let piece = rest.prefix(1 + random.below(100))
             rest = rest.dropFirst(piece.count)
-            pieces.receive(piece)
+            pieces.receive(Array(piece))
             found += frames(of: &pieces, in: cluster)
         }
         guard found == expected else {
