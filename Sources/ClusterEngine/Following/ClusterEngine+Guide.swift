@@ -71,6 +71,7 @@ extension ClusterEngine {
         let isLeader = speaker != nil && speaker == standing.leader?.rawValue
         // This node has the only vote, so another leader has another log.
         if isForcedSoleVoter {
+            answered(by: peer.node, at: now)
             if isLeader { rivalFound(peer, at: now) }
             return
         }

@@ -62,13 +62,26 @@ extension ClusterEngine {
         rivals.removeAll { $0.seenAt.advanced(by: Self.rivalPatience) <= now }
     }
 
+    /// A node has told this forced one who leads.
+    mutating func answered(by node: NodeID, at now: Instant) {
+        answerSpans[node] = (answering(node, at: now) ?? now)...now
+    }
+
+    /// Since when the node answers without a break; nil if it is silent. Gossip cannot tell that:
+    /// behind a cut it takes long to find every member dead.
+    private func answering(_ node: NodeID, at now: Instant) -> Instant? {
+        answerSpans[node].flatMap {
+            $0.upperBound.advanced(by: Self.rivalPatience / 2) > now ? $0.lowerBound : nil
+        }
+    }
+
     /// Whether the other node may get messages and entries of this node's Raft log. Those of a
     /// forced node could replace what a majority has decided behind a cut. So it first has time to
     /// ask who leads.
     func maySendRaft(to node: NodeID?, at now: Instant) -> Bool {
         guard isForcedSoleVoter else { return true }
-        guard rivals.isEmpty, let node, let report = gossip.report(of: node) else { return false }
-        return report.health == .alive && report.since.advanced(by: Self.rivalPatience) <= now
+        guard rivals.isEmpty, let node, let since = answering(node, at: now) else { return false }
+        return since.advanced(by: Self.rivalPatience) <= now
     }
 }
 
