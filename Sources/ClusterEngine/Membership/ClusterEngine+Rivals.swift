@@ -64,7 +64,8 @@ extension ClusterEngine {
 
     /// A node has told this forced one who leads.
     mutating func answered(by node: NodeID, at now: Instant) {
-        answerSpans[node] = (answering(node, at: now) ?? now)...now
+        let (first, last) = (answering(node, at: now) ?? now, now)
+        answerSpans[node] = first...last
     }
 
     /// Since when the node answers without a break; nil if it is silent. Gossip cannot tell that:
