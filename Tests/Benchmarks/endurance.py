@@ -3,6 +3,7 @@
 import datetime
 import os
 import random
+import re
 import signal
 import socket
 import subprocess
@@ -25,6 +26,7 @@ VALUE_BYTES = 1_000
 KEYS_PER_SHARD = 1_000_000
 KEYS_PER_REQUEST = 1_000
 SATURATED_SECONDS = 600
+RECOVERY_ROUNDS = 7
 
 
 class Ledger(Writer):
@@ -117,7 +119,7 @@ def measure_losses(arguments, directory, table, durability):
 def measure_restart(arguments, directory, table):
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
         settle(cluster)
-        fillers = [threading.Thread(target=fill, args=(cluster.ports, key)) for key in KEYS]
+        fillers = [threading.Thread(target=fill, args=(cluster.ports, [key])) for key in KEYS]
         for filler in fillers:
             filler.start()
         for filler in fillers:
@@ -134,21 +136,45 @@ def measure_restart(arguments, directory, table):
             writable = time.monotonic() - begin
         for starter in starters:
             starter.join()
-        wait_until(lambda: all(b"loading:0" in ask(port, "INFO", "persistence")
-                               for port in cluster.ports), "all keys", 120)
+        settle(cluster)
+        reading = max(recoveries(cluster, node)[-1][1] for node in everybody)
         keys = sum(int(ask(port, "DBSIZE")[1:]) for port in cluster.ports) // 2
         expected = SHARDS * KEYS_PER_SHARD
         table.limit("kill -9 of all with 1 GB a shard: all slots take writes after", [writable],
                     " s", None)
+        table.limit("  beyond the longest recovery of a node", [writable - reading], " s", 3)
         table.limit("  keys lost", [expected - min(keys, expected)], "", 0)
 
 
-def fill(ports, tag):
-    """Writes a gigabyte to the shard that has the tag's slot."""
-    port = next(port for port in ports if ask(port, "SET", tag, "1") == b"+OK\r\n")
+def measure_recovery(arguments, directory, table):
+    # One thread executes all effects of a slot, so a single slot is the slowest case.
+    for name, tags in (("many slots", [str(tag) for tag in range(1_000)]), ("one slot", ["0"])):
+        with Cluster(arguments.program, directory, 1) as cluster:
+            fill(cluster.ports, tags)
+            rates = []
+            for _ in range(min(arguments.rounds, RECOVERY_ROUNDS)):
+                cluster.restart(0, pause=0)
+                wait_until(lambda: ask(cluster.base_port, "SET", "0", "1") == b"+OK\r\n",
+                           "the first write", 120)
+                size, seconds = recoveries(cluster, 0)[-1]
+                rates.append(size / seconds / 1e6)
+            table.least(f"a node reads the files of 1 GB in {name}", rates, " MB/s", 500)
+
+
+def recoveries(cluster, node):
+    """The bytes and the seconds of each recovery that the node has logged."""
+    log = (cluster.directory / f"node-{node + 1}.log").read_text()
+    return [(int(size), int(milliseconds) / 1_000) for size, milliseconds
+            in re.findall(r"keys recovered bytes=(\d+) duration_ms=(\d+)", log)]
+
+
+def fill(ports, tags):
+    """Writes a gigabyte to the slots of the tags. One shard must have them all."""
+    port = next(port for port in ports if ask(port, "SET", tags[0], "1") == b"+OK\r\n")
     value = b"x" * VALUE_BYTES
     with socket.create_connection(("127.0.0.1", port)) as connection:
         for first in range(0, KEYS_PER_SHARD, KEYS_PER_REQUEST):
+            tag = tags[first // KEYS_PER_REQUEST % len(tags)]
             words = [b"MSET"]
             for number in range(first, first + KEYS_PER_REQUEST):
                 words += [b"{%s}%d" % (tag.encode(), number), value]
@@ -192,7 +218,8 @@ def cpu_of(cluster):
 
 
 def measure(arguments, table, directory):
-    parts = arguments.parts or ["sync", "async", "migrations", "resize", "restart", "saturated"]
+    parts = arguments.parts or [
+        "sync", "async", "migrations", "resize", "recovery", "restart", "saturated"]
     for durability in ("sync", "async"):
         if durability in parts:
             measure_losses(arguments, directory, table, durability)
@@ -200,6 +227,8 @@ def measure(arguments, table, directory):
         measure_steps(arguments, directory, table)
     if "resize" in parts:
         measure_resize(arguments, directory, table, Ledger)
+    if "recovery" in parts:
+        measure_recovery(arguments, directory, table)
     if "restart" in parts:
         measure_restart(arguments, directory, table)
     if "saturated" in parts:
