@@ -70,8 +70,7 @@ package struct ClusterEngine: Sendable {
     /// An operator has made this node the only voter, while it was stopped.
     var isForced: Bool
     var rivals: [Rival] = []
-    /// For a forced node: the time in which each other node has answered it without a break.
-    var answerSpans: [NodeID: ClosedRange<Instant>] = [:]
+    var poll = LeaderPoll()
 
     // MARK: This process
 

@@ -137,6 +137,22 @@ import WireCodec
         #expect(cluster.isOne(0...count - 1), "seed \(seed)")
     }
 
+    @Test(arguments: [517, 518] as [UInt64], [3, 7])
+    func `a forced node that cannot reach the leader leaves its followers alone`(
+        seed: UInt64, count: Int
+    ) throws {
+        let cluster = VirtualCluster.bootstrapped(count, seed: seed)
+        cluster.run(for: .seconds(15))
+        let leader = cluster.leaders[0]
+        let node = try cluster.forceBehindCut(stayingApartFrom: [leader])
+        #expect(cluster.leaders.contains(leader), "seed \(seed)")
+        for other in 0..<count where other != node {
+            let applied = try #require(cluster.view(other)).raft.applied
+            #expect(applied < LogIndex(1_000_000), "seed \(seed): it follows the forced log")
+            #expect(cluster.holdsLease(other), "seed \(seed)")
+        }
+    }
+
     @Test(arguments: [513, 514] as [UInt64])
     func `a majority elects its next leader before a forced node leads it`(seed: UInt64) throws {
         let cluster = VirtualCluster.bootstrapped(7, seed: seed)
@@ -199,8 +215,8 @@ import WireCodec
 }
 
 extension VirtualCluster {
-    /// Forces a voter that is cut off from the others, and ends the cut.
-    fileprivate func forceBehindCut() throws -> Int {
+    /// Forces a voter that is cut off from the others, and ends the cut to all but `apart`.
+    fileprivate func forceBehindCut(stayingApartFrom apart: [Int] = []) throws -> Int {
         let voters = view(leaders[0])!.raft.members.filter(\.isVoter).map(\.id)
         let node = try #require(
             nodes.indices.first {
@@ -211,7 +227,7 @@ extension VirtualCluster {
         #expect(force(node))
         start(node)
         run(for: .seconds(10))
-        cuts = []
+        cuts = Set(apart.map { [node, $0] })
         run(for: .seconds(10))
         return node
     }

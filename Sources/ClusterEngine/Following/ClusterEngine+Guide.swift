@@ -71,7 +71,8 @@ extension ClusterEngine {
         let isLeader = speaker != nil && speaker == standing.leader?.rawValue
         // This node has the only vote, so another leader has another log.
         if isForcedSoleVoter {
-            answered(by: peer.node, at: now)
+            let namesOther = standing.leader != nil && standing.leader != identity.raftID
+            poll.answered(by: peer.node, namingOtherLeader: namesOther, at: now)
             if isLeader { rivalFound(peer, at: now) }
             return
         }

@@ -76,6 +76,7 @@ extension ClusterEngine {
         readmission = nil
         isForced = false
         rivals = []
+        poll = LeaderPoll()
         twins.endSearch()
         foundProcesses = OrderedTable()
         isWithoutLeader = true

@@ -6,6 +6,7 @@
 //      another leader before it leads itself, the process ends.
 //   2) If they reach each other later, it says so, and leads and follows nobody until the other one
 //      is gone. It serves its own slots, and changes no primaries. Only the other one hears of it.
+//   3) It sends its log to nobody while any node names another leader.
 
 import EmberCluster
 import GossipProtocol
@@ -19,9 +20,6 @@ extension ClusterEngine {
         again; it joins anew, with the keys on its disk
         """
 
-    /// Time for a forced node to reach another leader.
-    private static let rivalPatience = Duration.seconds(3)
-
     /// Whether this node is the only voter because an operator has said so.
     var isForcedSoleVoter: Bool {
         isForced && readmission == nil && !raft.configuration.isJoint
@@ -34,7 +32,7 @@ extension ClusterEngine {
     /// A forced node looks for another leader before it leads for the first time.
     mutating func delayElection(at now: Instant) {
         guard isForcedSoleVoter, (remembered ?? state).nodes.count > 1 else { return }
-        raft.putOffElection(until: now.advanced(by: Self.rivalPatience))
+        raft.putOffElection(until: now.advanced(by: LeaderPoll.patience))
     }
 
     mutating func rivalFound(_ peer: PeerIdentity, at now: Instant) {
@@ -59,30 +57,15 @@ extension ClusterEngine {
                 rivals[index].seenAt = now
             }
         }
-        rivals.removeAll { $0.seenAt.advanced(by: Self.rivalPatience) <= now }
-    }
-
-    /// A node has told this forced one who leads.
-    mutating func answered(by node: NodeID, at now: Instant) {
-        let (first, last) = (answering(node, at: now) ?? now, now)
-        answerSpans[node] = first...last
-    }
-
-    /// Since when the node answers without a break; nil if it is silent. Gossip cannot tell that:
-    /// behind a cut it takes long to find every member dead.
-    private func answering(_ node: NodeID, at now: Instant) -> Instant? {
-        answerSpans[node].flatMap {
-            $0.upperBound.advanced(by: Self.rivalPatience / 2) > now ? $0.lowerBound : nil
-        }
+        rivals.removeAll { $0.seenAt.advanced(by: LeaderPoll.patience) <= now }
     }
 
     /// Whether the other node may get messages and entries of this node's Raft log. Those of a
-    /// forced node could replace what a majority has decided behind a cut. So it first has time to
-    /// ask who leads.
+    /// forced node could replace what a majority has decided behind a cut.
     func maySendRaft(to node: NodeID?, at now: Instant) -> Bool {
         guard isForcedSoleVoter else { return true }
-        guard rivals.isEmpty, let node, let since = answering(node, at: now) else { return false }
-        return since.advanced(by: Self.rivalPatience) <= now
+        guard rivals.isEmpty, let node else { return false }
+        return poll.isFree(node, at: now)
     }
 }
 
