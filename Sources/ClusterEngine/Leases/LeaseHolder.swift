@@ -1,4 +1,5 @@
 @_spi(Mutants) import EmberCluster
+import RaftConsensus
 
 /// The lease that this process holds (DESIGN D5).
 ///
@@ -33,7 +34,9 @@ struct LeaseHolder: Sendable {
 
     init(settings: EngineSettings) {
         length = settings.holderLease
-        interval = settings.leaseLength * 2 / 5
+        // An election takes up to three timeouts. A short lease is renewed earlier for that.
+        let spare = settings.leaseLength - settings.raft.electionTimeout * 3
+        interval = min(max(spare, settings.leaseLength / 5), settings.leaseLength * 2 / 5)
     }
 
     /// Until when this process may serve under the key; zero without such a lease.

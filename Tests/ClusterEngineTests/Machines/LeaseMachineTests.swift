@@ -29,6 +29,16 @@ struct LeaseMachineTests {
         holder.checkInvariants()
     }
 
+    @Test(arguments: [900, 1_200, 1_500, 6_000])
+    func `a renewal leaves more of a lease than the longest election timeout`(length: Int) {
+        var settings = settings
+        settings.leaseLength = .milliseconds(length)
+        var holder = LeaseHolder(settings: settings)
+        holder.requested(LeaseKey(of: shard, boot: 1), as: 1, at: start)
+        let elected = holder.nextRequest.advanced(by: settings.raft.electionTimeout * 2)
+        #expect(elected < start.advanced(by: settings.holderLease))
+    }
+
     @Test func `an answer to an older request does not shorten a lease`() {
         var holder = LeaseHolder(settings: settings)
         let key = LeaseKey(of: shard, boot: 1)
