@@ -41,7 +41,8 @@ extension ClusterService {
     package func forgetNode(_ id: NodeID) async throws(ClusterError) {
         let state = try await settledState()
         let serving = Set(state.slots.runs.map(\.shard))
-        // The replicas may have the last keys of slots without an owner.
+        // The replicas may have the last keys of slots without an owner. A shard that is getting
+        // slots needs them too. A migration that begins during this call is not seen.
         if let shard = state.shards.first(where: { $0.primary == id }),
             !serving.contains(shard.id), state.slots.unassigned.isEmpty,
             !state.jobs.contains(where: { $0.bringsSlots(to: shard.id) })

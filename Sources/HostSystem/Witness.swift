@@ -67,7 +67,7 @@ package final class Witness: Sendable {
 
     package static let receiverLimit = EMBER_WITNESS_RECEIVERS
 
-    /// Whether the witness has ended although it was not dismissed.
+    /// Whether the witness has ended although it was not dismissed. A stopped one is continued.
     package var isLost: Bool {
         process.withLock { process in process.map { !ember_witness_is_running($0) } ?? false }
     }

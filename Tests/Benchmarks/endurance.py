@@ -139,7 +139,7 @@ def measure_restart(arguments, directory, table):
         settle(cluster)
         reading = max(recoveries(cluster, node)[-1][1] for node in everybody)
         keys = sum(int(ask(port, "DBSIZE")[1:]) for port in cluster.ports) // 2
-        expected = SHARDS * KEYS_PER_SHARD
+        expected = SHARDS * (KEYS_PER_SHARD + 1)  # The tag is a key too.
         table.limit("kill -9 of all with 1 GB a shard: all slots take writes after", [writable],
                     " s", None)
         table.limit("  beyond the longest recovery of a node", [writable - reading], " s", 3)

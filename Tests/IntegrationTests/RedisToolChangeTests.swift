@@ -53,7 +53,8 @@ extension RealProcesses {
                 #expect(try await doors[0].redis("CLUSTER", "FORGET", empty).hasPrefix("ERR"))
                 #expect(try await Cluster.shard(of: doors[2].id, seenFrom: doors[0]) == shard)
                 _ = try await doors[0].send("POST", "/v1/migrations/\(job)/cancel")
-                _ = try await doors[0].get("/v1/operations/\(job)?wait=30s")
+                let ended = try await doors[0].get("/v1/operations/\(job)?wait=30s").json
+                #expect(ended["state"].string == "cancelled")
 
                 try await tool("del-node", entry, empty)
                 #expect(try await !Cluster.members(seenFrom: doors[0]).contains(empty))

@@ -118,7 +118,7 @@ struct FailoverPlan: Equatable, Sendable {
         if situation.isSynchronous, best.isFit, isPromiseKept { return 0 }
         guard let report = best.answer?.report, report.isComplete, let position = report.position,
             position.history == situation.shard.primarySince,
-            let end = situation.end(behind: position), end.history == position.history
+            let end = situation.end(notBefore: position), end.history == position.history
         else { return nil }
         return end.offset - min(end.offset, position.offset)
     }
@@ -198,9 +198,9 @@ extension FailoverPlan.Situation {
         return fork.history
     }
 
-    /// The end of the primary's data: by its witness, unless a member has more than that; else by
+    /// The end of the primary's data: by its witness, unless `known` is beyond that; else by
     /// its own word, if it has lost none of it.
-    fileprivate func end(behind known: StreamPosition) -> StreamPosition? {
+    fileprivate func end(notBefore known: StreamPosition) -> StreamPosition? {
         if let streamEnd, streamEnd.offset >= known.offset { return streamEnd }
         if Mutant.lossByLastReport.isPlanted { return lastHeard }
         guard let told = answers[shard.primary], told.report.isComplete, hasAll(told) else {

@@ -57,7 +57,7 @@ extension RESPConnection {
 
     /// `SYNC`: a length, then the file. Nothing follows it, so the connection closes.
     private func sendFile(or reply: inout ReplyWriter) {
-        // The file would overtake replies that wait for replicas or for the disk.
+        // The file would overtake replies that may have to wait for replicas or for the disk.
         guard state.pointee.heldReplies == 0, !lane.state.pointee.dependsOnKeys else {
             return reply.error("ERR SYNC and PSYNC are invalid with pending output")
         }
