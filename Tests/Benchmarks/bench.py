@@ -127,6 +127,17 @@ def ask(port, *words):
         return connection.recv(4_096)
 
 
+def acknowledge_failovers(host, port):
+    """Without this, five failovers of a shard would block its next one."""
+    url = f"http://{host}:{port + 1_000}/v1/failovers"
+    with urllib.request.urlopen(url, timeout=10) as reply:
+        failovers = json.load(reply)["failovers"]
+    for failover in failovers:
+        if not failover["is_acknowledged"]:
+            request = urllib.request.Request(f"{url}/{failover['id']}/acknowledge", method="POST")
+            urllib.request.urlopen(request, timeout=10).close()
+
+
 def request_rate(port, command, pipeline, count):
     """Requests per second of 50 connections, by redis-benchmark."""
     # Enough keys that no store is measured on one cache line.
@@ -258,6 +269,13 @@ class Cluster:
             f"http://127.0.0.1:{self.ports[node] + 1_000}{path}", json.dumps(change).encode(),
             {"Content-Type": "application/json"}, method="PATCH")
         with urllib.request.urlopen(request, timeout=10) as reply:
+            return json.load(reply)
+
+    def post(self, path, body=""):
+        request = urllib.request.Request(
+            f"http://127.0.0.1:{self.base_port + 1_000}{path}", data=body.encode(),
+            headers={"Content-Type": "application/json"} if body else {})
+        with urllib.request.urlopen(request, timeout=90) as reply:
             return json.load(reply)
 
     def leader(self):

@@ -15,7 +15,7 @@ import time
 import urllib.request
 from typing import NamedTuple
 
-from bench import Server, Trouble, report, run, wait_until
+from bench import Server, Trouble, acknowledge_failovers, report, run, wait_until
 
 PORT = 7_501
 NETWORK_NAMESPACE = 0x40000000  # CLONE_NEWNET
@@ -207,5 +207,6 @@ def measure_cuts(arguments, directory, table, keys):
             outages.append(outage)
             doubles += is_double
             hosts.settle()
+            acknowledge_failovers(hosts.addresses[0], PORT)
     table.limit("primary cut off by its link: all", outages, " ms", 3_000)
     table.limit("  two nodes that took writes at one time", [doubles], "", 0)

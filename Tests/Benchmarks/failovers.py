@@ -14,7 +14,8 @@ import threading
 import time
 
 from bench import (
-    Cluster, Server, Trouble, ask, free_ports, main, report, request_rate, run, wait_until)
+    Cluster, Server, Trouble, acknowledge_failovers, ask, free_ports, main, report, request_rate,
+    run, wait_until)
 from cuts import measure_cuts
 
 SHARDS = 3
@@ -165,6 +166,7 @@ def measure_losses(arguments, directory, table, what, bars, ending=signal.SIGKIL
             for turn in range(arguments.rounds):
                 outages.append(lose(cluster, threads[turn % SHARDS], ending))
                 settle(cluster)
+                acknowledge_failovers("127.0.0.1", cluster.base_port)
         show(table, what, outages, *bars)
 
 

@@ -6,7 +6,6 @@ import random
 import socket
 import threading
 import time
-import urllib.request
 
 from bench import Cluster, Server, Trouble, main, report, wait_until
 
@@ -65,17 +64,9 @@ def fill(port):
             for key in range(start, start + BATCH)])
 
 
-def post(cluster, path, body=""):
-    request = urllib.request.Request(
-        f"http://127.0.0.1:{cluster.base_port + 1_000}{path}", data=body.encode(),
-        headers={"Content-Type": "application/json"} if body else {})
-    with urllib.request.urlopen(request, timeout=90) as reply:
-        return json.load(reply)
-
-
 def take_over(cluster, source):
     """Keys per second."""
-    job = post(cluster, "/v1/cluster/import", json.dumps({"source": f"127.0.0.1:{source}"}))
+    job = cluster.post("/v1/cluster/import", json.dumps({"source": f"127.0.0.1:{source}"}))
     path = f"/v1/imports/{job['id']}"
 
     def follows():
@@ -86,7 +77,7 @@ def take_over(cluster, source):
 
     wait_until(follows, "the import follows the source", seconds=120)
     speed = cluster.get(path)["keys_per_second"]
-    ended = post(cluster, path + "/cutover?wait=60s")
+    ended = cluster.post(path + "/cutover?wait=60s")
     if ended["state"] != "succeeded":
         raise Trouble(f"no cut-over: {ended}")
     return speed

@@ -13,7 +13,6 @@ import time
 
 from bench import Cluster, report, run, wait_until
 from failovers import SHARDS, replicas, settle
-from imports import post
 from moves import KEYS_PER_SLOT, Client, fill, tags
 
 # A source hands over up to 64 slots at a time, so each migration does that twice.
@@ -91,7 +90,7 @@ class Incrementer(threading.Thread):
 def migrate(cluster, slots, shard, cutover="automatic"):
     order = {"slots": [f"{slots[0]}-{slots[-1]}"], "target_shard_id": shard,
              "options": {"bytes_per_second": BYTES_PER_SECOND, "cutover": cutover}}
-    return post(cluster, "/v1/migrations", json.dumps(order))["id"]
+    return cluster.post("/v1/migrations", json.dumps(order))["id"]
 
 
 def phase_of(cluster, job):
@@ -143,7 +142,7 @@ def disturb(cluster, source, target, phase, victim):
     action = random.choice(("cutover", "cutover", "cancel"))
     for job in jobs:
         wait_until(lambda: has_ended(cluster, job)
-                   or post(cluster, f"/v1/migrations/{job}/{action}"), f"{action} of {job}")
+                   or cluster.post(f"/v1/migrations/{job}/{action}"), f"{action} of {job}")
     for job in jobs:
         wait_for_end(cluster, job)
     return jobs, moment
