@@ -306,9 +306,11 @@ package struct ClusterEngine: Sendable {
 
     /// When ``tick(at:wallClock:)`` must be called at the latest.
     package var nextDeadline: Instant {
-        if isSilent, let search = twins.search, !isAdopting { return search.nextRound }
-        return isAdopting
-            ? .distantFuture : min(raft.nextDeadline, gossip.nextDeadline, nextHousekeeping)
+        if isAdopting { return .distantFuture }
+        if isSilent, let search = twins.search { return search.nextRound }
+        // A leader sends its probes with its heartbeats, and wakes once for both.
+        let leeway = raft.isLeader ? settings.gossip.probeInterval / 2 : .zero
+        return min(raft.nextDeadline, gossip.nextDeadline(probeLeeway: leeway), nextHousekeeping)
     }
 
     /// Everything that the inputs since the last call have led to. Calls, messages and finished

@@ -24,7 +24,7 @@ extension GossipCore {
         }
         let isAwaited = members.deadCount == 0 || reconnectAt != nil || presence != .member
         precondition(isAwaited, "nobody will look after \(members.deadCount) dead")
-        let hasTimers = probeDeadline != nil && syncAt != nil
+        let hasTimers = probeDeadline(leeway: .zero) != nil && syncAt != nil
         precondition(
             hasTimers == (!members.isEmpty && presence == .member),
             "timers \(hasTimers) with \(members.count) members, \(presence)")

@@ -9,8 +9,8 @@ extension GossipCore {
     enum Probing: Sendable {
         /// Alone, or leaving.
         case off
-        /// Until the next probe begins.
-        case idle(until: Instant)
+        /// Until the next probe begins. After an answered probe, the next one may wait a little.
+        case idle(until: Instant, mayWait: Bool = false)
         case direct(Probe)
         case indirect(Probe)
     }
@@ -42,10 +42,10 @@ extension GossipCore {
         var deadline: Instant { nackAt ?? endsAt }
     }
 
-    var probeDeadline: Instant? {
+    func probeDeadline(leeway: Duration) -> Instant? {
         switch probing {
         case .off: nil
-        case .idle(let until): until
+        case .idle(let until, let mayWait): mayWait ? until.advanced(by: leeway) : until
         case .direct(let probe): probe.timeoutAt
         case .indirect(let probe): probe.endsAt
         }
@@ -160,7 +160,7 @@ extension GossipCore {
     mutating func advanceProbing(at now: Instant) {
         switch probing {
         case .off: break
-        case .idle(let until):
+        case .idle(let until, _):
             if until <= now { beginProbe(at: now) }
         case .direct(let probe):
             if probe.timeoutAt <= now { askHelpers(probe, at: now) }
@@ -206,7 +206,7 @@ extension GossipCore {
     private mutating func concludeProbe(_ probe: Probe, by path: ProbePath, at now: Instant) {
         counters.probesAcked += 1
         adjustHealthScore(by: -1)
-        probing = .idle(until: probe.endsAt)
+        probing = .idle(until: probe.endsAt, mayWait: true)
         guard let position = members.position(of: probe.target) else { return }
         members.noteAnswer(at: position, by: path)
         if path == .direct {

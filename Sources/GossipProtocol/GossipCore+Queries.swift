@@ -2,11 +2,15 @@ public import EmberCluster
 
 extension GossipCore {
     /// When ``tick(at:)`` is due next; ``Instant/distantFuture`` while the node is alone.
-    public var nextDeadline: Instant {
+    public var nextDeadline: Instant { nextDeadline(probeLeeway: .zero) }
+
+    /// As ``nextDeadline``, for a caller that ticks regularly anyway: a routine probe may wait up
+    /// to `probeLeeway` for such a tick. Timeouts and hurried probes do not wait.
+    public func nextDeadline(probeLeeway: Duration) -> Instant {
         if case .departed = presence { return .distantFuture }
         var deadline = min(presenceDeadline, suspicions.nextDeadline)
         if let gossipAt { deadline = min(deadline, gossipAt) }
-        if let probeDeadline { deadline = min(deadline, probeDeadline) }
+        if let probe = probeDeadline(leeway: probeLeeway) { deadline = min(deadline, probe) }
         if let firstSync { deadline = min(deadline, firstSync.at) }
         if let syncAt { deadline = min(deadline, syncAt) }
         if let reconnectAt { deadline = min(deadline, reconnectAt) }

@@ -297,6 +297,21 @@ import Testing
         }
     }
 
+    @Test func `only a routine probe waits for the leeway`() {
+        var conversation = Conversation.quiet(members: 8)
+        let leeway = Duration.milliseconds(10)
+        func delay() -> Duration {
+            let core = conversation.core
+            return core.nextDeadline.duration(to: core.nextDeadline(probeLeeway: leeway))
+        }
+        let probe = conversation.nextProbe()
+        #expect(delay() == .zero, "a timeout")
+        conversation.hear(from: probe.target, .ack(sequence: probe.sequence))
+        #expect(delay() == leeway)
+        conversation.core.hurryProbe(of: node(5), at: conversation.now)
+        #expect(delay() == .zero, "a hurried probe")
+    }
+
     // MARK: Late ticks
 
     @Test func `a tick that is very late gives no verdict`() {
