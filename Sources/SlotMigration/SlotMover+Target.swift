@@ -1,0 +1,96 @@
+// The target's part of a move: it stages the keys that arrive, makes them safe, and asks the log
+// for their slots.
+
+@_spi(Mutants) package import EmberCluster
+import Keyspace
+import ShardReplication
+
+extension SlotMover {
+    func receive(
+        _ message: MoveMessage, from index: Int, at now: Instant
+    ) throws(LinkEnd) {
+        switch message {
+        case .offer(let offer):
+            guard let duty, offer.target == duty.shard, offer.targetSince == duty.since else {
+                throw .notPrimary
+            }
+            receivers[index].offer = offer
+        case .begin(let slots):
+            try begin(slots, from: index)
+        case .units(let bytes): try receivers[index].execute(bytes, in: store)
+        case .settle(let number):
+            try checkMemory()
+            receivers[index].settlements.append(
+                SlotReceiver.Settlement(number: number, offset: store.offset))
+        case .sample(let sample):
+            guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
+                throw .refused("the keys of slot \(sample.slot) are not the same here")
+            }
+        case .complete(let finished): try finish(finished, from: index)
+        case .sign: break
+        case .settled, .noMemory, .refusal:
+            throw .malformed("a message that a source does not send")
+        }
+    }
+
+    private func finish(_ finished: FinishedSlots, from index: Int) throws(LinkEnd) {
+        let slots = finished.slots
+        guard !slots.isEmpty, slots.subtracting(receivers[index].batch).isEmpty,
+            receivers[index].isBetweenUnits
+        else { throw .malformed("the end of slots that have not begun") }
+        let count = keyCount(in: slots)
+        guard count == finished.keyCount else {
+            throw .refused("\(count) of \(finished.keyCount) keys have come")
+        }
+        guard store.keyspace.endArrival(in: slots, as: finished.pause) else {
+            throw .refused("some of the keys are not here any more")
+        }
+        receivers[index].finish(slots)
+        takeovers.add(finished, at: store.offset)
+    }
+
+    private func begin(_ slots: SlotSet, from index: Int) throws(LinkEnd) {
+        guard let offer = receivers[index].offer else { throw .malformed("no offer") }
+        try checkMemory()
+        // Only the log knows whether these are this shard's by now.
+        guard !takeovers.overlap(slots) else {
+            throw .refused("the log has not decided yet about some of these slots")
+        }
+        for other in receivers.indices
+        where other != index && !receivers[other].batch.intersection(slots).isEmpty {
+            // The other link is lost, or that of a former primary of the source.
+            guard let last = receivers[other].offer, last.source == offer.source,
+                last.sourceSince <= offer.sourceSince
+            else { throw .refused("another link brings some of these slots") }
+            store.keyspace.cancelArrival(in: receivers[other].batch)
+            receivers[other].begin(SlotSet())
+        }
+        store.keyspace.cancelArrival(in: receivers[index].batch.subtracting(slots))
+        receivers[index].begin(slots)
+        guard store.keyspace.beginArrival(in: slots) else {
+            throw .refused("this node serves one of the slots, or does not lead its shard")
+        }
+    }
+
+    /// Clients' writes would be refused as soon as this node serves the slots.
+    private func checkMemory() throws(LinkEnd) {
+        guard store.keyspace.hasMemory(for: 0) else { throw .noMemory }
+    }
+
+    /// Up to where the owner should make the stream safe, on the replicas that could take over and
+    /// on the disk; nil when nobody waits for that.
+    package var awaitedOffset: UInt64? {
+        guard isMoving else { return nil }
+        let settlements = receivers.flatMap { $0.settlements.map { $0.offset } }
+        return (settlements + takeovers.awaitedOffsets).max()
+    }
+
+    /// The replicas that could take over, and the disk, have the stream up to these offsets.
+    package func secured(replicated: UInt64, flushed: UInt64, at now: Instant) {
+        let offset = min(
+            Mutant.commitBeforeReplicas.isPlanted ? .max : replicated,
+            Mutant.commitBeforeFlush.isPlanted ? .max : flushed)
+        for index in receivers.indices { receivers[index].secured(through: offset) }
+        effects += takeovers.secured(through: offset, patience: settings.pauseLimit, at: now)
+    }
+}
