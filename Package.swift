@@ -192,7 +192,7 @@ let package = Package(
                 "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
                 "ClusterEngine", "ClusterService", "NodeStore", "BusSecurity", "NodeRuntime",
                 "RESPCodec", "Keyspace", "ShardReplication", "SlotMigration", "KeyStorage",
-                "RESPAdapter", nioCore, nioPosix, logging,
+                "KeyImport", "RESPAdapter", nioCore, nioPosix, logging,
             ]),
         .testTarget(
             name: "SimulatorTests",

@@ -136,7 +136,7 @@ extension ImportError {
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .protocolBroken, .refused,
-            .leavesOut, .notEmpty, .noFile:
+            .unknownRecord, .tooLarge, .leavesOut, .notEmpty, .noFile:
             .unsupported("\(self)")
         }
     }

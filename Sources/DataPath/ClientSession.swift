@@ -138,10 +138,11 @@ package final class ClientSession {
     }
 
     private func hasMemory(for transaction: Transaction, _ lane: some CommandLane) -> Bool {
+        let byteCount = transaction.byteCount + transaction.uncompressedByteCount
         guard case .slot(let slot) = transaction.routing else {
-            return lane.keyspace.hasMemory(for: transaction.byteCount)
+            return lane.keyspace.hasMemory(for: byteCount)
         }
-        return lane.keyspace.hasMemory(for: transaction.byteCount, in: slot)
+        return lane.keyspace.hasMemory(for: byteCount, in: slot)
     }
 
     /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.

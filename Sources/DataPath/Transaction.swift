@@ -26,6 +26,8 @@ package struct Transaction {
     package private(set) var hasWrites = false
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
+    /// Bytes of the compressed values that the commands restore.
+    private(set) var uncompressedByteCount = 0
 
     /// Whether a command reads or writes keys, so that this node must be able to serve them.
     package var needsKeys: Bool { routing != .anywhere || touchesAllKeys }
@@ -82,6 +84,7 @@ package struct Transaction {
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
         hasWrites = hasWrites || id.isWrite
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
+        uncompressedByteCount += frame.uncompressedByteCount
         spansSlots = spansSlots || id.isExecutedByKeyspace && !id.isKeyed
     }
 

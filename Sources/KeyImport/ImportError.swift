@@ -6,8 +6,12 @@ package enum ImportError: Error, Hashable, Sendable {
     case notRDB
     /// A later server has written the file.
     case unknownVersion(UInt16)
-    /// The file is damaged at this offset, or has a kind of record that no known version writes.
+    /// The file is damaged at this offset.
     case damaged(offset: Int)
+    /// The file has a kind of record that this release cannot read or skip.
+    case unknownRecord(UInt8, offset: Int)
+    /// The string at this offset is longer than this cluster stores.
+    case tooLarge(offset: Int)
     case wrongChecksum
     /// The source does not speak the protocol of Redis.
     case protocolBroken
@@ -37,8 +41,13 @@ extension ImportError: CustomStringConvertible {
         switch self {
         case .notRDB: "the source is no RDB file"
         case .unknownVersion(let version):
-            "the source writes RDB version \(version), and this release reads 1 to 13 and 80"
+            "the source writes RDB version \(version), and this release reads 1 to 14 and 80"
         case .damaged(let offset): "the RDB file is damaged at byte \(offset)"
+        case .unknownRecord(let code, let offset):
+            "the RDB file has a record of the unknown type \(code) at byte \(offset); load it into "
+                + "the server that wrote it, remove what is no string, and import that server"
+        case .tooLarge(let offset):
+            "the RDB file has a string of more than 512 MiB at byte \(offset)"
         case .wrongChecksum: "the checksum of the RDB file is wrong"
         case .protocolBroken: "the source does not answer like a Redis server"
         case .notReached(let address, let reason): "\(address) cannot be reached: \(reason)"
@@ -94,6 +103,8 @@ package struct LeftOut: Hashable, Sendable {
         case functions
         /// Data of a module that belongs to no key.
         case moduleData
+        /// So many bytes follow the end of an RDB file, as the commands of an append-only file do.
+        case appendedBytes(Int)
     }
 
     package let kind: Kind
@@ -102,7 +113,7 @@ package struct LeftOut: Hashable, Sendable {
 
     package init(_ kind: Kind, example: [UInt8]? = nil) {
         self.kind = kind
-        self.example = example
+        self.example = example.map { Array($0.prefix(Self.exampleByteLimit)) }
     }
 }
 
@@ -116,9 +127,11 @@ extension LeftOut: CustomStringConvertible {
             case .database(let number): "keys in database \(number)"
             case .functions: "functions"
             case .moduleData: "data of modules"
+            case .appendedBytes(let count):
+                "\(count) bytes behind its RDB data, such as the commands of an append-only file"
             }
         guard let example else { return things }
-        let text = String(decoding: example.prefix(Self.exampleByteLimit), as: UTF8.self)
+        let text = String(decoding: example, as: UTF8.self)
         return "\(things), such as '\(text)'"
     }
 }
@@ -127,4 +140,14 @@ extension LeftOut {
     /// The types that this cluster does not store, but for those of modules.
     package static let types: [ValueType] =
         [.list, .set, .sortedSet, .hash, .stream].filter { !$0.isStored }
+}
+
+extension [LeftOut] {
+    /// A source may name any number of databases.
+    private static let kindLimit = 32
+
+    /// Keeps one example of each kind.
+    package mutating func note(_ thing: LeftOut) {
+        if count < Self.kindLimit, !contains(where: { $0.kind == thing.kind }) { append(thing) }
+    }
 }

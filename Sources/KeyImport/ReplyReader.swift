@@ -18,13 +18,28 @@ package enum Reply: Hashable, Sendable {
     }
 }
 
-/// Cuts what a server answers into replies.
+/// Cuts what a server answers into replies. Each byte is read once, however the bytes arrive.
 package struct ReplyReader: Sendable {
-    private var input = InputBytes()
+    private enum Token {
+        case reply(Reply)
+        /// The head of a list with so many elements, at least one.
+        case list(Int)
+    }
 
-    /// Lists in lists that a server may send; `SCAN` has two levels.
+    private var input = InputBytes()
+    /// The lists that have begun, from the outermost one on.
+    private var lists: [(count: Int, elements: [Reply])] = []
+    /// Memory of these lists.
+    private var heldByteCount = 0
+
+    /// Lists in lists that a server may send; `FUNCTION LIST` has five levels.
     private static let depthLimit = 8
-    private static let stringByteLimit = 1 << 30
+    /// Of a string, and of all elements of a list together.
+    private static let replyByteLimit = 1 << 30
+    /// Lines hold numbers and errors.
+    private static let lineByteLimit = 64 << 10
+    /// About what an element takes beside its bytes.
+    private static let elementByteCount = 64
 
     package init() {}
 
@@ -32,54 +47,58 @@ package struct ReplyReader: Sendable {
 
     /// Nil when more bytes are needed.
     package mutating func next() throws(ImportError) -> Reply? {
-        var position = 0
-        let reply = try input.read { (bytes) throws(ImportError) in
-            try Self.reply(in: bytes, &position, depth: 0)
+        while let (token, count) = try input.read(Self.token) {
+            input.remove(count)
+            switch token {
+            case .list(let count):
+                guard lists.count < Self.depthLimit else { throw .protocolBroken }
+                lists.append((count, []))
+            case .reply(let reply): if let whole = add(reply) { return whole }
+            }
+            heldByteCount += count + Self.elementByteCount
+            guard heldByteCount <= Self.replyByteLimit else { throw .protocolBroken }
         }
-        if reply != nil { input.remove(position) }
+        return nil
+    }
+
+    /// - Returns: The outermost reply, if this one completes it.
+    private mutating func add(_ element: Reply) -> Reply? {
+        var reply = element
+        while let last = lists.indices.last {
+            lists[last].elements.append(reply)
+            guard lists[last].elements.count == lists[last].count else { return nil }
+            reply = .list(lists.removeLast().elements)
+        }
+        heldByteCount = 0
         return reply
     }
 
-    private static func reply(
-        in bytes: UnsafeRawBufferPointer, _ position: inout Int, depth: Int
-    ) throws(ImportError) -> Reply? {
-        guard let line = line(in: bytes, &position) else { return nil }
-        let rest = UnsafeRawBufferPointer(rebasing: line.dropFirst())
-        switch line.first {
-        case UInt8(ascii: "+"): return .status(String(decoding: rest, as: UTF8.self))
-        case UInt8(ascii: "-"): return .error(String(decoding: rest, as: UTF8.self))
-        case UInt8(ascii: ":"): return .integer(try number(rest))
+    /// - Returns: The first token and its size; nil while it is incomplete.
+    private static func token(
+        in bytes: UnsafeRawBufferPointer
+    ) throws(ImportError) -> (Token, Int)? {
+        var end = 0
+        while end < bytes.count, bytes[end] != UInt8(ascii: "\r") { end &+= 1 }
+        guard end <= lineByteLimit else { throw .protocolBroken }
+        guard end + 1 < bytes.count else { return nil }
+        let rest = UnsafeRawBufferPointer(rebasing: bytes[..<end].dropFirst())
+        let size = end + 2
+        switch bytes[0] {
+        case UInt8(ascii: "+"):
+            return (.reply(.status(String(decoding: rest, as: UTF8.self))), size)
+        case UInt8(ascii: "-"): return (.reply(.error(String(decoding: rest, as: UTF8.self))), size)
+        case UInt8(ascii: ":"): return (.reply(.integer(try number(rest))), size)
         case UInt8(ascii: "$"):
             let count = Int(try number(rest))
-            guard count <= stringByteLimit else { throw .protocolBroken }
-            guard count >= 0 else { return .bulk(nil) }
-            guard bytes.count - position >= count + 2 else { return nil }
-            defer { position += count + 2 }
-            return .bulk(Array(bytes[position..<position + count]))
+            guard count <= replyByteLimit else { throw .protocolBroken }
+            guard count >= 0 else { return (.reply(.bulk(nil)), size) }
+            guard bytes.count - size >= count + 2 else { return nil }
+            return (.reply(.bulk(Array(bytes[size..<size + count]))), size + count + 2)
         case UInt8(ascii: "*"):
-            let count = try number(rest)
-            guard depth < depthLimit else { throw .protocolBroken }
-            var replies: [Reply] = []
-            while replies.count < count {
-                guard let reply = try reply(in: bytes, &position, depth: depth + 1) else {
-                    return nil
-                }
-                replies.append(reply)
-            }
-            return .list(replies)
+            let count = Int(try number(rest))
+            return (count > 0 ? .list(count) : .reply(.list([])), size)
         default: throw .protocolBroken
         }
-    }
-
-    /// Without its end.
-    private static func line(
-        in bytes: UnsafeRawBufferPointer, _ position: inout Int
-    ) -> UnsafeRawBufferPointer? {
-        var end = position
-        while end < bytes.count, bytes[end] != UInt8(ascii: "\r") { end &+= 1 }
-        guard end + 1 < bytes.count else { return nil }
-        defer { position = end + 2 }
-        return UnsafeRawBufferPointer(rebasing: bytes[position..<end])
     }
 
     private static func number(_ text: UnsafeRawBufferPointer) throws(ImportError) -> Int64 {

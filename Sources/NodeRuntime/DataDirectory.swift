@@ -41,7 +41,7 @@ package final class DataDirectory: Sendable {
         try Self.makeDirectories(path)
         let descriptor = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
         guard descriptor >= 0 else { throw Self.cannotWrite(to: path) }
-        disk = FileDisk(descriptor: descriptor)
+        disk = FileDisk(descriptor: descriptor, isShared: true)
         let file = openat(descriptor, "lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
         guard file >= 0 else { throw Self.cannotWrite(to: path) }
         // The previous owner may have replaced the directory at this path.

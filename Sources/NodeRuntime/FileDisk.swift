@@ -5,15 +5,22 @@ import Synchronization
 /// A directory of the file system as a ``Disk``.
 ///
 /// Used files stay open until they are replaced or removed, because a log flushes the same segment
-/// thousands of times.
+/// thousands of times. In a shared directory only files that are being written stay open.
 package final class FileDisk: Disk, Sendable {
     /// Owned by this object, and only read after `init`.
     let descriptor: Int32
     /// Descriptors by name. Locked for look-up alone, not while the disk works.
     private let descriptors = Mutex<[String: Int32]>([:])
 
+    /// Whether operators add, replace and remove files here. A descriptor that stayed open would
+    /// read the former file, and keep its space.
+    private let isShared: Bool
+
     /// Takes over the descriptor of an open directory.
-    init(descriptor: Int32) { self.descriptor = descriptor }
+    init(descriptor: Int32, isShared: Bool = false) {
+        self.descriptor = descriptor
+        self.isShared = isShared
+    }
 
     deinit {
         descriptors.withLock { table in
@@ -55,7 +62,22 @@ package final class FileDisk: Disk, Sendable {
         precondition(offset >= 0 && count >= 0, "\(count) bytes at \(offset) of \(name)")
         let size = try byteCount(of: name) ?? 0
         let wanted = max(0, min(count, size - offset))
-        let descriptor = try descriptor(of: name, .read)
+        let descriptor = isShared ? try openForReading(name) : try descriptor(of: name, .read)
+        defer { if isShared { _ = close(descriptor) } }
+        return try Self.read(descriptor, name, from: offset, count: wanted)
+    }
+
+    /// The caller closes the descriptor. A pipe with this name does not block the call.
+    func openForReading(_ name: String) throws(DiskError) -> Int32 {
+        let file = openat(descriptor, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK)
+        guard file >= 0 else { throw Self.error(.read, name) }
+        return file
+    }
+
+    /// Returns fewer bytes only at the end of the file.
+    static func read(
+        _ descriptor: Int32, _ name: String, from offset: Int, count wanted: Int
+    ) throws(DiskError) -> [UInt8] {
         var failure: DiskError?
         let bytes = [UInt8](unsafeUninitializedCapacity: wanted) { buffer, filled in
             while filled < wanted {
@@ -121,6 +143,7 @@ package final class FileDisk: Disk, Sendable {
             return replaced
         }
         if let replaced { _ = close(replaced) }
+        if isShared { forget(newName) }
     }
 
     package func remove(_ name: String) throws(DiskError) {

@@ -72,6 +72,25 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a file that was replaced is read anew`() async throws {
+            try await withNodes(1) { nodes in
+                let (door, data) = (nodes[0].door, nodes[0].data)
+                try await Cluster.bootstrap([door])
+                for (value, name) in [("new", "newer.rdb"), ("old", nil)] {
+                    #expect(try await door.redis("set", "k", value) == "OK")
+                    #expect(try await door.redis("save") == "OK")
+                    if let name {
+                        _ = try await run(["mv", "\(data)/dump.rdb", "\(data)/\(name)"])
+                    }
+                }
+                #expect(try await door.redis("flushall") == "OK")
+                _ = try await begin(#"{"file":"dump.rdb"}"#, door, "?dry_run")
+                _ = try await run(["mv", "\(data)/newer.rdb", "\(data)/dump.rdb"])
+                _ = try await begin(#"{"file":"dump.rdb"}"#, door, "?wait=30s")
+                #expect(try await door.redis("get", "k") == "new")
+            }
+        }
+
         @Test func `a cancelled import writes no more keys`() async throws {
             let redis = try RedisServer(isCluster: false)
             let source = "\(redis.port)"

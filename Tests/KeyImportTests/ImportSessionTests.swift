@@ -114,14 +114,15 @@ import Testing
         }
         #expect((1..<first).contains(requests(&reader)))
     }
+}
 
-    private func oneNode() throws -> ClusterState {
-        var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
-        let node = NodeID(high: 1, middle: 0, low: 0)
-        let address = NodeAddress(host: "h", respPort: 1, httpPort: 2, busPort: 3)
-        _ = state.apply(.form(founder: node, address: address), at: 1)
-        let slots = SlotAssignment(shard: ShardID(ofFirstPrimary: node), slots: SlotSet([.all]))
-        #expect(state.apply(.assignSlots([slots]), at: 2) == .changed)
-        return state
-    }
+/// A cluster of one node that owns all slots.
+func oneNode() throws -> ClusterState {
+    var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
+    let node = NodeID(high: 1, middle: 0, low: 0)
+    let address = NodeAddress(host: "h", respPort: 1, httpPort: 2, busPort: 3)
+    _ = state.apply(.form(founder: node, address: address), at: 1)
+    let slots = SlotAssignment(shard: ShardID(ofFirstPrimary: node), slots: SlotSet([.all]))
+    #expect(state.apply(.assignSlots([slots]), at: 2) == .changed)
+    return state
 }

@@ -117,6 +117,46 @@ import Testing
         var sample = RDBSample()
         sample.addKey("a", sample.string("1"))
         expect(.wrongChecksum, sample.bytes + [0xFF, 1, 2, 3, 4, 5, 6, 7, 8])
-        expect(.damaged(offset: sample.bytes.count), sample.bytes + [0x40])
+        expect(.damaged(offset: sample.bytes.count + 1), sample.bytes + [0, 0x90])
+        expect(.tooLarge(offset: sample.bytes.count + 1), sample.bytes + [0, 0x80, 0x7F, 0, 0, 0])
+        // Modules and functions of release candidates, a record of Redis Enterprise, a later type.
+        for code: UInt8 in [6, 0xF6, 0x6B, 0x40] {
+            expect(.unknownRecord(code, offset: sample.bytes.count), sample.bytes + [code])
+        }
+        let valkey = RDBSample("VALKEY080").bytes
+        expect(.unknownRecord(26, offset: valkey.count), valkey + [26])
+    }
+
+    @Test func `arrays, streams and metadata of Redis 8.8 are skipped`() throws {
+        var sample = RDBSample("REDIS0014")
+        let (eight, id) = ([UInt8](repeating: 9, count: 8), [UInt8](repeating: 7, count: 16))
+        let text = sample.string("text")
+        func join(_ parts: [UInt8]...) -> [UInt8] { parts.flatMap { $0 } }
+        sample.addKey(
+            "a", type: 28, join([3, 0, 0, 3], text, [1, 1], eight, [0x43, 0xE8, 0], text))
+        sample.addKey("b", type: 28, join([1, 1, 5, 0, 2], eight))
+        let head = join([1], text, text, [1, 1, 1, 1, 1, 0, 0, 1])
+        let group = join([1], text, [1, 1, 1, 1], id, eight, [1, 1], text, id, [1], id)
+        let producers = join([0x40, 100, 0x40, 100, 1], text, [1], text, [1, 1, 1, 0])
+        sample.addKey("c", type: 26, join(head, group, producers))
+        sample.addKey("d", type: 27, join(head, group, [1], id, producers))
+        sample.add(0xF3, [1, 107, 109, 101, 116, 2, 5, 0])
+        sample.addKey("k", sample.string("1"))
+        for pieces in [[], [Int](repeating: 1, count: sample.file.count)] {
+            let items = try items(in: sample.file, pieces: pieces)
+            #expect(
+                items.compactMap(\.leftOut?.kind)
+                    == [.type(.array), .type(.array), .type(.stream), .type(.stream), .moduleData])
+            #expect(items.compactMap(\.key?.text) == ["1"])
+        }
+    }
+
+    @Test func `a key that expired in 1970 or before does not live for ever`() throws {
+        var sample = RDBSample()
+        for time: Int64 in [0, -5, -1] {
+            sample.add(0xFC, withUnsafeBytes(of: time.littleEndian) { Array($0) })
+            sample.addKey("k", sample.string("1"))
+        }
+        #expect(try items(in: sample.file, pieces: []).compactMap(\.key?.expiry) == [1, 1, 0])
     }
 }

@@ -64,4 +64,17 @@ import Testing
         #expect(store.keyspace.hasMemory(for: .max))
         #expect(fill(store) { "{\($0)}" } == 1_000)
     }
+
+    @Test func `a compressed value of Redis 8.8 counts with its full size`() {
+        // One literal byte, and 10,000 times 264 more: 2,640,001 bytes from 30,002.
+        let head: [UInt8] = [0xC3, 0x80, 0, 0, 0x75, 0x32, 0x80, 0, 0x28, 0x48, 0x81, 0, 0x61]
+        let encoded = head + (0..<10_000).flatMap { _ -> [UInt8] in [0xE0, 255, 0] }
+        let payload = encoded.withUnsafeBytes { ValuePayload.payload(of: .string, $0, version: 14) }
+        for (room, reply) in [(1 << 20, refusal), (4 << 20, "+OK\r\n")] {
+            let store = StoreHarness()
+            store.keyspace.limitMemory(to: store.keyspace.bytesUsed() + room)
+            let words = ["RESTORE", "k", "0"].map { Array($0.utf8) } + [payload]
+            #expect(store.send(bytes: words) == reply)
+        }
+    }
 }

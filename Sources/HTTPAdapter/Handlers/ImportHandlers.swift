@@ -68,7 +68,11 @@ extension ImportRequestDocument {
             guard let host = NodeAddress.host(host), let port = UInt16(exactly: port), port > 0
             else { throw Problem(fault: "names no host and port", at: place) }
             return .server(host: host, port: port)
-        case (nil, let file?): return .file(file)
+        case (nil, let file?):
+            guard file.utf8.count <= 255 else {
+                throw Problem(fault: "must be a file name of at most 255 bytes", at: "/file")
+            }
+            return .file(file)
         default: throw Problem(fault: "names a source or a file, and not both", at: "")
         }
     }
@@ -111,7 +115,7 @@ extension ImportDocument {
         }
         let share = isCopying ? min(1, Double(progress.copiedKeyCount) / Double(total)) : 1
         percent = (share * 1_000).rounded() / 10
-        if isCopying { eta_ms = Int64(elapsed * (1 - share) / share) }
+        if isCopying { eta_ms = Int64(min(elapsed * (1 - share) / share, 1e15)) }
     }
 
     /// For `watch curl -H "Accept: text/plain"`.

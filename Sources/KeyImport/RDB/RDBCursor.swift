@@ -6,7 +6,7 @@ struct RDBCursor {
     /// Of the first byte in the file, for errors.
     private let offset: Int
 
-    /// The longest string that Redis accepts, 512 MiB.
+    /// The longest string that this cluster stores, 512 MiB.
     private static let stringByteLimit: UInt64 = 512 << 20
 
     init(_ bytes: UnsafeRawBufferPointer, offset: Int) {
@@ -60,13 +60,6 @@ struct RDBCursor {
 
     /// Moves to the content of a string, and returns its size in the file.
     mutating func stringByteCount() throws(ImportError) -> UInt64? {
-        let start = self
-        guard let count = try encodedByteCount() else { return nil }
-        guard count <= Self.stringByteLimit else { throw start.damage }
-        return count
-    }
-
-    private mutating func encodedByteCount() throws(ImportError) -> UInt64? {
         guard remaining > 0 else { return nil }
         switch bytes[position] {
         case 0..<0xC0: return try length()
@@ -89,6 +82,9 @@ struct RDBCursor {
     mutating func string() throws(ImportError) -> Range<Int>? {
         let start = self
         guard let count = try stringByteCount() else { return nil }
+        guard count <= Self.stringByteLimit else {
+            throw .tooLarge(offset: offset + start.position)
+        }
         guard count <= UInt64(remaining) else {
             self = start
             return nil

@@ -13,8 +13,17 @@ enum RDBPart: Sendable {
     case digits
     /// Pairs of a kind and a value, up to kind 0. Modules write them.
     case moduleParts
+    /// An element of an array: a length that says its kind, and a number of 8 bytes or a string.
+    case element
+    /// The head of an array, and its elements with their indexes.
+    case array
     /// A length, and then so many times these parts.
     case each([RDBPart])
+}
+
+extension RDBPart {
+    /// What modules attach to the next key, from Redis 8.6 on: each has a name of four bytes.
+    static let keyMetadata: [RDBPart] = [.each([.bytes(4), .moduleParts])]
 }
 
 extension RDBType {
@@ -39,18 +48,30 @@ extension RDBType {
         case .stream: Self.streamParts(counters: 3, groupCounters: 2, consumerTimes: 8)
         case .stream2: Self.streamParts(counters: 8, groupCounters: 3, consumerTimes: 8)
         case .stream3: Self.streamParts(counters: 8, groupCounters: 3, consumerTimes: 16)
+        case .stream4:
+            Self.streamParts(counters: 8, groupCounters: 3, consumerTimes: 16) + Self.producerParts
+        case .stream5:
+            Self.streamParts(
+                counters: 8, groupCounters: 3, consumerTimes: 16, groupEnd: [.each([.bytes(16)])])
+                + Self.producerParts
+        case .array: [.array]
         }
     }
+
+    /// Two settings, the producers of a stream with the ids that they have used, and two counters.
+    private static let producerParts: [RDBPart] = [
+        .length, .length, .each([.string, .each([.string, .length, .length])]), .length, .length,
+    ]
 
     /// The entries, some counters, and the groups. A group has a name, counters, the entries that
     /// are not acknowledged, and its consumers.
     private static func streamParts(
-        counters: Int, groupCounters: Int, consumerTimes: Int
+        counters: Int, groupCounters: Int, consumerTimes: Int, groupEnd: [RDBPart] = []
     ) -> [RDBPart] {
         let consumer: [RDBPart] = [.string, .bytes(consumerTimes), .each([.bytes(16)])]
         let group: [RDBPart] =
             [.string] + Array(repeating: .length, count: groupCounters)
-            + [.each([.bytes(24), .length]), .each(consumer)]
+            + [.each([.bytes(24), .length]), .each(consumer)] + groupEnd
         return [.each([.string, .string])] + Array(repeating: .length, count: counters)
             + [.each(group)]
     }

@@ -43,6 +43,8 @@ package struct RDBStream: Sendable {
     /// Bytes of the file that were read.
     package private(set) var offset = 0
 
+    /// No server holds more keys. Sums of such counts cannot overflow.
+    static let keyCountLimit = 1 << 40
     /// A request of a client has no more bytes than this.
     private static let valueByteLimit = 1 << 30
 
@@ -143,12 +145,12 @@ package struct RDBStream: Sendable {
         case 0xFB: result = try takeKeyCount(&cursor)
         case 0xFC:
             result = cursor.number(Int64.self).map {
-                expiry = Int64(littleEndian: $0)
+                expiry = Self.expiry(at: Int64(littleEndian: $0))
                 return .nothing
             }
         case 0xFD:
             result = cursor.number(Int32.self).map {
-                expiry = Int64(Int32(littleEndian: $0)) * 1_000
+                expiry = Self.expiry(at: Int64(Int32(littleEndian: $0)) * 1_000)
                 return .nothing
             }
         case 0xFA: result = skip([.string, .string])
@@ -157,12 +159,16 @@ package struct RDBStream: Sendable {
         case 0xF7: result = skip([.length, .moduleParts], leavingOut: LeftOut(.moduleData))
         case 0xF5: result = skip([.string], leavingOut: LeftOut(.functions))
         case 0xF4: result = skip([.length, .length, .length])
-        case 0xF3: result = skip([.string, .each([.length, .length])])
+        case 0xF3 where version >= 80: result = skip([.string, .each([.length, .length])])
+        case 0xF3: result = skip(RDBPart.keyMetadata, leavingOut: LeftOut(.moduleData))
         default: result = try takeKey(code, &cursor)
         }
         if result == nil { cursor = start }
         return result ?? .incomplete
     }
+
+    /// Servers read -1 as no expiry, and any other time up to 0 as past.
+    private static func expiry(at time: Int64) -> Int64 { time == -1 ? 0 : max(1, time) }
 
     private mutating func skip(_ parts: [RDBPart], leavingOut thing: LeftOut? = nil) -> Result {
         step = .skipped(RDBWalk(parts))
@@ -177,7 +183,9 @@ package struct RDBStream: Sendable {
 
     private mutating func takeKeyCount(_ cursor: inout RDBCursor) throws(ImportError) -> Result? {
         guard let count = try cursor.length(), try cursor.length() != nil else { return nil }
-        return database == 0 ? .item(.keyCount(Int(clamping: count))) : .nothing
+        // The count is only a hint, so servers load a file with a wrong one.
+        return database == 0 && count <= Self.keyCountLimit
+            ? .item(.keyCount(Int(count))) : .nothing
     }
 
     // MARK: Keys
@@ -185,8 +193,9 @@ package struct RDBStream: Sendable {
     private mutating func takeKey(
         _ code: UInt8, _ cursor: inout RDBCursor
     ) throws(ImportError) -> Result? {
-        guard let type = RDBType(rawValue: code), type != .module else {
-            throw .damaged(offset: offset)
+        guard let type = RDBType(code, version: version), type != .module else {
+            // Only the writer knows where such a record ends.
+            throw .unknownRecord(code, offset: offset)
         }
         guard let place = try cursor.string() else { return nil }
         let name = try decode(cursor[place], cursor)
@@ -223,7 +232,7 @@ package struct RDBStream: Sendable {
         let start = cursor
         _ = cursor.skip(upTo: UInt64(scanned))
         guard try walk.advance(&cursor) else {
-            guard cursor.position <= Self.valueByteLimit else { throw cursor.damage }
+            guard cursor.position <= Self.valueByteLimit else { throw .tooLarge(offset: offset) }
             step = .value(type, name: name, walk, scanned: cursor.position)
             cursor = start
             return .incomplete

@@ -58,11 +58,41 @@ struct RDBWalk: Sendable {
         case .moduleParts:
             guard let isLast = try passModulePart(&reader) else { return false }
             if !isLast { return true }
+        case .element: guard try passElement(&reader) else { return false }
+        case .array:
+            guard let count = try passArrayHead(&reader) else { return false }
+            levels.append(Level(parts: [.length, .element], rounds: count))
         case .each(let parts):
             guard let count = try reader.length() else { return false }
             levels.append(Level(parts: parts, rounds: count))
         }
         levels[level].next += 1
+        return true
+    }
+
+    /// The head has the number of elements, a flag, and if that is set the next index.
+    ///
+    /// - Returns: The number of elements; nil if the head has not arrived.
+    private func passArrayHead(_ reader: inout RDBCursor) throws(ImportError) -> UInt64? {
+        var ahead = reader
+        guard let count = try ahead.length(), let flag = try ahead.length() else { return nil }
+        if flag != 0, try ahead.length() == nil { return nil }
+        reader = ahead
+        return count
+    }
+
+    /// - Returns: False if its beginning has not arrived.
+    private mutating func passElement(_ reader: inout RDBCursor) throws(ImportError) -> Bool {
+        var ahead = reader
+        switch try ahead.length() {
+        case nil: return false
+        case 1?, 2?: missing = 8
+        case 0?, 3?:
+            guard let length = try ahead.stringByteCount() else { return false }
+            missing = length
+        default: throw reader.damage
+        }
+        reader = ahead
         return true
     }
 

@@ -351,7 +351,8 @@ package final class ImportSession {
                 write(SourcedKey(key: key, source: number))
             case .leftOut(let thing): try leaveOut(thing)
             case .keyCount(let count):
-                progress.totalKeyCount = (progress.totalKeyCount ?? 0) + count
+                progress.totalKeyCount = min(
+                    (progress.totalKeyCount ?? 0) + count, RDBStream.keyCountLimit)
             case .copied:
                 if let bytes = stream.acknowledgement {
                     send(sources[number].streamLink.link, bytes)
@@ -390,9 +391,7 @@ package final class ImportSession {
 
     private func leaveOut(_ thing: LeftOut) throws(ImportError) {
         guard isPartial else { throw .leavesOut(thing) }
-        if !progress.leftOut.contains(where: { $0.kind == thing.kind }) {
-            progress.leftOut.append(thing)
-        }
+        progress.leftOut.note(thing)
     }
 
     // MARK: Targets

@@ -33,15 +33,18 @@ package final class SourceStream {
         case greeting(Int)
         /// The length of the snapshot is missing.
         case waiting
-        /// - Parameter markByteCount: So many bytes follow the snapshot.
-        case snapshot(markByteCount: Int)
-        case mark(Int)
+        /// - Parameter mark: These bytes follow the snapshot.
+        case snapshot(mark: [UInt8])
+        case mark([UInt8])
+        /// The RDB data of a file has ended, and the file may have more.
+        case tail
         case live
         case ended
     }
 
     /// Valid offsets of a source. The upper limit leaves room for the bytes that an import adds.
     private static let offsets: Range<Int64> = -1..<1 << 62
+    private static let markByteCount = 40
 
     private var phase: Phase
     private let isFile: Bool
@@ -59,7 +62,7 @@ package final class SourceStream {
     package private(set) var snapshotByteCount: Int?
 
     package init(file byteCount: Int) {
-        phase = .snapshot(markByteCount: 0)
+        phase = .snapshot(mark: [])
         isFile = true
         snapshotByteCount = byteCount
     }
@@ -113,7 +116,7 @@ package final class SourceStream {
             case .waiting:
                 guard let line = try input.line() else { return nil }
                 if !line.isEmpty { try beginSnapshot(line) }
-            case .snapshot(let markByteCount):
+            case .snapshot(let mark):
                 guard let item = try snapshot.next(from: &input) else {
                     guard !isFile || byteCount != snapshotByteCount else {
                         throw .damaged(offset: byteCount)
@@ -124,11 +127,19 @@ package final class SourceStream {
                 case .key(let key): return .key(key)
                 case .leftOut(let thing): return .leftOut(thing)
                 case .keyCount(let count): return .keyCount(count)
-                case .end: phase = .mark(markByteCount)
+                case .end: phase = isFile ? .tail : .mark(mark)
                 }
-            case .mark(let count):
-                guard input.count >= count else { return nil }
-                input.remove(count)
+            case .tail:
+                let count = (snapshotByteCount ?? 0) - snapshot.offset
+                guard count > Self.markByteCount + 2 || input.count >= count else { return nil }
+                phase = .mark([])
+                if try !isPadding(count) { return .leftOut(LeftOut(.appendedBytes(count))) }
+            case .mark(let mark):
+                guard input.count >= mark.count else { return nil }
+                guard try input.read({ $0.starts(with: mark) }),
+                    isFile || snapshot.offset == snapshotByteCount ?? snapshot.offset
+                else { throw .damaged(offset: snapshot.offset) }
+                input.remove(mark.count)
                 phase = isFile ? .ended : .live
                 hasCopied = true
                 return .copied
@@ -137,6 +148,18 @@ package final class SourceStream {
                 if let event = event.event { return event }
             case .ended: return nil
             }
+        }
+    }
+
+    /// Whether the last bytes of a file are only line ends, or the mark that ends a snapshot on
+    /// the wire. `redis-cli --rdb -` leaves that in place.
+    private func isPadding(_ count: Int) throws(ImportError) -> Bool {
+        guard count <= Self.markByteCount + 2 else { return false }
+        return try input.read { bytes in
+            let rest = bytes.filter { $0 > UInt8(ascii: " ") }
+            return rest.isEmpty
+                || rest.count == Self.markByteCount
+                    && rest.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
         }
     }
 
@@ -174,10 +197,10 @@ package final class SourceStream {
 
     private func beginSnapshot(_ line: String) throws(ImportError) {
         if line.hasPrefix("$EOF:") {
-            phase = .snapshot(markByteCount: line.utf8.count - 5)
+            phase = .snapshot(mark: Array(line.utf8.dropFirst(5)))
         } else if line.hasPrefix("$"), let count = Int(line.dropFirst()), count >= 0 {
             snapshotByteCount = count
-            phase = .snapshot(markByteCount: 0)
+            phase = .snapshot(mark: [])
         } else {
             throw Self.refusal(line)
         }

@@ -103,7 +103,7 @@ package struct ValueReader: Sendable {
             return .key(ImportedKey(name, payload: nil))
         case (.bulk(let value?), .integer(let time)):
             usualByteCount = max(value.count, usualByteCount * 7 / 8, 1)
-            let expiry = time < 0 ? 0 : knowsExpiryTime ? time : now + time
+            let expiry = time < 0 ? 0 : knowsExpiryTime ? max(1, time) : now + min(time, .max - now)
             return .key(ImportedKey(name, payload: value, expiry: expiry))
         case (.bulk, .error(let reason)):
             guard reason.hasPrefix("ERR unknown command") else { throw ImportError(reason) }

@@ -30,7 +30,7 @@ extension StorePartition {
 
     @inline(never)
     private func hasRoom(for call: KeyspaceCall) -> Bool {
-        call.arguments.byteCount <= memory.byteCount &- bytesUsed || !call.command.mayNeedMemory
+        call.neededByteCount <= memory.byteCount &- bytesUsed || !call.command.mayNeedMemory
     }
 }
 
@@ -66,7 +66,7 @@ extension EmbeddedKeyspace {
 
     @usableFromInline
     func executeBeyondShare(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard hasMemory(for: call.arguments.byteCount) else {
+        guard hasMemory(for: call.neededByteCount) else {
             return reply.error("OOM command not allowed when used memory > 'maxmemory'.")
         }
         executeKeyed(call, into: &reply)
@@ -83,4 +83,18 @@ extension EmbeddedKeyspace {
 extension CommandID {
     /// Whether the command may add to what the store keeps.
     package var mayNeedMemory: Bool { CommandTable.standard[self].flags.contains(.denyOOM) }
+}
+
+extension KeyspaceCall {
+    fileprivate var neededByteCount: Int { arguments.byteCount + arguments.uncompressedByteCount }
+}
+
+extension CommandFrame {
+    /// The size in bytes of a compressed value that `RESTORE` stores; 0 for any other request.
+    package var uncompressedByteCount: Int {
+        guard count > 3, let byteCount = ValuePayload.uncompressedByteCount(of: self[3]),
+            equalsIgnoringCase(self[0], "restore") || equalsIgnoringCase(self[0], "restore-asking")
+        else { return 0 }
+        return byteCount
+    }
 }

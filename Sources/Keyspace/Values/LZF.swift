@@ -6,11 +6,13 @@
 ///
 /// This store never compresses: payloads are read soon after they are written.
 enum LZF {
+    /// Three input bytes produce at most 264 output bytes.
+    static let ratioLimit = 88
+
     static func decompress(
         _ input: UnsafeRawBufferPointer, byteCount: Int
     ) throws(ValuePayloadError) -> [UInt8] {
-        // Three input bytes produce at most 264 output bytes.
-        guard byteCount <= input.count * 264 else { throw .badFormat }
+        guard byteCount <= input.count * ratioLimit else { throw .badFormat }
         var output: [UInt8] = []
         output.reserveCapacity(byteCount)
         var position = 0

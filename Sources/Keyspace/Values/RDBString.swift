@@ -93,6 +93,17 @@ struct RDBReader {
         }
     }
 
+    /// Reads the head of a compressed string. Throws for any other string.
+    mutating func uncompressedByteCount() throws(ValuePayloadError) -> Int {
+        guard try byte() == 0xC3 else { throw .badFormat }
+        let compressed = try length(after: try byte())
+        let length = try length(after: try byte())
+        guard compressed <= bytes.count, length <= compressed * LZF.ratioLimit else {
+            throw .badFormat
+        }
+        return length
+    }
+
     private func digits(of value: some BinaryInteger) -> [UInt8] { Array("\(value)".utf8) }
 
     private mutating func length(after head: UInt8) throws(ValuePayloadError) -> Int {

@@ -15,8 +15,8 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
 package enum ValuePayload {
     /// The version that Redis 7.0 writes. Every later server reads it.
     static let version: UInt16 = 10
-    /// The versions of Redis up to 8 and of Valkey 9. Strings have the same format in all of them.
-    package static let readableVersions: [ClosedRange<UInt16>] = [1...13, 80...80]
+    /// The versions of Redis up to 8.8 and of Valkey 9. Strings have one format in all of them.
+    package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
     private static let trailerByteCount = 10
 
     /// The payload of a value.
@@ -63,12 +63,28 @@ package enum ValuePayload {
         guard readableVersions.contains(where: { $0.contains(version) }),
             checksum == CRC64(of: UnsafeRawBufferPointer(rebasing: payload[..<(body + 2)])).value
         else { throw .versionOrChecksum }
-        guard body > 0, let type = RDBType(rawValue: payload[0]) else { throw .badFormat }
+        guard body > 0, let type = RDBType(payload[0], version: version) else { throw .badFormat }
         guard let codec = type.valueType.codec else { throw .unsupportedType(type.valueType) }
         var reader = RDBReader(UnsafeRawBufferPointer(rebasing: payload[1..<body]))
         let value = try codec.decode(type, &reader)
         guard reader.isAtEnd else { throw .badFormat }
         return (type.valueType, value)
+    }
+
+    /// The version that a payload states; nil if it is too short for one.
+    package static func version(of payload: [UInt8]) -> UInt16? {
+        guard payload.count >= trailerByteCount else { return nil }
+        let start = payload.count - trailerByteCount
+        return UInt16(payload[start]) | UInt16(payload[start + 1]) << 8
+    }
+
+    /// The size in bytes that the string in a payload claims to have. Nothing is decompressed.
+    ///
+    /// - Returns: Nil unless the payload begins like a compressed string.
+    package static func uncompressedByteCount(of payload: UnsafeRawBufferPointer) -> Int? {
+        guard payload.first == RDBType.string.rawValue else { return nil }
+        var reader = RDBReader(UnsafeRawBufferPointer(rebasing: payload.dropFirst()))
+        return try? reader.uncompressedByteCount()
     }
 }
 
@@ -81,6 +97,14 @@ package enum RDBType: UInt8, Sendable {
     case listZiplist, setIntset, sortedSetZiplist, hashZiplist, listQuicklist, stream
     case hashListpack, sortedSetListpack, listQuicklist2, stream2, setListpack, stream3
     case hashExpiring, hashExpiringListpack, hashExpiring2, hashExpiringListpack2
+    case stream4, stream5, array
+
+    /// Nil for a number that the writer of this RDB version gives to no known type. Valkey has
+    /// numbers of its own from 22 on.
+    package init?(_ code: UInt8, version: UInt16) {
+        guard version < 80 || code <= Self.hashExpiring.rawValue else { return nil }
+        self.init(rawValue: code)
+    }
 
     package var valueType: ValueType {
         switch self {
@@ -91,7 +115,8 @@ package enum RDBType: UInt8, Sendable {
         case .hash, .hashZipmap, .hashZiplist, .hashListpack, .hashExpiring,
             .hashExpiringListpack, .hashExpiring2, .hashExpiringListpack2:
             .hash
-        case .stream, .stream2, .stream3: .stream
+        case .stream, .stream2, .stream3, .stream4, .stream5: .stream
+        case .array: .array
         case .module, .module2: .module
         }
     }

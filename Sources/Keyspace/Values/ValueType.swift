@@ -7,7 +7,7 @@
 
 /// The types of Redis' values.
 package enum ValueType: UInt8, Hashable, Sendable {
-    case string, list, set, sortedSet, hash, stream, module
+    case string, list, set, sortedSet, hash, stream, module, array
 
     /// The name in the reply to `TYPE`.
     package var name: StaticString {
@@ -19,6 +19,7 @@ package enum ValueType: UInt8, Hashable, Sendable {
         case .hash: "hash"
         case .stream: "stream"
         case .module: "module"
+        case .array: "array"
         }
     }
 
@@ -29,7 +30,7 @@ package enum ValueType: UInt8, Hashable, Sendable {
     var codec: ValueCodec? {
         switch self {
         case .string: .string
-        case .list, .set, .sortedSet, .hash, .stream, .module: nil
+        case .list, .set, .sortedSet, .hash, .stream, .module, .array: nil
         }
     }
 }

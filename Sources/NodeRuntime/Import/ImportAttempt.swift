@@ -42,20 +42,20 @@ struct ImportAttempt {
         let (order, credentials, window, disk) =
             (run.order, run.credentials, run.window, run.disk)
         let routes = ImportRoutes(run.service.view.state)
-        var size = 0
-        if case .file(let name) = order.source { size = try disk.size(ofImported: name) }
-        let copy = try? await loop.submit { [size] in
+        var file: SourceFile?
+        if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
+        let copy = try? await loop.submit { [file] in
             let session: ImportSession
             var copy: ImportLoop
-            switch order.source {
-            case .server:
+            switch file {
+            case nil:
                 session = ImportSession(
                     from: sources.map(\.address), credentials, isPartial: order.isPartial)
                 copy = ImportLoop(session, on: loop, showing: window)
-            case .file(let name):
-                session = ImportSession(fileOf: size, isPartial: order.isPartial)
+            case let file?:
+                session = ImportSession(fileOf: file.byteCount, isPartial: order.isPartial)
                 copy = ImportLoop(session, on: loop, showing: window) {
-                    ImportFile(name, on: disk, loop, report: $0)
+                    ImportFile(file, on: loop, report: $0)
                 }
             }
             copy.follow(routes)

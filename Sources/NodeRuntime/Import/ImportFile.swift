@@ -1,12 +1,10 @@
-import DurableLog
 import KeyImport
 import NIOCore
 import NIOPosix
 
 /// Reads an RDB file of the data directory for an import, as fast as the keys are taken.
 final class ImportFile {
-    private let name: String
-    private let disk: FileDisk
+    private let file: SourceFile
     private let loop: any EventLoop
     private let report: (Result<[UInt8], ImportError>) -> Void
     private var offset = 0
@@ -15,14 +13,11 @@ final class ImportFile {
     private var isBusy = false
     private var isEnded = false
 
-    private static let pieceByteCount = 1 << 20
-
     init(
-        _ name: String, on disk: FileDisk, _ loop: any EventLoop,
+        _ file: SourceFile, on loop: any EventLoop,
         report: @escaping (Result<[UInt8], ImportError>) -> Void
     ) {
-        self.name = name
-        self.disk = disk
+        self.file = file
         self.loop = loop
         self.report = report
     }
@@ -37,16 +32,14 @@ final class ImportFile {
     func readPiece() {
         guard isReading, !isBusy, !isEnded else { return }
         isBusy = true
-        let (name, disk, offset) = (name, disk, offset)
+        let (file, offset) = (file, offset)
         let bound = NIOLoopBound(self, eventLoop: loop)
         NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-            Result { () throws(DiskError) in
-                try disk.read(name, from: offset, count: Self.pieceByteCount)
-            }
+            Result { () throws(ImportError) in try file.piece(at: offset) }
         }.whenSuccess { bound.value.take($0) }
     }
 
-    private func take(_ piece: Result<[UInt8], DiskError>) {
+    private func take(_ piece: Result<[UInt8], ImportError>) {
         isBusy = false
         guard !isEnded else { return }
         switch piece {
@@ -60,7 +53,7 @@ final class ImportFile {
             readPiece()
         case .failure(let error):
             isEnded = true
-            report(.failure(.refused("\(error)")))
+            report(.failure(error))
         }
     }
 }

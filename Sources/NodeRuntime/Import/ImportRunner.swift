@@ -59,7 +59,7 @@ final class ImportRunner: KeyImports {
                     loop: loop)
                 return try await door.survey()
             }
-        case .file(let name): return try await disk.survey(name)
+        case .file(let name): return try await SourceFile(name, on: disk).survey()
         }
     }
 }

@@ -39,7 +39,9 @@ struct SourceDoor: Sendable {
 
     func keyCount() async throws(ImportError) -> Int {
         try await talk { (conversation) throws(ImportError) in
-            guard case .integer(let count) = try await conversation.ask("DBSIZE") else {
+            guard case .integer(let count) = try await conversation.ask("DBSIZE"),
+                (0...1 << 40).contains(count)
+            else {
                 throw .protocolBroken
             }
             return Int(count)

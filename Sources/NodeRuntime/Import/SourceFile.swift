@@ -1,0 +1,81 @@
+import ClusterService
+import DurableLog
+import EmberCluster
+import Glibc
+import HostSystem
+import KeyImport
+import NIOPosix
+
+/// An RDB file of the data directory, open for one import or one dry run. It stays the same file
+/// when another one takes its name.
+final class SourceFile: Sendable {
+    let name: String
+    let byteCount: Int
+    private let descriptor: Int32
+    private let modifiedAt: timespec
+
+    private static let pieceByteCount = 1 << 20
+    private static let surveyTime = Duration.seconds(5)
+
+    /// - Parameter name: As a client gave it. It cannot lead out of the directory.
+    init(_ name: String, on disk: FileDisk) throws(ImportError) {
+        guard !name.utf8.contains(where: { $0 == UInt8(ascii: "/") || $0 == 0 }),
+            (try? disk.byteCount(of: name)) != nil
+        else { throw .noFile(name) }
+        let descriptor: Int32
+        do throws(DiskError) { descriptor = try disk.openForReading(name) } catch {
+            throw .refused("\(error)")
+        }
+        var status = stat()
+        guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
+            _ = close(descriptor)
+            throw .noFile(name)
+        }
+        self.name = name
+        self.descriptor = descriptor
+        byteCount = status.st_size
+        modifiedAt = status.st_mtim
+    }
+
+    deinit { _ = close(descriptor) }
+
+    /// The next bytes from this offset on; none at the end. Blocks.
+    ///
+    /// - Throws: ``ImportError/interrupted(_:)`` if somebody has written to the file.
+    func piece(at offset: Int) throws(ImportError) -> [UInt8] {
+        let bytes: [UInt8]
+        do throws(DiskError) {
+            bytes = try FileDisk.read(descriptor, name, from: offset, count: Self.pieceByteCount)
+        } catch {
+            throw .refused("\(error)")
+        }
+        var status = stat()
+        guard fstat(descriptor, &status) == 0, status.st_size == byteCount,
+            status.st_mtim.tv_sec == modifiedAt.tv_sec, status.st_mtim.tv_nsec == modifiedAt.tv_nsec
+        else { throw .interrupted("'\(name)' was changed while it was read; import it again") }
+        return bytes
+    }
+
+    /// Reads the file for some seconds.
+    func survey() async throws(ImportError) -> ImportSurvey {
+        let result = try? await NIOThreadPool.singleton.runIfActive { [self] in
+            Result { () throws(ImportError) in try readSurvey() }
+        }
+        guard let result else { preconditionFailure("the threads of the process have ended") }
+        return try result.get()
+    }
+
+    private func readSurvey() throws(ImportError) -> ImportSurvey {
+        var survey = ImportSurvey(sources: [name])
+        let stream = SourceStream(file: byteCount)
+        let end = NodeClock.now().advanced(by: Self.surveyTime)
+        while !stream.hasCopied, NodeClock.now() < end {
+            stream.receive(try piece(at: stream.byteCount))
+            while let event = try stream.next() {
+                if case .leftOut(let thing) = event { survey.leftOut.note(thing) }
+            }
+        }
+        survey.isIncomplete = !stream.hasCopied
+        return survey
+    }
+}
