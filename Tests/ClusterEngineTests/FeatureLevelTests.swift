@@ -40,7 +40,7 @@ import Testing
         for node in [0, 2] { install(cluster, node, isOld: false) }
 
         let complete = try self.survey(cluster, at: 1)
-        #expect(complete.common == .second)
+        #expect(complete.common == .highest)
         let answer = cluster.answer(1, .propose(.raiseLevel(.second, seen: complete.seen)))
         guard case .success(.applied(.changed, _)) = answer else {
             throw Surprise(answer: "\(String(describing: answer))")
@@ -104,8 +104,8 @@ import Testing
         settings.levelPatience = .seconds(8)
         let cluster = VirtualCluster.bootstrapped(3, seed: 4, settings: settings, old: [0, 1, 2])
         for node in 0...2 { install(cluster, node, isOld: false) }
-        #expect(!cluster.run(for: .seconds(6)) { cluster.state(0)?.featureLevel == .second })
-        #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.featureLevel == .second })
+        #expect(!cluster.run(for: .seconds(6)) { cluster.state(0)?.featureLevel == .highest })
+        #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.featureLevel == .highest })
     }
 
     @Test(arguments: [0, 1])
@@ -115,7 +115,7 @@ import Testing
         let newcomer = cluster.addNode()
         cluster.run(for: .milliseconds(200))
         let answer = asked == 0 ? cluster.meet(0, newcomer) : cluster.meet(newcomer, 0)
-        #expect(answer == .failure(.joinRefused(.version(2))))
+        #expect(answer == .failure(.joinRefused(.version(3))))
         #expect(cluster.state(0)?.nodes.count == 2)
         #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(newcomer) })
     }

@@ -15,6 +15,8 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "Benchmarks
 from bench import Server, Trouble, ask, free_ports, wait_until  # noqa: E402
 
 SLOTS = 16_384
+# The highest feature level of the new version.
+LEVEL = 3
 
 
 class Node:
@@ -130,8 +132,8 @@ class Upgrade:
         self.hold_back(second)
         first.start(self.new)
         self.step("all nodes are new")
-        status, reply = second.call("PUT", "/v1/cluster/feature_level", {"level": 2})
-        if status != 200 or reply["level"] != 2:
+        status, reply = second.call("PUT", "/v1/cluster/feature_level", {"level": LEVEL})
+        if status != 200 or reply["level"] != LEVEL:
             raise Trouble(f"the level does not rise: {reply}")
         self.step("the feature level has risen")
         first.start(self.new)
@@ -141,8 +143,8 @@ class Upgrade:
     def hold_back(self, node):
         """The old node is named, and the level stays."""
         identity = self.nodes[0].cluster()["self_id"]
-        _, plan = node.call("PUT", "/v1/cluster/feature_level?dry_run=true", {"level": 2})
-        status, _ = node.call("PUT", "/v1/cluster/feature_level", {"level": 2})
+        _, plan = node.call("PUT", "/v1/cluster/feature_level?dry_run=true", {"level": LEVEL})
+        status, _ = node.call("PUT", "/v1/cluster/feature_level", {"level": LEVEL})
         subjects = [blocker["subject"] for blocker in plan["blockers"]]
         if subjects != [f"node:{identity}"] or status != 422:
             raise Trouble(f"the old node does not hold the level back: {plan}, {status}")
@@ -153,7 +155,7 @@ class Upgrade:
         wait_until(lambda: self.stranger.cluster()["node_count"] == 1, "the stranger has not started")
         target = {"address": f"127.0.0.1:{self.stranger.port}"}
         _, job = self.nodes[1].call("POST", "/v1/nodes?wait=30s", target)
-        if "feature level 2" not in json.dumps(job):
+        if f"feature level {LEVEL}" not in json.dumps(job):
             raise Trouble(f"an old node was not refused: {job}")
         node.start(self.old)
         node.server.process.wait(timeout=20)

@@ -24,11 +24,14 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// consist of sections.
     public static let second = FeatureLevel(number: 2, release: "0.2.0")
 
+    /// A slot can be open: its keys move one by one, and clients follow them by `ASK`.
+    public static let third = FeatureLevel(number: 3, release: "0.3.0")
+
     /// The levels that this version knows, ascending.
-    public static let all = [first, second]
+    public static let all = [first, second, third]
 
     /// The last of ``all``.
-    public static let highest = second
+    public static let highest = third
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
         left.number < right.number
