@@ -22,6 +22,8 @@ package final class ClientSession {
     package private(set) var transaction: Transaction?
     private var watched: [WatchedKey] = []
     private var watchedBytes = 0
+    /// Set when a watched key is known to have changed, so that nobody checks all keys again.
+    private var isWatchBroken = false
 
     package init() {}
 
@@ -30,6 +32,7 @@ package final class ClientSession {
     package func begin(into reply: inout ReplyWriter) {
         guard transaction == nil else { return reply.error("ERR MULTI calls can not be nested") }
         transaction = Transaction()
+        isWatchBroken = false
         reply.ok()
     }
 
@@ -47,13 +50,13 @@ package final class ClientSession {
         let mark = reply.count
         guard let route = admit(id, frame, lane, into: &reply) else { return abort() }
         reply.simple("QUEUED")
-        guard let transaction, !transaction.isAborted else { return }
+        // A copy of the transaction in a variable would make `append` copy all its commands.
+        guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
         // Redis keeps nothing after a watched key has changed. That shows only if the command would
         // bring in another slot: `EXEC` then replies null, and not `CROSSSLOT`.
-        if route != .anywhere, transaction.routing != .anywhere, route != transaction.routing,
-            Self.hasChanges(watched, lane)
-        {
-            return
+        if route != .anywhere, routing != .anywhere, routing != .crossSlot, route != routing {
+            isWatchBroken = isWatchBroken || Self.hasChanges(watched, lane)
+            if isWatchBroken { return }
         }
         self.transaction?.append(id, frame, route)
         guard let size = self.transaction?.byteCount, size > byteLimit else { return }
@@ -87,7 +90,11 @@ package final class ClientSession {
     }
 
     /// Executes the commands as one unit, unless a watched key has changed.
-    package func execute(_ lane: some CommandLane, into reply: inout ReplyWriter) {
+    ///
+    /// - Parameter isOverdue: Whether the transaction has taken too long for further slow reads.
+    package func execute(
+        _ lane: some CommandLane, isOverdue: () -> Bool = { false }, into reply: inout ReplyWriter
+    ) {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
         // The transaction is over, so its commands see none.
         let watched = watched
@@ -110,6 +117,7 @@ package final class ClientSession {
         }
         let now = lane.wallMilliseconds
         let copied = copiedSlot(of: transaction, lane)
+        var run = TransactionRun(transaction, reply)
         lane.keyspace.withUnit(transaction.scope, watching: watched) { unit in
             if let copied, !unit.isCopy(of: copied), !lane.gate.mayReadWhenDown(copied) {
                 return lane.gate.refuse(copied, into: &reply)
@@ -124,17 +132,9 @@ package final class ClientSession {
                     replicas to write.
                     """)
             }
-            reply.array(transaction.count)
-            transaction.forEach { id, frame in
-                guard id.isExecutedByKeyspace else {
-                    return lane.executeOther(id, frame, into: &reply)
-                }
-                var slot = HashSlot(0)!
-                if case .slot(let own) = transaction.routing, id.isKeyed { slot = own }
-                unit.execute(
-                    KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
-            }
+            run.executeOnKeys(in: unit, lane, isOverdue: isOverdue, into: &reply)
         }
+        run.executeOthers(lane, isOverdue: isOverdue, into: &reply)
     }
 
     private func hasMemory(for transaction: Transaction, _ lane: some CommandLane) -> Bool {
@@ -260,10 +260,17 @@ package protocol CommandLane {
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies: Bool { get }
 
-    /// Executes a command of a transaction that is not the keyspace's. The transaction's partitions
-    /// are locked meanwhile, so this must not use the keyspace.
+    /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
+
+    /// The protocol that this `HELLO` switches to; nil if it names none, or is refused.
+    func protocolVersion(setBy hello: CommandFrame) -> RESPVersion?
 
     /// Executes a transaction for which ``Transaction/changesSlots`` holds.
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter)
+}
+
+extension CommandLane {
+    /// For lanes whose clients never send `HELLO`.
+    package func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
 }

@@ -35,6 +35,11 @@ package struct Transaction {
     /// Whether a command of the keyspace looks beyond the slot.
     private var spansSlots = false
 
+    /// Number of commands that visit every slot, and that `EXEC` cannot leave out.
+    private var costlyCount = 0
+    /// Each of them takes up to some milliseconds.
+    private static let costlyLimit = 128
+
     package var count: Int { commands.count }
 
     /// Whether all commands change the topology. A transaction has only such commands, or none.
@@ -62,6 +67,9 @@ package struct Transaction {
             return "ERR Command not allowed inside a transaction"
         }
         if id.standsAlone { return "ERR \(name) is not allowed inside a transaction" }
+        if id.isCostly, costlyCount == Self.costlyLimit {
+            return "ERR a transaction takes at most \(Self.costlyLimit) commands like \(name)"
+        }
         guard !commands.isEmpty, id.changesSlots != changesSlots else { return nil }
         return "ERR \(name) is not allowed here: CLUSTER ADDSLOTS, DELSLOTS, SETSLOT and BUMPEPOCH "
             + "need a transaction of their own"
@@ -82,6 +90,7 @@ package struct Transaction {
             routing = .crossSlot
         }
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
+        if id.isCostly { costlyCount += 1 }
         hasWrites = hasWrites || id.isWrite
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
         uncompressedByteCount += frame.uncompressedByteCount
@@ -92,10 +101,6 @@ package struct Transaction {
     package mutating func abort() {
         isAborted = true
         (commands, ranges, bytes) = ([], [], [])
-    }
-
-    package func contains(_ command: ServerCommand) -> Bool {
-        commands.contains { $0.id == command }
     }
 
     /// Calls `body` with every command, in order. The frames are valid during the call.
@@ -124,6 +129,8 @@ extension CommandID {
         default: false
         }
     }
+
+    fileprivate var isCostly: Bool { changesSlots || touchesAllKeys && isWrite }
 
     /// Whether the command is answered later, or looks at many slots, of which a transaction holds
     /// one.

@@ -1,70 +1,99 @@
-/// Patterns of `KEYS` and `SCAN MATCH`, as Redis matches them: `*`, `?`, `[abc]`, `[a-z]`, `[^a]`,
-/// and `\` before a character that stands for itself. Bytes, not characters.
+package import RESPCodec
+
+/// Matches the patterns of one request, as Redis does for `KEYS` and `SCAN MATCH`: `*`, `?`,
+/// `[abc]`, `[a-z]`, `[^a]`, and `\` before a character that stands for itself. Bytes, not
+/// characters.
 ///
 /// On a mismatch only the last `*` is tried again, so a match costs at most pattern times text.
-package func matchesGlob(
-    _ pattern: UnsafeRawBufferPointer, _ text: UnsafeRawBufferPointer
-) -> Bool {
-    var position = 0
-    var textPosition = 0
-    var star: (pattern: Int, text: Int)?
-    while true {
-        if position < pattern.count, pattern[position] == UInt8(ascii: "*") {
-            star = (position + 1, textPosition)
-            position += 1
-            continue
-        }
-        if textPosition < text.count {
-            if let next = matchOne(pattern, at: position, text[textPosition]) {
-                position = next
-                textPosition += 1
+/// That is still hours for a long pattern and long keys. So the matcher counts its steps, and gives
+/// up when they are out of proportion to the texts.
+package struct GlobMatcher {
+    /// Steps that each text adds, and each of its bytes. A usual pattern takes one or two a byte.
+    private static let stepsPerText = 256
+    private static let stepsPerByte = 8
+
+    /// Steps that are left. The first ones take some hundredths of a second.
+    private var steps = 1 << 24
+
+    package init() {}
+
+    /// Whether the matcher has given up. Its answers mean nothing then.
+    package var isExhausted: Bool { steps < 0 }
+
+    /// Writes the error for a request whose matcher is exhausted.
+    package static func refuse(into reply: inout ReplyWriter) {
+        reply.error("ERR the pattern takes too long to match; use a shorter one")
+    }
+
+    package mutating func matches(
+        _ pattern: UnsafeRawBufferPointer, _ text: UnsafeRawBufferPointer
+    ) -> Bool {
+        guard !isExhausted else { return false }
+        steps += Self.stepsPerText + Self.stepsPerByte * text.count
+        var position = 0
+        var textPosition = 0
+        var star: (pattern: Int, text: Int)?
+        while true {
+            steps &-= 1
+            if isExhausted { return false }
+            if position < pattern.count, pattern[position] == UInt8(ascii: "*") {
+                star = (position + 1, textPosition)
+                position += 1
                 continue
             }
-        } else if position == pattern.count {
-            return true
-        }
-        guard let last = star, last.text < text.count else { return false }
-        star = (last.pattern, last.text + 1)
-        position = last.pattern
-        textPosition = last.text + 1
-    }
-}
-
-/// The position behind the element at `position` when it matches the byte.
-private func matchOne(
-    _ pattern: UnsafeRawBufferPointer, at position: Int, _ byte: UInt8
-) -> Int? {
-    guard position < pattern.count else { return nil }
-    switch pattern[position] {
-    case UInt8(ascii: "?"): return position + 1
-    case UInt8(ascii: "["): return matchClass(pattern, from: position + 1, byte)
-    case UInt8(ascii: "\\") where position + 1 < pattern.count:
-        return pattern[position + 1] == byte ? position + 2 : nil
-    case let literal: return literal == byte ? position + 1 : nil
-    }
-}
-
-/// Matches what follows a `[`. A class that is not closed ends with the pattern.
-private func matchClass(
-    _ pattern: UnsafeRawBufferPointer, from start: Int, _ byte: UInt8
-) -> Int? {
-    var position = start
-    var found = false
-    let isNegated = position < pattern.count && pattern[position] == UInt8(ascii: "^")
-    if isNegated { position += 1 }
-    while position < pattern.count, pattern[position] != UInt8(ascii: "]") {
-        if pattern[position] == UInt8(ascii: "\\"), position + 1 < pattern.count {
-            found = found || pattern[position + 1] == byte
-            position += 2
-        } else if position + 2 < pattern.count, pattern[position + 1] == UInt8(ascii: "-") {
-            let low = min(pattern[position], pattern[position + 2])
-            let high = max(pattern[position], pattern[position + 2])
-            found = found || (low...high).contains(byte)
-            position += 3
-        } else {
-            found = found || pattern[position] == byte
-            position += 1
+            if textPosition < text.count {
+                if let next = matchOne(pattern, at: position, text[textPosition]) {
+                    position = next
+                    textPosition += 1
+                    continue
+                }
+            } else if position == pattern.count {
+                return true
+            }
+            guard let last = star, last.text < text.count else { return false }
+            star = (last.pattern, last.text + 1)
+            position = last.pattern
+            textPosition = last.text + 1
         }
     }
-    return found != isNegated ? min(position + 1, pattern.count) : nil
+
+    /// The position behind the element at `position` when it matches the byte.
+    private mutating func matchOne(
+        _ pattern: UnsafeRawBufferPointer, at position: Int, _ byte: UInt8
+    ) -> Int? {
+        guard position < pattern.count else { return nil }
+        switch pattern[position] {
+        case UInt8(ascii: "?"): return position + 1
+        case UInt8(ascii: "["): return matchClass(pattern, from: position + 1, byte)
+        case UInt8(ascii: "\\") where position + 1 < pattern.count:
+            return pattern[position + 1] == byte ? position + 2 : nil
+        case let literal: return literal == byte ? position + 1 : nil
+        }
+    }
+
+    /// Matches what follows a `[`. A class that is not closed ends with the pattern.
+    private mutating func matchClass(
+        _ pattern: UnsafeRawBufferPointer, from start: Int, _ byte: UInt8
+    ) -> Int? {
+        var position = start
+        var found = false
+        let isNegated = position < pattern.count && pattern[position] == UInt8(ascii: "^")
+        if isNegated { position += 1 }
+        while position < pattern.count, pattern[position] != UInt8(ascii: "]") {
+            if pattern[position] == UInt8(ascii: "\\"), position + 1 < pattern.count {
+                found = found || pattern[position + 1] == byte
+                position += 2
+            } else if position + 2 < pattern.count, pattern[position + 1] == UInt8(ascii: "-") {
+                let low = min(pattern[position], pattern[position + 2])
+                let high = max(pattern[position], pattern[position + 2])
+                found = found || (low...high).contains(byte)
+                position += 3
+            } else {
+                found = found || pattern[position] == byte
+                position += 1
+            }
+        }
+        steps &-= position - start
+        return found != isNegated ? min(position + 1, pattern.count) : nil
+    }
 }

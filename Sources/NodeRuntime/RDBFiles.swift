@@ -1,7 +1,7 @@
 // Files for Redis' tools, in the data directory:
 //
 //   dump.rdb          the last SAVE or BGSAVE
-//   copy-N.rdb        for one client of SYNC, while it reads
+//   .ember-sync-N     for one client of SYNC, while it reads
 
 package import ClusterService
 package import DurableLog
@@ -26,6 +26,13 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     /// Each reader's file takes as much of the disk as all keys.
     private static var copyLimit: Int { 4 }
 
+    /// Operators put files for imports into the same directory, under names of their choice.
+    private static var copyPrefix: String { ".ember-sync-" }
+
+    private static func isCopy(_ name: String) -> Bool {
+        name.hasPrefix(copyPrefix) && UInt(name.dropFirst(copyPrefix.count)) != nil
+    }
+
     private let keyspace: EmbeddedKeyspace<Partitions>
     private let disk: Storage
     private let log: Logger
@@ -39,7 +46,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         self.keyspace = keyspace
         self.disk = disk
         self.log = log
-        for name in try disk.list() where name.hasPrefix("copy-") { try disk.remove(name) }
+        for name in try disk.list() where Self.isCopy(name) { try disk.remove(name) }
     }
 
     var status: SaveStatus { saved.withLock { $0 } }
@@ -82,7 +89,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         guard let place = copies.add(limit: Self.copyLimit) else {
             throw .tooManyCopies(Self.copyLimit)
         }
-        let name = "copy-\(place.number).rdb"
+        let name = Self.copyPrefix + "\(place.number)"
         let result = await onThread { [self] () throws(KeyFilesError) in try write(name) }
         return KeyFileCopy(name, byteCount: try check(result), on: disk, place)
     }

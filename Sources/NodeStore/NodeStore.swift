@@ -85,7 +85,10 @@ package struct NodeStore<Files: NodeFiles> {
     /// log that cannot be removed now does no harm, and the next start tries again.
     private static func removeOldLogs(on files: Files, except generation: UInt64) {
         for name in (try? files.root.list()) ?? [] where name.hasPrefix("log-") {
-            guard let old = UInt64(name.dropFirst(4)), old != generation else { continue }
+            // Generations rise by one. A name such as `log-2024` is somebody else's.
+            guard let old = UInt64(name.dropFirst(4)), name == "log-\(old)", old != generation,
+                old <= generation + 1
+            else { continue }
             try? files.removeLogDirectory(generation: old)
         }
     }

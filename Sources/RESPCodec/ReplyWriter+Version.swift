@@ -60,6 +60,7 @@ extension ReplyWriter {
     package mutating func verbatim(_ text: UnsafeRawBufferPointer, format: StaticString = "txt") {
         precondition(format.utf8CodeUnitCount == 3, "format \(format) is not of three bytes")
         guard version == .three else { return bulk(text) }
+        guard admitsString() else { return }
         putNumberLine(UInt8(ascii: "="), Int64(text.count + 4))
         reserve(text.count + 6)
         put(format.utf8Start, count: 3)

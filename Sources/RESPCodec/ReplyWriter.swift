@@ -20,6 +20,12 @@ public struct ReplyWriter: ~Copyable {
     private var capacity: Int
     /// Bytes composed so far.
     package private(set) var count = 0
+    /// Strings are left out while more bytes than this are composed. So one value of any size fits,
+    /// and a request that names it many times takes no more memory than the limit and that value.
+    package var byteLimit = Int.max
+    /// Whether a string was left out. The bytes are no valid reply then, until
+    /// ``replaceOverflow(since:isOfWrite:)``.
+    package private(set) var hasOverflowed = false
 
     package init(version: RESPVersion = .two, capacity: Int = 4_096) {
         precondition(capacity > 0, "capacity \(capacity)")
@@ -44,6 +50,30 @@ public struct ReplyWriter: ~Copyable {
     package mutating func truncate(to mark: Int) {
         precondition(mark <= count, "mark \(mark) beyond \(count)")
         count = mark
+    }
+
+    /// Writes an error in place of the reply that began at `mark` and has overflowed.
+    ///
+    /// - Parameter isOfWrite: Whether the command may have changed keys.
+    @inline(never)
+    package mutating func replaceOverflow(since mark: Int, isOfWrite: Bool) {
+        truncate(to: mark)
+        hasOverflowed = false
+        error(
+            isOfWrite
+                ? "ERR the command was executed, but its reply exceeds the limit for one request"
+                : """
+                ERR the reply exceeds the limit for one request (--client-buffer-mb, \
+                --max-memory); ask for less at a time
+                """)
+    }
+
+    /// Whether another string may be written.
+    @inline(__always)
+    mutating func admitsString() -> Bool {
+        if count <= byteLimit { return true }
+        hasOverflowed = true
+        return false
     }
 
     /// Moves what was written since `start` in front of what was written between `mark` and
@@ -148,6 +178,7 @@ extension ReplyWriter {
 
     /// An error line that quotes bytes from outside, which may be no text at all.
     package mutating func error(_ before: StaticString, _ quoted: UnsafeRawBufferPointer) {
+        guard admitsString() else { return }
         reserve(before.utf8CodeUnitCount + quoted.count + 3)
         put(UInt8(ascii: "-"))
         put(before.utf8Start, count: before.utf8CodeUnitCount)
@@ -179,6 +210,7 @@ extension ReplyWriter {
 
     /// A bulk string.
     package mutating func bulk(_ value: UnsafeRawBufferPointer) {
+        guard admitsString() else { return }
         reserve(value.count &+ decimalByteLimit &+ 5)
         putNumberLine(UInt8(ascii: "$"), Int64(value.count))
         if let source = value.baseAddress { put(source, count: value.count) }

@@ -217,6 +217,7 @@ struct Node: Service {
         resp.connectionLimit = descriptors.clients
         resp.outdatedKeyLifetime = settings.outdatedKeyLifetime
         resp.heldInputLimit = settings.clientBuffer << 20
+        resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, settings.maxMemory ?? .max))
         resp.totalHeldInputLimit = settings.clientBuffers << 20
         resp.version = Self.version
         return resp

@@ -1,3 +1,5 @@
+import Keyspace
+
 // Which keys `KEYS pattern` finds on redis-server 7.0.15, as indices of `globKeys`.
 
 let globKeys: [String] = [
@@ -150,3 +152,9 @@ let globVectors: [(pattern: String, matches: [Int])] = [
     (#"\^"#, [35]),
     (#"]a***"#, []),
 ]
+
+func matchesGlob(_ pattern: UnsafeRawBufferPointer, _ text: UnsafeRawBufferPointer) -> Bool {
+    var matcher = GlobMatcher()
+    defer { precondition(!matcher.isExhausted, "the matcher has given up") }
+    return matcher.matches(pattern, text)
+}

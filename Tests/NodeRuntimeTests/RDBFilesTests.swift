@@ -40,6 +40,25 @@ import Testing
         try await files.save()
     }
 
+    @Test func `a start removes the copies of a former process, and no other file`() async throws {
+        let foreign = ["copy-1.rdb", "copy-of-prod.rdb"]
+        for name in foreign { try folder.write([1], to: "node/\(name)") }
+        let left = try await files.copy()
+        #expect(try folder.names(in: "node").count == 3)
+        _ = try RDBFiles(keyspace, on: disk, log: quietLog)
+        #expect(try folder.names(in: "node") == foreign)
+        #expect(try folder.bytes(of: "node/copy-1.rdb") == [1])
+        withExtendedLifetime(left) {}
+    }
+
+    @Test func `a start leaves directories alone that only look like logs`() throws {
+        _ = try DataDirectory(folder("data")).start()
+        _ = try FileDisk("data/log-2024", in: folder)
+        try folder.write([1], to: "data/log-2024/notes")
+        _ = try DataDirectory(folder("data")).start()
+        #expect(try folder.names(in: "data/log-2024") == ["notes"])
+    }
+
     @Test func `few readers at a time have a copy, which goes with them`() async throws {
         var copies: [any KeyFile] = []
         for _ in 0..<4 { copies.append(try await files.copy()) }

@@ -11,7 +11,7 @@ import RESPCodec
 
 extension EmbeddedKeyspace {
     func scan(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard let options = ScanOptions(call.arguments, into: &reply) else { return }
+        guard var options = ScanOptions(call.arguments, into: &reply) else { return }
         let mark = reply.count
         var position = ScanPosition(cursor: options.cursor)
         var budget = ScanBudget(keys: options.count)
@@ -20,8 +20,12 @@ extension EmbeddedKeyspace {
             let index = position.rank / layout.slotsPerPartition
             written += partitions.withPartition(index) { partition in
                 partition.scan(
-                    from: &position, budget: &budget, options, now: call.time, into: &reply)
+                    from: &position, budget: &budget, &options, now: call.time, into: &reply)
             }
+        }
+        guard !options.matcher.isExhausted else {
+            reply.truncate(to: mark)
+            return GlobMatcher.refuse(into: &reply)
         }
         let end = reply.count
         reply.array(2)
@@ -72,6 +76,7 @@ struct ScanPosition {
 struct ScanOptions {
     let cursor: UInt64
     private(set) var count = 10
+    private(set) var matcher = GlobMatcher()
     private var pattern: UnsafeRawBufferPointer?
     private var type: UnsafeRawBufferPointer?
 
@@ -113,10 +118,10 @@ struct ScanOptions {
         return true
     }
 
-    func allow(_ entry: Entry) -> Bool {
+    mutating func allow(_ entry: Entry) -> Bool {
         if let type, !equalsIgnoringCase(type, entry.type.name) { return false }
         guard let pattern else { return true }
-        return matchesGlob(pattern, entry.key)
+        return matcher.matches(pattern, entry.key)
     }
 }
 
@@ -124,7 +129,7 @@ extension StorePartition {
     /// Goes on from a position in this partition until the budget is spent or the partition ends;
     /// writes the keys that the options allow and returns their number.
     mutating func scan(
-        from position: inout ScanPosition, budget: inout ScanBudget, _ options: ScanOptions,
+        from position: inout ScanPosition, budget: inout ScanBudget, _ options: inout ScanOptions,
         now: Int64, into reply: inout ReplyWriter
     ) -> Int {
         let firstRank = index * layout.slotsPerPartition
@@ -154,13 +159,16 @@ extension StorePartition {
 
     /// Writes the keys that match; their number.
     mutating func writeKeys(
-        matching pattern: UnsafeRawBufferPointer, now: Int64, into reply: inout ReplyWriter
+        matching pattern: UnsafeRawBufferPointer, by matcher: inout GlobMatcher, now: Int64,
+        into reply: inout ReplyWriter
     ) -> Int {
         var written = 0
         var next = nextServed(from: 0)
         while let place = next {
             contents.tables[place].forEach { entry in
-                guard matchesGlob(pattern, entry.key), !isExpired(entry, now: now) else { return }
+                guard matcher.matches(pattern, entry.key), !isExpired(entry, now: now) else {
+                    return
+                }
                 reply.bulk(entry.key)
                 written += 1
             }

@@ -246,11 +246,16 @@ extension EmbeddedKeyspace {
     func keys(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let mark = reply.count
         var count = 0
+        var matcher = GlobMatcher()
         for index in 0..<layout.partitionCount {
             count += partitions.withPartition(index) { partition in
                 partition.writeKeys(
-                    matching: call.arguments[1], now: call.time, into: &reply)
+                    matching: call.arguments[1], by: &matcher, now: call.time, into: &reply)
             }
+        }
+        guard !matcher.isExhausted else {
+            reply.truncate(to: mark)
+            return GlobMatcher.refuse(into: &reply)
         }
         let end = reply.count
         reply.array(count)

@@ -14,6 +14,8 @@ package final class WatchedKey: @unchecked Sendable {
     fileprivate let hash: UInt32
     fileprivate let key: [UInt8]
     fileprivate var isChanged = false
+    /// Its position among the watches with the same slot and hash; nil when it is not in the table.
+    fileprivate var position: Int?
     /// Whether the key was stored but had expired when the watch began. Its removal is then no
     /// change.
     fileprivate var wasExpired: Bool
@@ -35,14 +37,15 @@ package final class WatchedKey: @unchecked Sendable {
     }
 }
 
-/// The watched keys of one partition, by the hash of the key.
+/// The watched keys of one partition, by slot and by the hash of the key. A watch is added and
+/// removed in constant time, however often its key is watched.
 ///
 /// A connection that vanishes without releasing its keys drops its references. Such keys are
 /// removed when the number of watched keys has doubled.
 struct WatchedKeys {
     private static let sweepMinimum = 64
 
-    private var keys: [UInt32: [WatchedKey]] = [:]
+    private var slots: [HashSlot: [UInt32: [WatchedKey]]] = [:]
     private(set) var count = 0
     private var sweepCount = sweepMinimum
 
@@ -50,20 +53,24 @@ struct WatchedKeys {
 
     mutating func insert(_ watched: WatchedKey) {
         if count >= sweepCount { sweep() }
-        keys[watched.hash, default: []].append(watched)
-        count += 1
+        update(watched.slot, watched.hash) { list in
+            watched.position = list.count
+            list.append(watched)
+        }
     }
 
     /// Does nothing when the key has changed: it is not in the table any more.
     mutating func remove(_ watched: WatchedKey) {
-        removeAll(with: watched.hash) { $0 === watched }
+        guard let position = watched.position else { return }
+        update(watched.slot, watched.hash) { Self.remove(at: position, from: &$0) }
     }
 
     /// Somebody has written or removed the key.
     mutating func change(
         _ key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, isRemoved: Bool
     ) {
-        removeAll(with: hash) { watched in
+        guard slots[slot]?[hash] != nil else { return }
+        removeAll(slot, hash) { watched in
             guard watched.isKey(key, in: slot) else { return false }
             if isRemoved, watched.wasExpired {
                 watched.wasExpired = false
@@ -74,38 +81,64 @@ struct WatchedKeys {
         }
     }
 
-    /// Changes all keys for which `isChanged` holds.
-    mutating func changeAll(where isChanged: (WatchedKey) -> Bool) {
-        for hash in Array(keys.keys) {
-            removeAll(with: hash) { watched in
-                watched.isChanged = isChanged(watched)
-                return watched.isChanged
-            }
+    /// Changes all keys of the slot.
+    mutating func changeAll(in slot: HashSlot) {
+        for watched in (slots.removeValue(forKey: slot) ?? [:]).values.joined() {
+            (watched.isChanged, watched.position) = (true, nil)
+            count -= 1
         }
     }
 
-    private mutating func removeAll(
-        with hash: UInt32, where isRemoved: (WatchedKey) -> Bool
-    ) {
-        guard let place = keys.index(forKey: hash) else { return }
-        let before = keys.values[place].count
-        keys.values[place].removeAll(where: isRemoved)
-        count -= before - keys.values[place].count
-        if keys.values[place].isEmpty { keys.remove(at: place) }
+    /// Changes all keys for which `isChanged` holds.
+    mutating func changeAll(where isChanged: (WatchedKey) -> Bool) {
+        removeAll { watched in
+            watched.isChanged = isChanged(watched)
+            return watched.isChanged
+        }
     }
 
     /// Removes the keys that no connection refers to any more.
     private mutating func sweep() {
-        for hash in Array(keys.keys) {
-            guard var found = keys.removeValue(forKey: hash) else { continue }
-            let before = found.count
-            for index in found.indices.reversed() where isKnownUniquelyReferenced(&found[index]) {
-                found.remove(at: index)
-            }
-            count -= before - found.count
-            if !found.isEmpty { keys[hash] = found }
-        }
+        removeAll { isKnownUniquelyReferenced(&$0) }
         sweepCount = max(2 * count, Self.sweepMinimum)
+    }
+
+    private mutating func removeAll(where isRemoved: (inout WatchedKey) -> Bool) {
+        for (slot, hashes) in slots.mapValues({ Array($0.keys) }) {
+            for hash in hashes { removeAll(slot, hash, where: isRemoved) }
+        }
+    }
+
+    private mutating func removeAll(
+        _ slot: HashSlot, _ hash: UInt32, where isRemoved: (inout WatchedKey) -> Bool
+    ) {
+        update(slot, hash) { list in
+            for position in (0..<list.count).reversed() where isRemoved(&list[position]) {
+                Self.remove(at: position, from: &list)
+            }
+        }
+    }
+
+    /// The last watch takes the free position.
+    private static func remove(at position: Int, from list: inout [WatchedKey]) {
+        list.swapAt(position, list.count - 1)
+        list[position].position = position
+        list.removeLast().position = nil
+    }
+
+    /// Changes one list in place, and keeps no empty one.
+    private mutating func update(
+        _ slot: HashSlot, _ hash: UInt32, _ body: (inout [WatchedKey]) -> Void
+    ) {
+        var list = slots[slot]?.removeValue(forKey: hash) ?? []
+        count -= list.count
+        body(&list)
+        count += list.count
+        if !list.isEmpty {
+            slots[slot, default: [:]][hash] = list
+        } else if slots[slot]?.isEmpty == true {
+            slots[slot] = nil
+        }
     }
 }
 
@@ -137,7 +170,7 @@ extension StorePartition {
     /// The keys of the slot may have been written elsewhere.
     mutating func changeWatches(in slot: HashSlot) {
         guard !watches.isEmpty else { return }
-        watches.changeAll { $0.slot == slot }
+        watches.changeAll(in: slot)
     }
 
     /// Every key that is stored goes.

@@ -63,37 +63,46 @@ extension RESPConnection {
 
     /// `HELLO [protover [AUTH username password] [SETNAME clientname]]`
     func hello(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        var version = state.pointee.version
-        if frame.count > 1 {
-            guard let number = parseDecimal(frame[1]) else {
-                return reply.error(
-                    "ERR Protocol version is not an integer or out of range")
-            }
-            guard let known = RESPVersion(rawValue: Int(number)) else {
-                return reply.error("NOPROTO unsupported protocol version")
-            }
-            version = known
+        guard let (version, name) = helloOptions(frame, into: &reply) else { return }
+        if let name { card.details.withLock { $0.name = name } }
+        setVersion(version ?? state.pointee.version, reply: &reply)
+        writeGreeting(into: &reply)
+    }
+
+    func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? {
+        var unused = ReplyWriter(capacity: 128)
+        return helloOptions(hello, into: &unused)?.version
+    }
+
+    /// Writes the error and returns nil if the arguments are wrong.
+    private func helloOptions(
+        _ frame: CommandFrame, into reply: inout ReplyWriter
+    ) -> (version: RESPVersion?, name: String?)? {
+        guard frame.count > 1 else { return (nil, nil) }
+        guard admitsSize(of: frame, into: &reply) else { return nil }
+        guard let number = parseDecimal(frame[1]) else {
+            reply.error("ERR Protocol version is not an integer or out of range")
+            return nil
+        }
+        guard let version = RESPVersion(rawValue: Int(number)) else {
+            reply.error("NOPROTO unsupported protocol version")
+            return nil
         }
         var name: String?
-        var position = 2
-        while position < frame.count {
+        for position in stride(from: 2, to: frame.count, by: 2) {
             let left = frame.count - position - 1
             if equalsIgnoringCase(frame[position], "auth"), left >= 2 {
-                return refusePassword(into: &reply)
-            } else if equalsIgnoringCase(frame[position], "setname"), left >= 1 {
-                guard let given = clientText(frame[position + 1]) else {
-                    return refuseClientName(into: &reply)
-                }
-                name = given
-                position += 2
-            } else {
-                return reply.error(
-                    text: "ERR Syntax error in HELLO option '\(text(frame[position]))'")
+                refusePassword(into: &reply)
+                return nil
             }
+            guard equalsIgnoringCase(frame[position], "setname"), left >= 1 else {
+                reply.error(text: "ERR Syntax error in HELLO option '\(text(frame[position]))'")
+                return nil
+            }
+            name = clientText(frame[position + 1], into: &reply)
+            guard name != nil else { return nil }
         }
-        if let name { card.details.withLock { $0.name = name } }
-        setVersion(version, reply: &reply)
-        writeGreeting(into: &reply)
+        return (version, name)
     }
 
     private func setVersion(_ version: RESPVersion, reply: inout ReplyWriter) {
@@ -130,13 +139,24 @@ extension RESPConnection {
             """)
     }
 
-    /// Writes the error for a name that `CLIENT LIST` could not show.
-    func refuseClientName(into reply: inout ReplyWriter) {
-        reply.error("ERR Client names cannot contain spaces, newlines or special characters.")
-    }
-
-    /// Text that `CLIENT LIST` can show as it is; nil when it cannot.
-    func clientText(_ bytes: UnsafeRawBufferPointer) -> String? {
-        bytes.allSatisfy { (0x21...0x7E).contains($0) } ? text(bytes) : nil
+    /// Text that `CLIENT LIST` can show as it is. Otherwise writes the error and returns nil.
+    ///
+    /// - Parameter subject: What the error calls the text.
+    func clientText(
+        _ bytes: UnsafeRawBufferPointer, as subject: String = "Client names",
+        into reply: inout ReplyWriter
+    ) -> String? {
+        // `CLIENT LIST` composes the texts of all clients.
+        let byteLimit = 1_024
+        guard bytes.count <= byteLimit else {
+            reply.error(text: "ERR \(subject) cannot be longer than \(byteLimit) bytes.")
+            return nil
+        }
+        guard bytes.allSatisfy({ (0x21...0x7E).contains($0) }) else {
+            reply.error(
+                text: "ERR \(subject) cannot contain spaces, newlines or special characters.")
+            return nil
+        }
+        return text(bytes)
     }
 }

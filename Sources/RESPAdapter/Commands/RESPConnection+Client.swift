@@ -50,7 +50,7 @@ extension RESPConnection {
     }
 
     private func clientSetName(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard let name = clientText(frame[2]) else { return refuseClientName(into: &reply) }
+        guard let name = clientText(frame[2], into: &reply) else { return }
         card.details.withLock { $0.name = name }
         reply.ok()
     }
@@ -61,11 +61,8 @@ extension RESPConnection {
         guard isName || equalsIgnoringCase(frame[2], "lib-ver") else {
             return reply.error(text: "ERR Unrecognized option '\(text(frame[2]))'")
         }
-        guard let value = clientText(frame[3]) else {
-            return reply.error(
-                text: "ERR \(isName ? "lib-name" : "lib-ver") cannot contain spaces, newlines or "
-                    + "special characters.")
-        }
+        guard let value = clientText(frame[3], as: isName ? "lib-name" : "lib-ver", into: &reply)
+        else { return }
         card.details.withLock { details in
             if isName { details.libraryName = value } else { details.libraryVersion = value }
         }

@@ -32,6 +32,10 @@ extension RESPConnection {
 
     private func commandInfo(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         guard frame.count > 2 else { return CommandTable.standard.describeAll(into: &reply) }
+        // One name can ask for kilobytes.
+        guard frame.count - 2 <= 1_024 else {
+            return reply.error("ERR COMMAND INFO takes at most 1024 names")
+        }
         reply.array(frame.count - 2)
         for position in 2..<frame.count {
             if let id = command(named: frame[position]) {
@@ -53,12 +57,14 @@ extension RESPConnection {
             if equalsIgnoringCase(frame[3], "module") {
                 specs = []
             } else if equalsIgnoringCase(frame[3], "pattern") {
+                var matcher = GlobMatcher()
                 specs = all.filter { spec in
                     var name = spec.fullName
-                    return name.withUTF8 { matchesGlob(frame[4], UnsafeRawBufferPointer($0)) }
+                    return name.withUTF8 { matcher.matches(frame[4], UnsafeRawBufferPointer($0)) }
                 }
+                if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
             } else if equalsIgnoringCase(frame[3], "aclcat") {
-                let category = text(frame[4])
+                let category = text(frame[4]).lowercased()
                 specs = all.filter { $0.categories.contains(named: category) }
             } else {
                 return reply.error("ERR syntax error")
@@ -93,14 +99,14 @@ extension RESPConnection {
 }
 
 extension CommandCategories {
-    /// Whether a category of this name, without its `@`, is among these.
+    /// Whether a category of this name, in lower case and without its `@`, is among these.
     fileprivate func contains(named name: String) -> Bool {
         let known: [(String, CommandCategories)] = [
             ("keyspace", .keyspace), ("read", .read), ("write", .write), ("string", .string),
             ("admin", .admin), ("fast", .fast), ("slow", .slow), ("dangerous", .dangerous),
             ("connection", .connection), ("transaction", .transaction),
         ]
-        return known.contains { $0.0 == name.lowercased() && contains($0.1) }
+        return known.contains { $0.0 == name && contains($0.1) }
     }
 }
 

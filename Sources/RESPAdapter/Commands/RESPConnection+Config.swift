@@ -63,13 +63,15 @@ extension RESPConnection {
     /// `CONFIG GET pattern [pattern ...]`
     private func configGet(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         let patterns = (2..<frame.count).map { frame[$0].map(lowercase) }
+        var matcher = GlobMatcher()
         let found = parameters.filter { parameter in
             let name = UnsafeRawBufferPointer(
                 start: parameter.name.utf8Start, count: parameter.name.utf8CodeUnitCount)
             return patterns.contains { pattern in
-                pattern.withUnsafeBytes { matchesGlob($0, name) }
+                pattern.withUnsafeBytes { matcher.matches($0, name) }
             }
         }
+        if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
         reply.map(found.count)
         for parameter in found {
             reply.bulk(parameter.name)

@@ -9,6 +9,7 @@ import Synchronization
 extension RESPConnection {
     /// Executes a command that is not the keyspace's. Its number of arguments is right.
     func executeHere(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        guard id.carriesData || admitsSize(of: frame, into: &reply) else { return }
         switch id.server {
         case .ping: ping(frame, into: &reply)
         case .echo: reply.bulk(frame[1])
@@ -40,6 +41,18 @@ extension RESPConnection {
         }
     }
 
+    /// Bytes of a request that carries neither keys nor values. Its arguments are turned into text,
+    /// compared and quoted, which costs more per byte than storing does. The longest one that makes
+    /// sense names every slot twice: 400 KB.
+    private static let controlRequestByteLimit = 1 << 20
+
+    /// Writes an error and returns false if a request without keys and values is too long.
+    func admitsSize(of frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
+        if frame.byteCount <= Self.controlRequestByteLimit { return true }
+        reply.error(text: "ERR this command takes at most \(Self.controlRequestByteLimit) bytes")
+        return false
+    }
+
     /// The table has refused the request: what it names may be a subcommand that is only refused,
     /// or only acknowledged, and therefore not listed in `COMMAND`. The reply began at `mark`.
     @inline(never)
@@ -49,6 +62,7 @@ extension RESPConnection {
             return executeUnknown(frame, since: mark)
         }
         guard frame.count > 1, !state.pointee.isInTransaction,
+            frame.byteCount <= Self.controlRequestByteLimit,
             CommandTable.standard.subcommand(named: frame[1], of: container) == nil
         else { return }
         var answer = ReplyWriter(version: state.pointee.version, capacity: 256)
@@ -86,6 +100,16 @@ extension RESPConnection {
         server.logger.warning(
             "connection closed: it speaks HTTP, perhaps on behalf of a web page",
             metadata: ["client": "\(card.address)", "times": "\(count)"])
+    }
+}
+
+extension CommandID {
+    /// Whether the arguments of this command of the server are keys or values, of any size.
+    fileprivate var carriesData: Bool {
+        switch server {
+        case .ping, .echo, .watch, .migrate, .clusterKeySlot, .commandGetKeys: true
+        default: false
+        }
     }
 }
 

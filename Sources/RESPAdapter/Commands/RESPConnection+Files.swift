@@ -42,7 +42,8 @@ extension RESPConnection {
         if let obstacle { return reply.error(text: obstacle.line) }
         // A failure is logged, and shown by `INFO`.
         Task { try? await files.save() }
-        reply.simple("Background saving started")
+        reply.simple(
+            state.pointee.isInExec ? "Background saving scheduled" : "Background saving started")
     }
 
     /// `REPLCONF option value ...`. A server of Redis says its port; a tool does not.

@@ -90,7 +90,7 @@ extension RESPConnection {
     }
 
     private func writeMemory(to info: inout InfoText) {
-        let used = (state.pointee.storeFigures ?? StoreFigures(server.keyspace)).byteCount
+        let used = server.keyspace.bytesUsed()
         let resident = server.residentBytes()
         info.section("Memory")
         info.field("used_memory", used)
@@ -120,12 +120,11 @@ extension RESPConnection {
     /// `db0` is there only when keys are: `redis-cli --cluster create` takes it for the sign of a
     /// node that is in use.
     private func writeKeyspace(to info: inout InfoText) {
-        let figures = state.pointee.storeFigures ?? StoreFigures(server.keyspace)
+        let count = server.keyspace.totalKeyCount()
         info.section("Keyspace")
-        guard figures.keyCount > 0 else { return }
+        guard count > 0 else { return }
         info.field(
-            "db0",
-            text: "keys=\(figures.keyCount),expires=\(figures.expiringKeyCount),avg_ttl=0")
+            "db0", text: "keys=\(count),expires=\(server.keyspace.expiringKeyCount()),avg_ttl=0")
     }
 }
 

@@ -29,7 +29,8 @@ extension RESPConnection {
         guard !state.pointee.isInTransaction else { return reply.integer(0) }
         let service = server.service
         let limit = timeout == 0 ? Self.longestWait : min(.milliseconds(timeout), Self.longestWait)
-        let deadline = service.now().advanced(by: limit)
+        // Nobody may be there to hear the answer.
+        let deadline = service.now().advanced(by: state.pointee.closesWhenServed ? .zero : limit)
         state.pointee.wait = answerLater { () async throws(ClusterError) -> LateReply in
             .integer(await service.replicas.wait(for: count, until: deadline))
         }

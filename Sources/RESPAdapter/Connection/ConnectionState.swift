@@ -53,6 +53,8 @@ struct ConnectionState: ~Copyable {
     var backlog = ByteBuffer()
     /// The part of this connection's backlog that the server's total includes.
     var heldBytes = 0
+    /// The part of this connection's unread replies that the server's total includes.
+    var unreadBytes = 0
     /// Replies that wait in the lane until their effects are safe, and their size. The server's
     /// total includes them.
     var heldReplies = 0
@@ -87,9 +89,9 @@ struct ConnectionState: ~Copyable {
     var isInTransaction = false
     /// Memory of the queued commands. The server's total includes it.
     var transactionBytes = 0
-    /// The figures of `INFO` about the store, taken before `EXEC` holds the store.
-    var storeFigures: StoreFigures?
-    /// The last `WAIT`. It ends with the connection.
+    /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.
+    var isInExec = false
+    /// The last `WAIT`. It ends with the client's input.
     var wait: Task<Void, Never>?
     /// Nil before the connection is active and after it is gone.
     var context: ChannelHandlerContext?

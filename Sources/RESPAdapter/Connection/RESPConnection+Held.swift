@@ -21,12 +21,18 @@ extension RESPConnection {
         let held = state.pointee.backlog.readableBytes
         countHeldInput(held)
         let mayHold = held < server.settings.heldInputLimit && !isTotalUsedUp
-        if !mayHold || held > 0 { watch(context) }
+        if !mayHold || held > 0 || state.pointee.unreadBytes > 0 { watch(context) }
         return mayHold
     }
 
     var isTotalUsedUp: Bool {
         server.heldBytes.load(ordering: .relaxed) >= server.settings.totalHeldInputLimit
+    }
+
+    /// Whether this client's unread replies take room that those of others may soon need.
+    private var crowdsOutReplies: Bool {
+        state.pointee.unreadBytes > 0
+            && server.unreadBytes.load(ordering: .relaxed) > server.settings.totalHeldInputLimit / 2
     }
 
     /// Updates this connection's part of the server's total.
@@ -73,7 +79,7 @@ extension RESPConnection {
             || isPaused != wasPaused
         {
             state.pointee.stall = current
-        } else if isPaused || isTotalUsedUp, state.pointee.heldReplies == 0,
+        } else if isPaused || isTotalUsedUp || crowdsOutReplies, state.pointee.heldReplies == 0,
             last.since.duration(to: current.since) >= server.settings.stallLimit
         {
             return cutOff(context, unread: current.unreadBytes)

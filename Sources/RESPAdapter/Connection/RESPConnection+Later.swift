@@ -27,12 +27,12 @@ extension RESPConnection {
     /// Does work that waits; the connection executes nothing until its reply is written. The result
     /// for a connection that is gone is dropped.
     ///
-    /// - Returns: The work, to cancel it. Nil if the connection is gone.
+    /// - Returns: The work, to cancel it. Nil if the connection is gone, or within `EXEC`.
     @discardableResult
     func answerLater(
         _ work: @escaping @Sendable () async throws(ClusterError) -> LateReply
     ) -> Task<Void, Never>? {
-        guard let context = state.pointee.context else { return nil }
+        guard let context = state.pointee.context, !state.pointee.isInExec else { return nil }
         state.pointee.phase = .waiting
         let eventLoop = context.eventLoop
         let channel = context.channel

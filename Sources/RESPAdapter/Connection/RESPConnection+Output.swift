@@ -115,7 +115,9 @@ extension RESPConnection {
     @inline(__always)
     func settle(_ context: ChannelHandlerContext) {
         let isWritable = canWrite(context)
-        if isWritable, !state.pointee.isReadingPaused, state.pointee.phase == .serving { return }
+        if isWritable, !state.pointee.isReadingPaused, state.pointee.phase == .serving {
+            return countUnread(0)
+        }
         settleUnusually(context, isWritable: isWritable)
     }
 
@@ -125,7 +127,7 @@ extension RESPConnection {
             // The last held reply calls this again.
             return state.pointee.heldReplies == 0 ? closeWhenWritten(context) : ()
         }
-        if !isWritable, isOutputTooLarge(context) { return }
+        if isWritable { countUnread(0) } else if isOutputTooLarge(context) { return }
         state.pointee.isOutputFull = !isWritable
         let waits =
             state.pointee.phase != .serving
@@ -136,13 +138,24 @@ extension RESPConnection {
         try? context.channel.syncOptions?.setOption(.autoRead, value: !pauses)
     }
 
-    private func isOutputTooLarge(_ context: ChannelHandlerContext) -> Bool {
-        let limit = server.settings.outputByteLimit
+    /// Closes the connection if too many replies wait for this client, or for all clients.
+    func isOutputTooLarge(_ context: ChannelHandlerContext) -> Bool {
         guard let options = context.channel.syncOptions,
             let unread = try? options.getOption(.bufferedWritableBytes)
         else { return false }
         let waiting = unread + state.pointee.heldReplyBytes
+        // A pipeline of small replies stops below this size.
+        let isNew = state.pointee.unreadBytes == 0
+        countUnread(waiting > 4 * server.settings.outputPauseBytes ? waiting : 0)
+        let own = state.pointee.unreadBytes
+        let others = server.unreadBytes.load(ordering: .relaxed) - own
+        var limit = server.settings.outputByteLimit
+        if isNew, own > 0, others > 0 {
+            limit = min(limit, server.settings.totalHeldInputLimit - others)
+        }
         guard waiting > limit else { return false }
+        countUnread(0)
+        state.pointee.phase = .closing
         server.logger.warning(
             "connection closed: more replies wait for the client than one may have",
             metadata: [
@@ -152,6 +165,14 @@ extension RESPConnection {
             ])
         context.close(promise: nil)
         return true
+    }
+
+    /// Updates this connection's part of the server's total.
+    @inline(__always)
+    func countUnread(_ count: Int) {
+        guard count != state.pointee.unreadBytes else { return }
+        server.unreadBytes.wrappingAdd(count - state.pointee.unreadBytes, ordering: .relaxed)
+        state.pointee.unreadBytes = count
     }
 
     private func closeWhenWritten(_ context: ChannelHandlerContext) {

@@ -38,6 +38,7 @@ extension RESPConnection {
                 }
                 consumed &+= count
                 commands &+= 1
+                if shared.pointee.reply.hasOverflowed { replaceOverflow(since: mark) }
                 let reply = shared.pointee.reply.bytes
                 if reply.count > mark, reply[mark] == UInt8(ascii: "-") { errors &+= 1 }
                 if connection.pointee.replyMode != .on { keepOrDropReply(since: mark) }
@@ -169,6 +170,13 @@ extension RESPConnection {
     }
 
     @inline(never)
+    private func replaceOverflow(since mark: Int) {
+        lane.state.pointee.reply.replaceOverflow(
+            since: mark, isOfWrite: state.pointee.lastCommand.isWrite)
+        lane.state.pointee.gate.nextLook = 0
+    }
+
+    @inline(never)
     private func refuse(_ error: ProtocolError) {
         lane.state.pointee.reply.error(text: error.text)
         state.pointee.phase = .closing
@@ -179,6 +187,8 @@ extension RESPConnection {
     /// Carries out `CLIENT REPLY` on what was composed since `mark`.
     @inline(never)
     func keepOrDropReply(since mark: Int) {
+        // A reply that is dropped has taken its time, too.
+        lane.state.pointee.gate.nextLook &-= lane.state.pointee.reply.count &- mark
         switch state.pointee.replyMode {
         case .on: break
         case .off: lane.state.pointee.reply.truncate(to: mark)

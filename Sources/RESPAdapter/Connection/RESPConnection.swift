@@ -55,7 +55,10 @@ final class RESPConnection: ChannelInboundHandler {
         state.pointee.wait?.cancel()
         endSession()
         server.registry.remove(card)
+        // A list of waiting connections may keep this object for a while.
+        state.pointee.backlog = ByteBuffer()
         countHeldInput(0)
+        countUnread(0)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -90,6 +93,7 @@ final class RESPConnection: ChannelInboundHandler {
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
         guard canWrite(context), !state.pointee.isBusy else { return }
+        countUnread(0)
         state.pointee.isOutputFull = false
         serveBacklog(context)
         flush(context)
@@ -108,6 +112,7 @@ final class RESPConnection: ChannelInboundHandler {
             state.pointee.phase = .closing
             settle(context)
         }
+        if isInputClosed { endWaits(context) }
     }
 
     func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -190,6 +195,8 @@ final class RESPConnection: ChannelInboundHandler {
             guard canWrite(context) else {
                 state.pointee.isBehind = input.readableBytes > 0
                 state.pointee.isOutputFull = true
+                // Now, because many connections may each compose a large reply in this turn.
+                _ = isOutputTooLarge(context)
                 break
             }
             lane.state.pointee.refresh(server, at: 0)

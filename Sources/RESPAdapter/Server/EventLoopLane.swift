@@ -110,6 +110,9 @@ final class EventLoopLane: @unchecked Sendable {
         executor = EventLoopExecutor(eventLoop)
         state = .allocate(capacity: 1)
         state.initialize(to: State(server.board))
+        // A reply begins behind those of its batch.
+        state.pointee.reply.byteLimit =
+            server.settings.outputPauseBytes + server.settings.replyByteLimit
         server.board.effects.onRelease { [weak self] in self?.wake() }
     }
 

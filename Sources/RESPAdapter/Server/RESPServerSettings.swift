@@ -20,15 +20,28 @@ package struct RESPServerSettings: Sendable {
     /// Bytes of replies that wait for a client before its connection is closed: reached only by a
     /// single reply of that size, since nothing is executed while ``outputPauseBytes`` wait.
     package var outputByteLimit = 1 << 30
+    /// Bytes of one reply beyond which it takes no further value; the client gets an error instead.
+    /// Lower: `MGET`, `KEYS` and `EXEC` must ask for less. Higher: one short request takes more
+    /// memory, about twice this much.
+    package var replyByteLimit = 256 << 20
     /// Maximum number of request bytes that wait in memory for a client that does not read its
     /// replies. Without it, a client that writes a whole pipeline before it reads would wait for
     /// ever. Lower: such pipelines must be shorter. Higher: more memory per client.
     package var heldInputLimit = 256 << 20
-    /// The same limit for all clients together.
+    /// The same limit for all clients together. Large replies that they have not read may take as
+    /// much again.
     package var totalHeldInputLimit = 1 << 30
     /// How long a client at one of these limits may leave its replies unread before its connection
     /// is closed. In this state, client and server wait for each other.
     package var stallLimit = Duration.seconds(30)
+    /// How long a client that has closed its side of the connection may wait for the cluster. It is
+    /// usually gone. Lower: tools such as `nc` miss slow replies. Higher: clients that give up keep
+    /// their places among ``connectionLimit`` for longer.
+    package var halfClosedTimeout = Duration.seconds(2)
+    /// How long `EXEC` goes on with commands that look at many keys, such as `KEYS`. Later ones get
+    /// an error; writes are always executed. Lower: fewer of them fit into one transaction. Higher:
+    /// all clients wait longer.
+    package var transactionTimeLimit = Duration.seconds(2)
     /// Bytes that keys, values and tables may take before commands that need memory are refused;
     /// nil for no limit.
     package var memoryLimit: Int?

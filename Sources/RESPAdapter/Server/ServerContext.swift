@@ -25,6 +25,8 @@ final class ServerContext: Sendable {
     /// Bytes that wait in memory for clients: requests of those that do not read their replies, and
     /// replies whose effects are not safe yet.
     let heldBytes = Atomic<Int>(0)
+    /// Bytes of large replies that clients have not read yet.
+    let unreadBytes = Atomic<Int>(0)
     private let resident = Mutex<(bytes: Int, at: Instant)>((0, .zero))
     let startedAt = NodeClock.now()
     let httpRequests = Mutex(Recurrence())

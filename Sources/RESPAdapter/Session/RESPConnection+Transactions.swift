@@ -2,6 +2,7 @@
 
 import DataPath
 import EmberCluster
+import HostSystem
 import Keyspace
 import RESPCodec
 import Synchronization
@@ -29,7 +30,7 @@ extension RESPConnection {
             reply.ok()
         default: preconditionFailure("\(id) is no command of a session")
         }
-        noteTransaction()
+        if !state.pointee.isInExec { noteTransaction() }
     }
 
     /// A command between `MULTI` and `EXEC`.
@@ -40,6 +41,8 @@ extension RESPConnection {
         switch id.server {
         case .multi, .exec, .discard, .watch, .quit, .reset:
             executeHere(id, frame, into: &shared.pointee.reply)
+            // Short requests that may execute many commands, or release many keys.
+            shared.pointee.gate.nextLook = 0
         default:
             if mustWait, id.isKeyed || id.touchesAllKeys { return postpone() }
             let room = isTotalUsedUp ? 0 : server.settings.heldInputLimit
@@ -50,16 +53,12 @@ extension RESPConnection {
 
     private func executeTransaction(into reply: inout ReplyWriter) {
         if mustWait, session.transaction?.needsKeys == true { return postpone() }
-        // `INFO` cannot look at the store while the transaction holds it.
-        if session.transaction?.contains(.info) == true {
-            state.pointee.storeFigures = StoreFigures(server.keyspace)
-        }
         if !session.readsCopy(self) { lane.state.pointee.dependsOnKeys = true }
         let hasWrites = session.transaction?.hasWrites == true
         let mark = reply.count
-        session.execute(self, into: &reply)
+        let deadline = gate.lookedAt.advanced(by: server.settings.transactionTimeLimit)
+        session.execute(self, isOverdue: { NodeClock.now() >= deadline }, into: &reply)
         if hasWrites { noteWrite(reply.bytes, since: mark) }
-        state.pointee.storeFigures = nil
     }
 
     /// A command could not be read, or was `EXEC` with arguments. The error is written from `mark`
@@ -99,19 +98,13 @@ extension RESPConnection: CommandLane {
     var readsCopies: Bool { state.pointee.readsCopies }
 
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        let mark = reply.count
+        state.pointee.isInExec = true
         executeHere(id, frame, into: &reply)
-    }
-}
-
-/// The figures of `INFO` about the store.
-struct StoreFigures {
-    let keyCount: Int
-    let expiringKeyCount: Int
-    let byteCount: Int
-
-    init(_ keyspace: NodeKeyspace) {
-        keyCount = keyspace.totalKeyCount()
-        expiringKeyCount = keyspace.expiringKeyCount()
-        byteCount = keyspace.bytesUsed()
+        state.pointee.isInExec = false
+        // The command wanted to answer later.
+        if reply.count == mark, !reply.hasOverflowed {
+            reply.error("ERR Command not allowed inside a transaction")
+        }
     }
 }

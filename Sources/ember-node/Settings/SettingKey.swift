@@ -138,7 +138,8 @@ enum SettingKey: String, CaseIterable {
         case .ioThreads: "threads that serve Redis clients, 1 to 64"
         case .maxClients: "Redis connections at a time; fewer where open files are limited"
         case .clientBuffer:
-            "requests kept in memory for a client that writes a whole pipeline before it reads"
+            "requests kept in memory for a client that writes a whole pipeline before it reads; "
+                + "also the size of a reply with several values, if max-memory is not less"
         case .clientBuffers: "the same for all clients together"
         case .replicationBacklog:
             "what clients wrote last, kept for replicas that are slow or were away"

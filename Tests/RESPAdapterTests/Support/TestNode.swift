@@ -53,12 +53,12 @@ struct TestNode {
 
     static func start(
         _ fixture: ClusterFixture = .alone(),
+        keyspace: NodeKeyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2))),
         replicas: any ShardReplicas = NoReplicas(), keyFiles: any KeyFiles = NoKeyFiles(),
         configure: (inout RESPServerSettings) -> Void = { _ in },
         script: @escaping ScriptedControlPlane.Script = ScriptedControlPlane.agreeing
     ) async throws -> TestNode {
         let control = ScriptedControlPlane(fixture.view, script)
-        let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
         let service = ClusterService(
             control: control, keys: KeyspaceSlotKeys(keyspace, following: control.board),
             replicas: replicas, keyFiles: keyFiles)

@@ -1,0 +1,227 @@
+"""Sends well-formed commands of a node's whole table, in and out of MULTI, and watches the node.
+
+    ember-node --data-dir fuzzed --port 7010 --max-memory 16000000 &
+    python3 Tests/Clients/fuzz_commands.py --port 7010 --seed 5 --rounds 100000
+
+The node must be alone, and its keys are lost. The commands, their arities and the places of their
+keys come from the node's answer to COMMAND, so a new row of the table is fuzzed from then on.
+
+A round is one burst of commands on a new connection. It fails unless every command gets exactly one
+reply, another client is answered in time, and the node's memory stays within a limit. Some clients
+close without reading; none of their connections may be left at the end.
+"""
+
+import argparse
+import random
+import re
+import socket
+import sys
+import threading
+import time
+
+# Numbers at the edges of what commands take.
+NUMBERS = [-2**63, -2, -1, 0, 0, 1, 1, 2, 3, 10, 100, 3300, 16383, 16384, 2**31, 2**53, 2**63 - 1]
+# Options of the commands on keys. Those of subcommands come from HELP.
+OPTIONS = """NX XX GT LT GET EX PX EXAT PXAT KEEPTTL REPLACE ABSTTL IDLETIME FREQ MATCH COUNT TYPE
+    ASYNC SYNC SCHEDULE COPY KEYS SETNAME string key-count all * k* [a-z]*? \\""".split()
+# These may end the connection instead of an answer, or with it.
+CLOSING = {b"quit", b"sync"}
+LARGE = 1 << 18
+
+
+class Failure(Exception):
+    pass
+
+
+def encode(words):
+    return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+
+
+class Connection:
+    def __init__(self, port, timeout):
+        self.socket = socket.create_connection(("127.0.0.1", port), timeout)
+        self.input = self.socket.makefile("rb")
+
+    def close(self):
+        self.input.close()
+        self.socket.close()
+
+    def send(self, commands):
+        try:
+            self.socket.sendall(b"".join(map(encode, commands)))
+        except ConnectionError:
+            pass  # The reader finds out whether the node was allowed to close.
+
+    def read(self):
+        line = self.input.readline()
+        if not line:
+            raise ConnectionError("the node has closed the connection")
+        kind, text = line[:1], line[1:-2]
+        if kind in b"$=":
+            return None if text == b"-1" else self.input.read(int(text) + 2)[:-2]
+        if kind in b"*~%":
+            return [self.read() for _ in range(int(text) * (2 if kind == b"%" else 1))]
+        if kind not in b"+-:_,#":
+            raise Failure(f"no reply begins with {line[:60]!r}")
+        return int(text) if kind == b":" else line[:-2]
+
+    def ask(self, *words):
+        self.send([[w if isinstance(w, bytes) else str(w).encode() for w in words]])
+        return self.read()
+
+    def info(self, field):
+        return int(re.search(rb"\n%s:(\d+)" % field, self.ask("INFO")).group(1))
+
+
+class Commands:
+    """Draws commands from the node's table."""
+
+    def __init__(self, node, dice, closed_port):
+        self.dice, self.closed_port = dice, b"%d" % closed_port
+        self.rows, self.words = [], [word.encode() for word in OPTIONS]
+        for row in node.ask("COMMAND"):
+            self.rows += [row] + row[9]
+            self.words.append(row[0])
+            if row[9]:
+                text = b" ".join(node.ask(row[0], "HELP"))
+                self.words += re.findall(rb"[A-Z][A-Z-]+", text)
+        self.rows.sort(key=lambda row: row[0])
+        node.ask("SET", "{a}0", "payload")
+        self.rare = [node.ask("DUMP", "{a}0"), node.ask("CLUSTER", "MYID"), b"", b"\r\n\0\xff"]
+
+    def key(self):
+        tag = b"a" if self.dice.random() < 0.97 else b"b"
+        tail = b"a" * 20_000 if self.dice.random() < 0.02 else b""
+        return b"{%s}%d%s" % (tag, self.dice.randrange(4), tail)
+
+    def argument(self):
+        kind = self.dice.random()
+        if kind < 0.45:
+            return b"%d" % self.dice.choice(NUMBERS)
+        if kind < 0.8:
+            return self.dice.choice(self.words)
+        if kind < 0.88:
+            return self.key()
+        if kind < 0.96:
+            return self.dice.choice(self.rare)
+        return self.dice.choice([b"v" * LARGE, b"*" + b"a" * 10_000 + b"b"])
+
+    def draw(self, row, may_wait):
+        name, arity, _, first, last, step = row[:6]
+        words = name.split(b"|")
+        count = arity if arity > 0 else -arity + self.dice.choice([0, 0, 0, 1, 1, 2, 3, 4])
+        keys = range(first, (last if last >= 0 else count + last) + 1, step) if step else []
+        words += [self.key() if i in keys else self.argument() for i in range(len(words), count)]
+        if arity < 0 and len(words[-1]) < 40 and self.dice.random() < 0.02:
+            words += words[-1:] * self.dice.choice([100, 2_000, 10_000])
+        # The node talks to nobody else, and a client that reads its replies does not wait for long.
+        if name == b"migrate":
+            words[1:3] = [b"127.0.0.1", self.closed_port]
+        if name == b"cluster|meet":
+            words[2:] = [b"no host", self.closed_port]
+        if name == b"wait" and not may_wait:
+            words[2] = b"1"
+        return words
+
+    def burst(self, number, may_wait):
+        """Each row has its turn, first alone and then in a transaction, among random ones."""
+        rows = self.dice.choices(self.rows, k=self.dice.choice([0, 1, 3, 8]))
+        rows.insert(self.dice.randint(0, len(rows)), self.rows[number % len(self.rows)])
+        commands = [self.draw(row, may_wait) for row in rows]
+        if self.dice.random() < 0.03 and len(encode(commands[-1])) < 200:
+            commands += commands[-1:] * 300
+        if number // len(self.rows) % 2:
+            commands = [[b"multi"]] + commands + [[b"exec"]]
+        if self.dice.random() < 0.2:
+            commands = [[b"set", self.key(), b"v" * LARGE], [b"watch", self.key()]] + commands
+        return commands
+
+
+def is_silencing(words):
+    return [w.lower() for w in words[:2]] == [b"client", b"reply"]
+
+
+def converse(client, commands):
+    """Checks that each command has one reply."""
+    commands = [c for c in commands if not is_silencing(c)] + [[b"reset"], [b"echo", b"the end"]]
+    writer = threading.Thread(target=client.send, args=[commands])
+    writer.start()
+    try:
+        for words in commands:
+            if words[0] == b"sync" and client.input.peek(1)[:1] == b"$":
+                return
+            reply = client.read()
+        if reply != b"the end":
+            raise Failure(f"the replies are out of step: {reply!r:.100}")
+    except ConnectionError:
+        if not any(words[0] in CLOSING for words in commands):
+            raise
+    finally:
+        writer.join()
+
+
+def wait_until(what, is_so, timeout):
+    deadline = time.monotonic() + timeout
+    while not is_so():
+        if time.monotonic() > deadline:
+            raise Failure(f"not within {timeout} s: {what}")
+        time.sleep(0.01)
+
+
+def serve_keys(node, timeout):
+    """Gives the node the slots of the keys back, if a command has taken them."""
+    def is_served():
+        missing = [key for key in ("{a}", "{b}") if node.ask("EXISTS", key) != 0]
+        for key in missing:
+            node.ask("CLUSTER", "ADDSLOTS", node.ask("CLUSTER", "KEYSLOT", key))
+        return not missing
+    wait_until("the node serves the keys", is_served, timeout)
+
+
+def fuzz(options, closed_port):
+    node = Connection(options.port, options.timeout)
+    serve_keys(node, options.timeout)
+    dice = random.Random(options.seed)
+    table = Commands(node, dice, closed_port)
+    memory_limit = node.info(b"used_memory_rss") + (options.memory_mb << 20)
+    for number in range(options.rounds):
+        leaves = dice.random() < 0.1
+        commands = table.burst(number, may_wait=leaves)
+        try:
+            client = Connection(options.port, options.timeout)
+            if leaves:
+                client.send(commands)
+            else:
+                converse(client, commands)
+            client.close()
+            serve_keys(node, options.timeout)
+            if (resident := node.info(b"used_memory_rss")) > memory_limit:
+                raise Failure(f"the node takes {resident >> 20} MiB")
+        except (OSError, Failure) as error:
+            shown = [f"  {[w[:40] for w in words[:8]]} ({len(words)})" for words in commands[:16]]
+            raise Failure("\n".join([f"round {number}: {error!r}"] + shown)) from error
+    wait_until("no client is left", lambda: node.info(b"connected_clients") == 1, options.timeout)
+    if held := node.info(b"mem_clients_normal"):
+        raise Failure(f"{held} bytes are held for clients that are gone")
+    print(f"seed {options.seed}: {options.rounds} rounds of {len(table.rows)} commands")
+
+
+def main():
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--port", type=int, required=True, help="RESP port on 127.0.0.1")
+    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--rounds", type=int, default=1_000)
+    parser.add_argument("--timeout", type=float, default=30, help="seconds for one reply")
+    parser.add_argument("--memory-mb", type=int, default=256, help="allowed growth of the node")
+    options = parser.parse_args()
+    with socket.socket() as unused:
+        unused.bind(("127.0.0.1", 0))
+        try:
+            fuzz(options, unused.getsockname()[1])
+        except Failure as failure:
+            sys.exit(f"seed {options.seed}, {failure}")
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,19 @@
+import Foundation
+import Testing
+
+extension RealProcesses {
+    /// No request ends or stalls a node.
+    @Suite struct Liveness {
+        @Test func `a node lives through every command of its table, in and out of MULTI`()
+            async throws
+        {
+            try await withNodes(1, options: ["--max-memory", "16000000"]) { nodes in
+                let script = try Environment.repository + "/Tests/Clients/fuzz_commands.py"
+                let result = try await run(
+                    [Environment.python, script, "--port", "\(nodes[0].door.port)"],
+                    within: .seconds(300))
+                #expect(result.succeeded, "\(result)\(nodes[0].logText)")
+            }
+        }
+    }
+}

@@ -1,0 +1,228 @@
+import ClusterService
+import EmberCluster
+import HostSystem
+import Keyspace
+import RESPAdapter
+import Testing
+
+/// No request ends or stalls a node, or takes memory out of proportion.
+@Suite struct RequestCostTests {
+    private static let tooLarge = "-ERR the reply exceeds the limit for one request"
+    private let value = String(repeating: "v", count: 400 << 10)
+
+    private func smallReplies(_ settings: inout RESPServerSettings) {
+        settings.outputPauseBytes = 1 << 10
+        settings.replyByteLimit = 100 << 10
+    }
+
+    /// Sends the commands as a transaction, and returns the reply to `EXEC`.
+    private func exec(_ commands: [String], on client: RESPClient) async throws -> String {
+        client.pour("MULTI\r\n" + commands.map { $0 + "\r\n" }.joined() + "EXEC\r\n")
+        for _ in 0...commands.count { _ = try await client.reply() }
+        return try await client.reply()
+    }
+
+    // MARK: Transactions
+
+    /// As the files of a real node, these ask the store.
+    private struct StoreFiles: KeyFiles {
+        let keyspace: NodeKeyspace
+        var status: SaveStatus { SaveStatus(lastSuccess: 7) }
+        var obstacle: KeyFilesError? { keyspace.isWhole ? nil : .loading }
+        func save() async throws(KeyFilesError) {}
+        func copy() async throws(KeyFilesError) -> any KeyFile { throw .noRoom }
+    }
+
+    @Test func `a command of the server may use the store within a transaction`() async throws {
+        let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
+        let node = try await TestNode.start(
+            keyspace: keyspace, keyFiles: StoreFiles(keyspace: keyspace))
+        let reply = try? await exec(
+            ["SET k 1", "BGSAVE", "DBSIZE", "ECHO a", "PING", "GET k"], on: node.client())
+        await node.stop()
+        #expect(
+            reply == "*6\r\n+OK\r\n+Background saving scheduled\r\n:1\r\n$1\r\na\r\n+PONG\r\n"
+                + "$1\r\n1\r\n")
+    }
+
+    @Test func `nothing in a transaction answers later, also not behind UNWATCH`() async throws {
+        try await withNode { _, client in
+            let reply = try await exec(["UNWATCH", "WAIT 1 0", "WAIT 1 0"], on: client)
+            #expect(reply == "*3\r\n+OK\r\n:0\r\n:0\r\n")
+            try await client.expect("PING", is: "+PONG\r\n")
+        }
+    }
+
+    @Test func `HELLO in a transaction switches the protocol at its place`() async throws {
+        try await withNode { _, client in
+            let commands = ["GET k", "CLIENT GETNAME", "HELLO 3", "GET k", "HELLO 2 x", "GET k"]
+            let reply = try await exec(commands, on: client)
+            #expect(reply.hasPrefix("*6\r\n$-1\r\n$-1\r\n%7\r\n"))
+            #expect(reply.hasSuffix("*0\r\n_\r\n-ERR Syntax error in HELLO option 'x'\r\n_\r\n"))
+            try await client.expect("GET", "k", is: "_\r\n")
+        }
+    }
+
+    @Test func `a transaction that is overdue executes its writes and no slow reads`() async throws
+    {
+        try await withNode(configure: { $0.transactionTimeLimit = .zero }) { _, client in
+            let late =
+                "-ERR the transaction has taken too long; send this command outside of it\r\n"
+            let reply = try await exec(["KEYS *", "SET k 1", "CLIENT LIST", "GET k"], on: client)
+            #expect(reply == "*4\r\n\(late)+OK\r\n\(late)$1\r\n1\r\n")
+        }
+    }
+
+    @Test(arguments: ["FLUSHALL", "CLUSTER DELSLOTSRANGE 0 16383"])
+    func `a transaction takes few commands that visit every slot`(command: String) async throws {
+        try await withNode { _, client in
+            let reply = try await exec(Array(repeating: command, count: 129), on: client)
+            #expect(reply.hasPrefix("-EXECABORT"))
+        }
+    }
+
+    /// With a scan for each watch, this takes many minutes.
+    @Test func `a key may be watched a hundred thousand times`() async throws {
+        try await withNode { node, client in
+            try await client.send(words: ["WATCH"] + Array(repeating: "k", count: 99_000))
+            try await client.expectReply(is: "+OK\r\n")
+            let others = (0..<20_000).map { "GET \($0)" }
+            #expect(try await exec(others, on: client).hasPrefix("-CROSSSLOT"))
+            #expect(node.watchCount == 0)
+        }
+    }
+
+    // MARK: Arguments
+
+    @Test func `a pattern that takes pattern times key is given up`() async throws {
+        try await withNode { _, client in
+            let run = String(repeating: "a", count: 200_000)
+            try await client.expect("SET", run + run, "v", is: "+OK\r\n")
+            let refusal = "-ERR the pattern takes too long to match; use a shorter one\r\n"
+            try await client.expect("KEYS", "*\(run)b", is: refusal)
+            try await client.expect("SCAN", "0", "MATCH", "*[\(run)]b", is: refusal)
+            try await client.expect("KEYS", "*ab", is: "*0\r\n")
+        }
+    }
+
+    @Test func `requests without keys and values have limits of their own`() async throws {
+        try await withNode { _, client in
+            let long = String(repeating: "a", count: 2 << 20)
+            try await client.expect("INFO", long, begins: "-ERR this command takes at most")
+            try await client.expect("ECHO", long, begins: "$2097152\r\n")
+            try await client.expect(
+                "CLIENT", "SETNAME", String(long.prefix(1_025)),
+                is: "-ERR Client names cannot be longer than 1024 bytes.\r\n")
+            try await client.send(
+                words: ["COMMAND", "INFO"] + Array(repeating: "cluster", count: 1_025))
+            try await client.expectReply(is: "-ERR COMMAND INFO takes at most 1024 names\r\n")
+        }
+    }
+
+    // MARK: Replies
+
+    @Test func `one value always fits into a reply, and many get an error`() async throws {
+        try await withNode(configure: smallReplies) { _, client in
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            try await client.expect("GET", "k", begins: "$409600\r\n")
+            // Forty gigabytes.
+            try await client.send(words: ["MGET"] + Array(repeating: "k", count: 100_000))
+            #expect(try await client.reply().hasPrefix(Self.tooLarge))
+            for tail in ["a", "b"] {
+                try await client.expect("SET", "{k}" + value + tail, "v", is: "+OK\r\n")
+            }
+            for command in ["KEYS *", "SCAN 0 COUNT 100", "CLUSTER GETKEYSINSLOT 7629 9"] {
+                try await client.expectInline(command, begins: Self.tooLarge)
+            }
+            try await client.expect("MGET", "{k}x", "{k}y", is: "*2\r\n$-1\r\n$-1\r\n")
+        }
+    }
+
+    @Test func `a transaction whose replies are too large executes all its writes`() async throws {
+        try await withNode(configure: smallReplies) { _, client in
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            let commands = ["GET k", "GET k", "DUMP k", "INCR {k}n", "GETDEL k"]
+            let lines = try await exec(commands, on: client).split(separator: "\r\n")
+            try #require(lines.count == 7)
+            #expect(lines[2] == value)
+            #expect(lines[3].hasPrefix(Self.tooLarge) && lines[4].hasPrefix(Self.tooLarge))
+            #expect(lines[5] == ":1")
+            #expect(lines[6].hasPrefix("-ERR the command was executed"))
+            try await client.expect("MGET", "k", "{k}n", is: "*2\r\n$-1\r\n$1\r\n1\r\n")
+        }
+    }
+
+    @Test func `large replies that nobody reads have a limit for all clients`() async throws {
+        try await withNode(
+            configure: {
+                ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 50 << 20)
+                $0.stallLimit = .seconds(600)
+            }
+        ) { node, client in
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            var readers: [RESPClient] = []
+            for _ in 0..<4 { readers.append(try await node.client(reads: false)) }
+            try await client.wait { node.server.connections == 5 }
+            for reader in readers {
+                reader.pour(reader.request(["MGET"] + Array(repeating: "k", count: 100)))
+            }
+            try await client.wait { node.server.connections == 2 }
+        }
+    }
+
+    // MARK: Clients that close while they wait
+
+    private struct AbsentReplicas: ShardReplicas {
+        var status: ReplicationStatus? { nil }
+        func compare() async -> ReplicaComparison? { nil }
+        func wait(for count: Int, until deadline: Instant) async -> Int {
+            try? await Task.sleep(for: max(.zero, NodeClock.now().duration(to: deadline)))
+            return 0
+        }
+    }
+
+    @Test func `WAIT ends with the input of its client`() async throws {
+        let node = try await TestNode.start(replicas: AbsentReplicas()) {
+            $0.halfClosedTimeout = .seconds(600)
+        }
+        await #expect(throws: Never.self) {
+            let client = try await node.client()
+            try await client.send("PING\r\nWAIT 1 0\r\nWAIT 1 0\r\n")
+            try await client.expectReply(is: "+PONG\r\n")
+            try await client.closeOutput()
+            for _ in 0..<2 { try await client.expectReply(is: ":0\r\n") }
+            try await client.waitForClose()
+        }
+        await node.stop()
+    }
+
+    enum Wait: CaseIterable {
+        case lease, heldReply, change
+    }
+
+    @Test(arguments: Wait.allCases, [0, 20_000])
+    func `a client that closes while it waits gives its place up`(
+        wait: Wait, pingsBehind: Int
+    ) async throws {
+        try await withNode(
+            .alone(slots: [(1, 16_383)]), configure: { $0.halfClosedTimeout = .milliseconds(50) },
+            script: { (_) throws(ClusterError) in
+                try? await Task.sleep(for: .seconds(600))
+                throw .outcomeUnknown
+            }
+        ) { node, client in
+            let board = node.control.board
+            let leaver = try await node.client()
+            try await leaver.expect("PING", is: "+PONG\r\n")
+            if wait == .lease { board.publishLease(until: .zero, orWaitUntil: .distantFuture) }
+            if wait == .heldReply {
+                board.effects.release(through: 0)
+                board.effects.write(through: 1)
+            }
+            let request = wait == .change ? "CLUSTER ADDSLOTS 0\r\n" : "SET k 1\r\n"
+            try await leaver.send(request + String(repeating: "PING\r\n", count: pingsBehind))
+            try await leaver.close()
+            try await client.wait { node.server.connections == 1 }
+        }
+    }
+}
