@@ -8,6 +8,7 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case olderRelease = "older_release"
     case primaryUnreachable = "primary_unreachable"
     case noCandidate = "no_candidate"
+    case noMemory = "no_memory"
     case slotBusy = "slot_busy"
     case slotUnassigned = "slot_unassigned"
     case slotQuarantined = "slot_quarantined"

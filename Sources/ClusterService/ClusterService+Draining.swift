@@ -16,29 +16,38 @@ extension ClusterService {
     /// is that job.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when no other node can take over.
+    ///   ``ClusterError/conflictingJob(_:)`` when a migration brings the node slots, and has not
+    ///   ended after five seconds.
     package func startDrain(
         of node: NodeID, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        _ = try await settledState()
-        return switch try view.drain(of: node, idempotencyKey) {
+        var drain = try await planningView().drain(of: node, idempotencyKey)
+        // Operators drain one node after the other, and the last drain may still bring slots here.
+        if case .migrate(let plan) = drain {
+            drain = try await control.board.view(by: deadline(.seconds(5))) {
+                $0.state.migration(to: plan.drained) == nil
+            }.drain(of: node, idempotencyKey)
+        }
+        return switch drain {
         case .existing(let job): job
         case .handOver(let order):
-            try await startFailover(order, createdBy: createdBy, idempotencyKey: idempotencyKey)
+            try await startFailover(
+                order, in: view, createdBy: createdBy, idempotencyKey: idempotencyKey)
         case .migrate(let plan):
             try await startMigration(plan, createdBy: createdBy, idempotencyKey: idempotencyKey)
         }
     }
 
     /// Of ``startDrain(of:createdBy:idempotencyKey:)``.
-    package static func planDrain(
+    package func planDrain(
         of node: NodeID, idempotencyKey: String?, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
+    ) async throws(ClusterError) -> ChangePlan {
         switch try view.drain(of: node, idempotencyKey) {
-        case .existing(let job): try plan(job.kind, idempotencyKey, in: view)
+        case .existing(let job): try Self.plan(job.kind, idempotencyKey, in: view)
         case .handOver(let order):
-            try planFailover(order, idempotencyKey: idempotencyKey, in: view)
+            try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
         case .migrate(let plan):
-            try planMigration(plan, idempotencyKey: idempotencyKey, in: view)
+            try await planMigration(plan, idempotencyKey: idempotencyKey, in: view)
         }
     }
 }
@@ -51,9 +60,12 @@ extension ClusterView {
         if let job = state.jobs.first(where: { state.drains(node, by: $0, idempotencyKey) }) {
             return .existing(job)
         }
-        guard let shard = state.shards[node.shard], shard.primary == id,
-            !state.slots.slots(of: shard.id).isEmpty
-        else { return .migrate(MigrationPlan([])) }
+        guard let shard = state.shards[node.shard], shard.primary == id else {
+            return .migrate(MigrationPlan([]))
+        }
+        guard !state.slots.slots(of: shard.id).isEmpty else {
+            return .migrate(MigrationPlan([]).draining([shard.id]))
+        }
         let preview = FailoverPreview(shard, mode: .graceful, in: self)
         // Without its primary, the slots of a shard cannot move either.
         let canMove = preview.isPrimaryPresent && preview.blocker(of: .graceful) != nil
@@ -74,7 +86,7 @@ extension ClusterView {
                             + "for good, take its slots away with DELETE /v1/slots/assignments")
             ])
         }
-        return .migrate(MigrationPlan(moves))
+        return .migrate(MigrationPlan(moves).draining([shard.id]))
     }
 }
 
@@ -109,7 +121,7 @@ extension ClusterState {
             if isRepeated { return leaving.count == plan.moves.count }
             let rest = leaving.reduce(0) { $0 + remaining(of: $1).count }
             return job.status == .running && shards[node.shard]?.primary == node.id && rest > 0
-                && rest == slots.slots(of: node.shard).count
+                && rest == slots.slots(of: node.shard).count && migration(to: [node.shard]) == nil
         case .bootstrap, .join, .keyImport: return false
         }
     }

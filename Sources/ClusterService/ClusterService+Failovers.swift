@@ -10,7 +10,13 @@ extension ClusterService {
     package func startFailover(
         _ order: FailoverOrder, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        _ = try await settledState()
+        try await startFailover(
+            order, in: planningView(), createdBy: createdBy, idempotencyKey: idempotencyKey)
+    }
+
+    func startFailover(
+        _ order: FailoverOrder, in view: ClusterView, createdBy: String, idempotencyKey: String?
+    ) async throws(ClusterError) -> Job {
         let plan = try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
         if let refusal = plan.blockers.first { throw refusal }
         return try await start(
@@ -83,8 +89,9 @@ extension ClusterService {
         _ shard: ShardID, until deadline: Instant
     ) async throws(ClusterError) -> ClusterError? {
         let order = FailoverOrder(shard: shard, successor: nil, mode: .graceful)
+        // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
-            order, createdBy: "shutdown:\(view.selfID)", idempotencyKey: nil)
+            order, in: self.view, createdBy: "shutdown:\(self.view.selfID)", idempotencyKey: nil)
         let view = await control.board.view(by: deadline) { view in
             view.ownShard.map { !view.hasSuccessor(of: $0) } ?? true
                 || view.state.jobs[job.id]?.status.isEnded ?? true

@@ -64,6 +64,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notReady(_:)`` while it still copies.
     package func cutOver(_ text: String) async throws(ClusterError) -> Job {
+        _ = try await planningView()
         let job = try job(text)
         guard case .keyImport = job.kind else { throw .unknownJob(text) }
         if job.status == .succeeded { return job }

@@ -13,7 +13,9 @@ package struct LevelStatus: Sendable {
 extension ClusterService {
     /// Asks every member what its binary knows. This takes up to a second when some do not answer.
     package func levelStatus() async throws(ClusterError) -> LevelStatus {
-        let level = try await settledState().featureLevel
+        let view = await settledView()
+        guard view.remembered == nil else { throw .noLeader }
+        let level = view.state.featureLevel
         let survey = try await surveyLevels()
         let next = survey.levels.last.flatMap { $0 > level ? $0 : nil }
         return LevelStatus(

@@ -6,12 +6,17 @@ extension ClusterService {
     /// Starts a job that moves slots with their keys. The same plan under way is the same job.
     ///
     /// - Throws: ``ClusterError/slotBusy(_:owner:)`` when a slot has left its source since the plan
-    ///   was made. ``ClusterError/conflictingJob(_:)`` when another job moves some of the slots.
+    ///   was made. ``ClusterError/conflictingJob(_:)`` when another job moves some of the slots, or
+    ///   brings slots to a shard that the plan drains.
     package func startMigration(
         _ plan: MigrationPlan, createdBy: String, idempotencyKey: String?,
         expecting condition: Precondition? = nil
     ) async throws(ClusterError) -> Job {
-        try await start(
+        let state = view.state
+        if let other = state.migration(to: plan.drained) { throw .conflictingJob(other) }
+        var plan = plan
+        if state.featureLevel < .third { plan.drained = [] }
+        return try await start(
             .migration(plan), createdBy: createdBy, idempotencyKey: idempotencyKey,
             expecting: condition)
     }
@@ -40,13 +45,19 @@ extension ClusterService {
         return job
     }
 
-    /// Of ``startMigration(_:createdBy:idempotencyKey:)``.
-    package static func planMigration(
+    /// Of ``startMigration(_:createdBy:idempotencyKey:)``. Asks the primaries whether the keys fit.
+    package func planMigration(
         _ migration: MigrationPlan, idempotencyKey: String?, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.migration(migration), idempotencyKey, in: view)
+    ) async throws(ClusterError) -> ChangePlan {
+        var ordered = migration
+        if view.state.featureLevel < .third { ordered.drained = [] }
+        var plan = try Self.plan(.migration(ordered), idempotencyKey, in: view)
+        if plan.blockers.isEmpty, let other = view.state.migration(to: migration.drained) {
+            plan.blockers = [.conflictingJob(other)]
+        }
         plan.steps = migration.moves.map { .moveSlots($0.slots.ranges, to: $0.target) }
         plan.warnings = view.obstacles(of: migration).map { .waits("\($0.reason)") }
+        await compareMemory(for: migration, in: view, into: &plan)
         return plan
     }
 
@@ -54,6 +65,8 @@ extension ClusterService {
     /// ``ClusterState/balancingPlan(weights:excluding:leaving:tolerance:)``.
     ///
     /// - Parameter load: If given, the slots are spread by what they weigh, not by their number.
+    /// - Throws: ``ClusterError/conflictingJob(_:)`` when slots that are on their way keep a shard
+    ///   from getting its share.
     package static func balance(
         by weights: [ShardID: Int] = [:], of load: SlotWeights? = nil,
         excluding excluded: Set<ShardID>, tolerance: Int = 0, in view: ClusterView
@@ -88,17 +101,33 @@ extension ClusterService {
             }
             return state.balancingPlan(
                 by: load, weights: weights, excluding: excluded, leaving: absent,
-                tolerance: tolerance)
+                tolerance: tolerance
+            ).draining(leaving)
         }
-        return state.balancingPlan(
-            weights: weights, excluding: excluded, leaving: absent, tolerance: tolerance)
+        func balance(_ state: ClusterState) -> MigrationPlan {
+            state.balancingPlan(
+                weights: weights, excluding: excluded, leaving: absent, tolerance: tolerance)
+        }
+        let plan = balance(state).draining(leaving)
+        if let running = state.migration(to: state.shards.map(\.id)) {
+            // Shares are rounded, so each shard may be off by one.
+            let rest = balance(state.projected(after: plan)).moves
+                .filter { !leaving.contains($0.source) && $0.slots.count > 1 }
+            if let move = rest.first {
+                throw .conflictingJob(state.migration(to: [move.source]) ?? running)
+            }
+        }
+        return plan
     }
 
-    /// Weighs all slots. Those of primaries that do not answer are missing in the result.
-    package func weighSlots(_ measure: SlotMeasure) async throws(ClusterError) -> SlotWeights {
+    /// Weighs the slots of these shards, or of all. Those of primaries that do not answer are
+    /// missing in the result.
+    package func weighSlots(
+        _ measure: SlotMeasure, of shards: Set<ShardID>? = nil
+    ) async throws(ClusterError) -> SlotWeights {
         guard
             case .primaries(.weights(let weights)) = try await control.call(
-                .inquire(.weights(measure)))
+                .inquire(.weights(measure), of: shards))
         else { preconditionFailure("the answer has no weights") }
         return weights
     }
@@ -271,6 +300,15 @@ package struct MigrationProgress: Hashable, Sendable {
             movedSlotCount > 0 && !job.status.isEnded
                 && state.options(of: job.id, plan).allowsCutOver
             ? .milliseconds(Int64(elapsed * Double(remaining) / Double(movedSlotCount))) : nil
+    }
+}
+
+extension MigrationPlan {
+    /// The same moves, with the goal that these shards have no slots afterwards.
+    func draining(_ shards: Set<ShardID>) -> MigrationPlan {
+        var plan = self
+        plan.drained = shards.sorted()
+        return plan
     }
 }
 

@@ -45,7 +45,7 @@ extension ClusterService {
         // slots needs them too. A migration that begins during this call is not seen.
         if let shard = state.shards.first(where: { $0.primary == id }),
             !serving.contains(shard.id), state.slots.unassigned.isEmpty,
-            !state.jobs.contains(where: { $0.bringsSlots(to: shard.id) })
+            state.migration(to: [shard.id]) == nil
         {
             for replica in shard.replicas {
                 let takers = view.state.shards.filter { serving.contains($0.id) }
@@ -71,7 +71,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/blocked(_:)`` while this node holds keys.
     package func resetThisNode() async throws(ClusterError) {
         if view.state.seal != nil { return try await withdrawJoin() }
-        let view = await settledView()
+        let view = try await planningView()
         guard let node = view.selfNode else { throw .notReady("the node has no cluster yet") }
         // A replica's keys are copies.
         let isReplica = view.state.role(of: node.id) == .replica
@@ -115,12 +115,5 @@ extension ClusterService {
                 message: "bus port \(bus) is not a port; name the bus port of the node")
         }
         return JoinTarget(host: host, respPort: resp, busPort: busNumber)
-    }
-}
-
-extension Job {
-    fileprivate func bringsSlots(to shard: ShardID) -> Bool {
-        guard case .migration(let plan) = kind, !status.isEnded else { return false }
-        return plan.moves.contains { $0.target == shard }
     }
 }

@@ -55,6 +55,10 @@ package struct ChangePlan: Hashable, Sendable {
         case waitsForReplica
         /// The operation begins, and then waits for this reason.
         case waits(String)
+        /// Nobody has said whether the keys fit into the memory of this target.
+        case roomUnknown(ShardID)
+        /// The migration begins, and fails when this target is full.
+        case movesInPart(ShardID)
         /// The shard has no replica in sync.
         case refusesWrites(ShardID)
         /// The source has something that is not stored here. The import fails unless it may leave

@@ -47,12 +47,15 @@ package struct ClusterService: Sendable {
     /// - Throws: ``ClusterError/noLeader`` when no quorum confirms in time,
     ///   ``ClusterError/outcomeUnknown`` when this node does not catch up in time.
     package func linearizableView() async throws(ClusterError) -> ClusterView {
+        let cluster = view.state.id
         guard case .readable(let index) = try await control.call(.readIndex) else {
             throw .internal("a read was answered as something else")
         }
         let view = await control.board.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= index
         }
+        // An index of one cluster says nothing about the log of another.
+        guard view.state.id == cluster else { return try await linearizableView() }
         // This node lags behind what it was promised: an older view would be a lie.
         guard view.raft.applied.rawValue >= index else { throw .outcomeUnknown }
         return view
@@ -72,14 +75,34 @@ package struct ClusterService: Sendable {
         return await control.board.view(by: deadline(.seconds(5)), satisfying: \.isSettled)
     }
 
-    /// The committed state, to check a change before it is proposed.
+    /// The view on which a change is planned or checked. It shows everything that was committed
+    /// before the call (DESIGN D8).
     ///
-    /// - Throws: ``ClusterError/noLeader`` after a restart, until a leader confirms the state on
-    ///   disk.
+    /// - Throws: ``ClusterError/noLeader`` when no quorum confirms that, or this node does not
+    ///   catch up in time.
+    package func planningView() async throws(ClusterError) -> ClusterView {
+        let known = await settledView()
+        guard known.remembered == nil else { throw .noLeader }
+        do throws(ClusterError) {
+            return try await linearizableView()
+        } catch {
+            switch error {
+            // Nothing has been proposed, so the request may be repeated.
+            case .outcomeUnknown: throw .noLeader
+            case .notReady, .joining:
+                // The newest state may be that this node has left its cluster, or joined another.
+                let cluster = known.state.id
+                let next = await board.view(by: deadline(.seconds(2))) { $0.state.id != cluster }
+                guard next.state.id != cluster else { throw error }
+                return try await planningView()
+            default: throw error
+            }
+        }
+    }
+
+    /// The state of ``planningView()``.
     func settledState() async throws(ClusterError) -> ClusterState {
-        let view = await settledView()
-        guard view.remembered == nil else { throw .noLeader }
-        return view.state
+        try await planningView().state
     }
 
     func deadline(_ timeout: Duration) -> Instant { control.now().advanced(by: timeout) }

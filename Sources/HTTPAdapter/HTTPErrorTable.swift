@@ -15,6 +15,7 @@ extension BlockerCode {
         case .olderRelease: self = .olderRelease
         case .primaryUnreachable: self = .primaryUnreachable
         case .noCandidate: self = .noCandidate
+        case .noMemory: self = .noMemory
         }
     }
 }

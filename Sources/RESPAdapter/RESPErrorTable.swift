@@ -56,7 +56,7 @@ package enum RESPErrorTable {
             return "ERR CLUSTER RESET can't be called with master nodes containing keys"
         case .primaryUnreachable:
             return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE"
-        case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate:
+        case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory:
             return "ERR \(blockers.map(\.message).joined(separator: "; "))"
         }
     }

@@ -24,7 +24,7 @@ package enum LinkEnd: Error, Hashable, Sendable {
     /// The replica needs a copy of so many bytes. Its disk has no room for that beside the keys
     /// that the replica has, so it keeps these.
     case noRoom(for: UInt64)
-    /// The target of a move has used up the memory for its keys.
+    /// The target of a move has no room for the keys.
     case noMemory
     /// One of the two has another role now.
     case roleChanged
@@ -58,7 +58,9 @@ extension LinkEnd: CustomStringConvertible {
         case .noRoom(let count):
             "the replica's disk has no room for a copy of \(count >> 20) MiB beside the keys that "
                 + "the replica has; free some space there"
-        case .noMemory: "the target has used all the memory that --max-memory allows"
+        case .noMemory:
+            "the keys do not fit into the target's --max-memory, of which a tenth stays free for "
+                + "its own clients; raise that limit, or move fewer slots"
         case .roleChanged: "a node of the shard has another role now"
         }
     }

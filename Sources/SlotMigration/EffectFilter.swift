@@ -25,6 +25,13 @@ struct EffectFilter: Sendable {
     /// Effects on these slots are not wanted any more.
     mutating func forget(_ slots: SlotSet) { self.slots = self.slots.subtracting(slots) }
 
+    func checkInvariants() {
+        precondition(head.count < EffectHead.byteCount, "a whole head is not read: \(head)")
+        precondition(head.isEmpty || rest == 0, "a head begins \(rest) bytes before a unit ends")
+        precondition(gathered.isEmpty || rest > 0, "a whole unit is not divided")
+        precondition(!isVoid, "a void copy goes on")
+    }
+
     /// Appends the wanted part of the next bytes.
     mutating func pass(_ bytes: UnsafeRawBufferPointer, into output: inout [UInt8]) {
         var position = 0

@@ -1,4 +1,5 @@
 package import EmberCluster
+import ShardReplication
 
 /// The moves of slots that the log asks of a shard's primary.
 package struct MigrationDuty: Hashable, Sendable {
@@ -41,11 +42,15 @@ package struct MigrationDuty: Hashable, Sendable {
     package let moves: [Move]
     /// The slots of this shard that are changing hands.
     package let pauses: [SlotPause]
+    /// Slots that migrations have taken from this shard, or have failed to bring. Keys that are
+    /// still here are of no use.
+    package let abandoned: SlotSet
 
     package init(
         of shard: ShardID, since: Revision, slots: SlotSet, moves: [Move] = [],
-        pauses: [SlotPause] = []
+        pauses: [SlotPause] = [], abandoned: SlotSet = SlotSet()
     ) {
+        self.abandoned = abandoned
         self.shard = shard
         self.slots = slots
         self.since = since
@@ -64,10 +69,27 @@ package struct MigrationDuty: Hashable, Sendable {
                 Move($0, of: job, state.options(of: job, plan), from: shard.id, in: state)
             }
         }
+        let slots = state.slots.slots(of: shard.id)
         self.init(
-            of: shard.id, since: shard.primarySince, slots: state.slots.slots(of: shard.id),
-            moves: moves,
-            pauses: state.pausedSlots.filter { $0.move.source == shard.id })
+            of: shard.id, since: shard.primarySince, slots: slots, moves: moves,
+            pauses: state.pausedSlots.filter { $0.move.source == shard.id },
+            abandoned: state.migratedSlots(of: shard.id).subtracting(slots))
+    }
+}
+
+extension ClusterState {
+    /// The slots that migrations on record take from the shard, and those that ended ones were to
+    /// bring.
+    fileprivate func migratedSlots(of shard: ShardID) -> SlotSet {
+        var slots = SlotSet()
+        for job in jobs {
+            guard case .migration(let plan) = job.kind else { continue }
+            for move in plan.moves
+            where move.source == shard || move.target == shard && job.status.isEnded {
+                slots = slots.union(move.slots)
+            }
+        }
+        return slots
     }
 }
 
@@ -112,6 +134,16 @@ package struct MigrationSettings: Sendable {
     /// The source keeps moved keys for so long, because its replicas hear of the move a little
     /// later and may be read meanwhile.
     package var keepTime = Duration.seconds(1)
+    /// A job fails when its target has had no room for so long. It is longer than ``keepTime``,
+    /// because the target may be about to drop keys that it has given away.
+    package var memoryTimeout = Duration.seconds(2)
+    /// More than ``SlotPause/slotLimit`` slots change hands together, up to so many, while their
+    /// keys take at most ``lightByteLimit`` bytes. Lower: more entries in the log. Higher: clients
+    /// of more slots wait at the same time.
+    package var lightSlotLimit = 1_024
+    package var lightByteLimit: UInt64 = 256 << 10
+    /// Clients of a partition wait while about so many bytes of its keys are copied.
+    package var partByteLimit = LinkMessage.bodyByteLimit
 
     package init() {}
 }

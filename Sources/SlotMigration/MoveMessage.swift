@@ -30,6 +30,8 @@ enum MoveMessage {
     case offer(MoveOffer)
     /// Keys of these slots follow. What has come of them before is void.
     case begin(SlotSet)
+    /// The keys of the slots that have begun take so many bytes of the source's memory.
+    case size(UInt64)
     /// Bytes of units of effects, which may be cut anywhere. Many take several messages.
     case units(UnsafeRawBufferPointer)
     /// The replicas and the disk of the target should have everything up to here. `settled` with
@@ -81,6 +83,7 @@ enum MoveMessage {
                     digest: SlotDigest(
                         keyCount: Int(clamping: try reader.next() as UInt64),
                         sum: try reader.next())))
+        case 71: return .size(try reader.next())
         case 80: return .settled(try reader.next())
         case 82: return .noMemory
         case 81: return .refusal(String(decoding: body, as: UTF8.self))
@@ -128,6 +131,7 @@ extension [UInt8] {
                 body.add(UInt64(sample.digest.keyCount))
                 body.add(sample.digest.sum)
             }
+        case .size(let byteCount): add(71) { $0.add(byteCount) }
         case .settled(let number): add(80) { $0.add(number) }
         case .noMemory: add(82) { _ in }
         case .refusal(let reason): add(81) { $0 += reason.utf8.prefix(1_000) }

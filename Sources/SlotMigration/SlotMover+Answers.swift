@@ -9,15 +9,29 @@ extension SlotMover {
         case .weights(let measure): .weights(store.keyspace.weights(of: slots, by: measure))
         case .moves:
             .moves(
-                duty.map { records.statuses(for: $0, sender, end: store.offset, weigh: memory) }
-                    ?? [])
+                duty.map {
+                    records.statuses(
+                        for: $0, sender, end: store.offset, weigh: store.keyspace.memory)
+                } ?? [])
+        case .room: .rooms(duty.map { [MemoryRoom(of: $0.shard, byteCount: room)] } ?? [])
         }
     }
 
     /// Bytes of the stream that the present target has not been sent.
     package var backlogByteCount: UInt64 { sender?.lag(behind: store.offset) ?? 0 }
 
-    private func memory(of slots: SlotSet) -> UInt64 {
-        slots.slots.reduce(0) { $0 + UInt64(store.keyspace.load(of: $1).memoryBytes) }
+    /// Keys that are arriving count as free: their sources still weigh them.
+    private var room: UInt64? {
+        store.keyspace.roomForArrivals().map { room in
+            let arriving = receivers.reduce(0) { $0 + store.keyspace.memory(of: $1.batch) }
+            return UInt64(max(0, room + Int(arriving)))
+        }
+    }
+}
+
+extension EmbeddedKeyspace {
+    /// Bytes that the keys of the slots take.
+    func memory(of slots: SlotSet) -> UInt64 {
+        slots.slots.reduce(0) { $0 + UInt64(load(of: $1).memoryBytes) }
     }
 }

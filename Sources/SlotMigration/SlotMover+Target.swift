@@ -17,7 +17,16 @@ extension SlotMover {
             receivers[index].offer = offer
         case .begin(let slots):
             try begin(slots, from: index)
-        case .units(let bytes): try receivers[index].execute(bytes, in: store)
+        case .size(let byteCount):
+            // Keys that cannot fit are not copied in vain.
+            if byteCount > 0, byteCount > max(0, store.keyspace.roomForArrivals() ?? .max) {
+                throw .noMemory
+            }
+        case .units(let bytes):
+            try makeRoom(for: receivers.reduce(bytes.count) { $0 + $1.bufferedByteCount })
+            try receivers[index].execute(bytes, in: store)
+            // Keys can take more memory in the store than on their way.
+            try makeRoom(for: 0)
         case .settle(let number):
             try checkMemory()
             receivers[index].settlements.append(
@@ -75,6 +84,18 @@ extension SlotMover {
     /// Clients' writes would be refused as soon as this node serves the slots.
     private func checkMemory() throws(LinkEnd) {
         guard store.keyspace.hasMemory(for: 0) else { throw .noMemory }
+    }
+
+    /// Arriving keys leave a part of the memory to this node's own clients.
+    private func makeRoom(for byteCount: Int) throws(LinkEnd) {
+        guard store.keyspace.makeRoom(forArrivalOf: byteCount) else { throw .noMemory }
+    }
+
+    /// Drops keys that wait for their cut-over when this node's own clients need their memory.
+    func evictArrivals(at now: Instant) {
+        for receiver in receivers where store.keyspace.roomForArrivals() ?? 0 < 0 {
+            if keyCount(in: receiver.batch) > 0 { end(receiver.id, .noMemory, at: now) }
+        }
     }
 
     /// Up to where the owner should make the stream safe, on the replicas that could take over and

@@ -1,6 +1,6 @@
 // Moves slots with their keys between the primaries of two shards (DESIGN D7).
 //
-//   source ──▶ target   the keys of up to 64 slots, and the effects on them meanwhile
+//   source ──▶ target   the keys of a batch of slots, and the effects on them meanwhile
 //   source ──▶ log      pause these slots: all threads stop to execute commands in them
 //   source ──▶ target   the rest
 //   target ──▶ log      the slots are mine
@@ -44,8 +44,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Failures in a row, and when the next link may be opened. Other targets need not wait.
     private var delays: [ShardID: (since: Revision, failures: Int, next: Instant)] = [:]
     private var obstacles = MoveObstacles(toldBefore: nil)
-    /// How often in a row a target had no memory.
-    private var fullness: [ShardID: Int] = [:]
+    /// Since when each attempt has failed for lack of memory at a target.
+    private var fullSince: [ShardID: Instant] = [:]
     private var lastSign = Instant.zero
     private var pause: OpenPause?
     private var leftBehind = LeftBehindSlots()
@@ -75,14 +75,43 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         sender != nil || !receivers.isEmpty || !takeovers.isEmpty || pause != nil
     }
 
+    /// Stops the process if the mover contradicts itself. Call this between inputs.
+    package func checkInvariants() {
+        precondition(duty != nil || sender == nil, "a node that leads no shard sends keys")
+        precondition(duty != nil || takeovers.isEmpty, "a node that leads no shard takes slots")
+        precondition(pause?.entry == duty?.pauses.first, "the pause is not that of the log")
+        if let sender {
+            sender.checkInvariants(streamEnd: store.offset)
+            precondition(
+                duty?.moves.contains(sender.move) == true, "job \(sender.move.job) has changed")
+            precondition(
+                sender.pause == nil || sender.pause == pause?.entry.id,
+                "link \(sender.id) is \(sender.phase) without such a pause")
+        }
+        takeovers.checkInvariants()
+        var staged = takeovers.slots
+        for receiver in receivers {
+            receiver.checkInvariants()
+            let twice = staged.intersection(receiver.batch)
+            precondition(twice.isEmpty, "\(twice) arrive twice")
+            staged = staged.union(receiver.batch)
+        }
+    }
+
     // MARK: The log
 
     /// - Parameter duty: Nil for a node that is no primary.
     package func follow(_ duty: MigrationDuty?, at now: Instant) {
         guard duty != self.duty else { return }
+        var known = self.duty?.abandoned ?? SlotSet()
         if duty?.shard != self.duty?.shard || duty?.since != self.duty?.since {
             endAll(at: now)
             obstacles = MoveObstacles(toldBefore: duty)
+            known = SlotSet()
+        }
+        // The former primary may have died before it dropped their keys.
+        if let slots = duty?.abandoned.subtracting(known), !slots.isEmpty {
+            leftBehind.add(slots, at: now)
         }
         self.duty = duty
         records.follow(duty)
@@ -160,7 +189,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         lastFailure = nil
         totals.slotCount += portion.count
         totals.keyCount += sender?.keyCount ?? 0
-        if let target = sender?.move.target { (delays[target], fullness[target]) = (nil, nil) }
+        if let target = sender?.move.target { (delays[target], fullSince[target]) = (nil, nil) }
         if let job = sender?.move.job { effects += obstacles.end(of: job) }
         guard let move, move.node == sender?.move.node,
             move.targetSince == sender?.move.targetSince
@@ -172,13 +201,25 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func beginBatch(of move: MigrationDuty.Move) {
-        sender?.begin(nextBatch(of: move), at: store.offset)
+        // Everything, if the cut-over has to wait.
+        let batch = move.options.allowsCutOver ? portion(of: move.slots, move.options) : move.slots
+        sender?.begin(batch, byteCount: store.keyspace.memory(of: batch), at: store.offset)
         if !move.options.allowsCutOver { tellPhase("copying", of: move) }
     }
 
-    /// Everything, if the cut-over has to wait.
-    private func nextBatch(of move: MigrationDuty.Move) -> SlotSet {
-        move.options.allowsCutOver ? move.slots.first(SlotPause.slotLimit) : move.slots
+    /// The first slots, which change hands together. Each handover costs two entries of the log,
+    /// so slots with few keys go in larger numbers.
+    private func portion(of slots: SlotSet, _ options: MigrationOptions) -> SlotSet {
+        // A slow copy still shows its progress ten times a second.
+        let byteLimit = min(
+            settings.lightByteLimit, options.rateLimit > 0 ? options.rateLimit / 10 : .max)
+        var (count, byteCount) = (0, UInt64(0))
+        for slot in slots.slots.prefix(settings.lightSlotLimit) {
+            byteCount += UInt64(store.keyspace.load(of: slot).memoryBytes)
+            guard byteCount <= byteLimit else { break }
+            count += 1
+        }
+        return slots.first(max(count, SlotPause.slotLimit))
     }
 
     private func tellPhase(_ phase: String, of move: MigrationDuty.Move) {
@@ -232,7 +273,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         let offer = MoveOffer(
             node: node, source: duty.shard, sourceSince: duty.since, target: move.target,
             targetSince: move.targetSince)
-        sender = SlotSender(id: lastLink, for: move, offer, at: now)
+        sender = SlotSender(
+            id: lastLink, for: move, offer, partByteLimit: settings.partByteLimit, at: now)
         beginBatch(of: move)
         effects.append(.connect(lastLink, to: move.node))
     }
@@ -262,8 +304,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             effects += obstacles.end(of: sender.move.job)
             return tellPhase("ready", of: sender.move)
         }
-        self.sender?.askForPause()
-        guard let portion = self.sender?.portion else { return }
+        let portion = portion(of: sender.batch, sender.move.options)
+        self.sender?.askForPause(of: portion)
         let move = SlotMove(portion, from: duty.shard, to: sender.move.target)
         effects.append(
             .propose(
@@ -334,7 +376,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         }
     }
 
-    private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
+    func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
         if sender?.id == id { return endSender(reason, at: now) }
         guard let index = receivers.firstIndex(where: { $0.id == id }) else { return }
         // Complete slots that wait for the log are kept.
@@ -364,14 +406,15 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         lastFailure = reason
         totals.failureCount += 1
         let failures = delay(of: move)?.failures ?? 0
-        fullness[move.target] = reason == .noMemory ? fullness[move.target, default: 0] + 1 : nil
+        fullSince[move.target] = reason == .noMemory ? fullSince[move.target] ?? now : nil
         let time = min(settings.retryDelay * (1 << min(failures, 16)), settings.retryDelayMax)
         delays[move.target] = (move.targetSince, failures + 1, now.advanced(by: time))
         // One failure is usual when a shard gets another primary.
         guard failures + 1 >= settings.toldFailureCount else { return }
-        // Keys that have not fitted several times in a row will hardly fit later. An operator has
+        // Keys that have not fitted for some time will hardly fit later. An operator has
         // to decide, also about the other slots of the job.
-        if reason == .noMemory, fullness[move.target, default: 0] >= settings.toldFailureCount {
+        if let since = fullSince[move.target], since.duration(to: now) >= settings.memoryTimeout {
+            (delays[move.target], fullSince[move.target]) = (nil, nil)
             let advice = "the slots that have not moved stay where they are"
             effects.append(.fail(move.job, .notReady("\(reason); \(advice)")))
         } else {
@@ -392,6 +435,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         endLatePause(at: now)
         effects += takeovers.updateClaim(at: now)
         leftBehind.drop(from: store.keyspace, after: settings.keepTime, at: now)
+        evictArrivals(at: now)
         giveWay(at: now)
         effects += obstacles.watch(sender, patience: settings.toldWait, at: now)
         if let sender, sender.heard.duration(to: now) > settings.silenceLimit {

@@ -55,6 +55,16 @@ package struct SlotReceiver: Identifiable, Sendable {
 
     var isBetweenUnits: Bool { unit.isEmpty }
 
+    /// Memory of the unit whose rest has not come.
+    var bufferedByteCount: Int { unit.count }
+
+    func checkInvariants() {
+        precondition(offer != nil || batch.isEmpty, "link \(id) brings slots without an offer")
+        precondition(
+            zip(settlements, settlements.dropFirst()).allSatisfy { $0.offset <= $1.offset },
+            "link \(id) waits for falling offsets: \(settlements)")
+    }
+
     /// The replicas and the disk have the target's stream up to here.
     mutating func secured(through offset: UInt64) {
         for settlement in settlements where settlement.offset <= offset {

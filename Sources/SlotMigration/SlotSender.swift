@@ -62,8 +62,14 @@ package struct SlotSender: Identifiable, Sendable {
     /// These bytes are sent first.
     private var output: [UInt8] = []
     private var input = LinkInput()
+    /// ``MigrationSettings/partByteLimit``.
+    private let partByteLimit: Int
 
-    init(id: LinkID, for move: MigrationDuty.Move, _ offer: MoveOffer, at now: Instant) {
+    init(
+        id: LinkID, for move: MigrationDuty.Move, _ offer: MoveOffer, partByteLimit: Int,
+        at now: Instant
+    ) {
+        self.partByteLimit = partByteLimit
         self.id = id
         self.move = move
         heard = now
@@ -87,10 +93,30 @@ package struct SlotSender: Identifiable, Sendable {
         return slots[min(position, slots.count)...].reduce(into: rest) { $0.insert($1) }
     }
 
+    /// - Parameter end: Of the stream.
+    func checkInvariants(streamEnd end: UInt64) {
+        precondition(!batch.isEmpty, "link \(id) has no batch")
+        precondition(batch.subtracting(move.slots).isEmpty, "\(batch) are not of \(move.slots)")
+        precondition(sent <= end, "\(sent) bytes of \(end) are sent")
+        precondition(part?.offset ?? sent >= sent, "effects up to \(sent) have overtaken a part")
+        filter.checkInvariants()
+        switch phase {
+        case .copying(let slot):
+            precondition(slot <= slots.count, "slot \(slot) of \(slots.count) is copied")
+        case .settling, .ready: precondition(part == nil, "a part is unsent while \(phase)")
+        case .pausing, .calming, .finishing, .complete:
+            precondition(part == nil, "a part is unsent while \(phase)")
+            precondition(!portion.isEmpty, "no slots are \(phase)")
+            precondition(portion.subtracting(batch).isEmpty, "\(portion) are not copied")
+        }
+    }
+
     // MARK: Steps
 
-    /// - Parameter end: Of the stream.
-    mutating func begin(_ batch: SlotSet, at end: UInt64) {
+    /// - Parameters:
+    ///   - byteCount: Memory of the batch's keys.
+    ///   - end: Of the stream.
+    mutating func begin(_ batch: SlotSet, byteCount: UInt64, at end: UInt64) {
         self.batch = batch
         portion = SlotSet()
         slots = Array(batch.slots)
@@ -100,13 +126,14 @@ package struct SlotSender: Identifiable, Sendable {
         (cursor, slotByteCount) = (SlotCursor(), 0)
         phase = .copying(slot: 0)
         output.add(.begin(batch))
+        output.add(.size(byteCount))
     }
 
     mutating func awaitCutOver() { phase = .ready }
 
-    /// The log is asked to pause the next slots of the batch.
-    mutating func askForPause() {
-        portion = batch.first(SlotPause.slotLimit)
+    /// The log is asked to pause these slots of the batch.
+    mutating func askForPause(of portion: SlotSet) {
+        self.portion = portion
         phase = .pausing
     }
 
@@ -248,7 +275,7 @@ package struct SlotSender: Identifiable, Sendable {
     /// All keys are gone, here but not at the target.
     private mutating func beginAgain(at end: UInt64) throws(LinkEnd) {
         switch phase {
-        case .copying, .settling, .ready: begin(batch, at: end)
+        case .copying, .settling, .ready: begin(batch, byteCount: 0, at: end)
         case .pausing, .calming, .finishing, .complete:
             throw .disconnected("all keys were removed while the slots changed hands")
         }
@@ -272,7 +299,7 @@ package struct SlotSender: Identifiable, Sendable {
         guard position < slots.count else { return settle(inRound: 0) }
         var bytes: [UInt8] = []
         let offset = keyspace.copyKeys(
-            of: slots[position], from: &cursor, byteLimit: LinkMessage.bodyByteLimit, into: &bytes)
+            of: slots[position], from: &cursor, byteLimit: partByteLimit, into: &bytes)
         slotByteCount += bytes.count
         if cursor.isAtEnd {
             phase = .copying(slot: position + 1)

@@ -27,6 +27,17 @@ package struct Takeovers: Sendable {
         open.contains { !$0.slots.intersection(slots).isEmpty }
     }
 
+    var slots: SlotSet { open.reduce(SlotSet()) { $0.union($1.slots) } }
+
+    func checkInvariants() {
+        precondition(
+            slots.count == open.reduce(0) { $0 + $1.slots.count }, "a slot is taken over twice")
+        precondition(claimed.subtracting(slots).isEmpty, "\(claimed) are claimed without keys")
+        for takeover in open where takeover.isProposed {
+            precondition(takeover.claimedUntil != nil, "pause \(takeover.id) was never claimed")
+        }
+    }
+
     mutating func add(_ finished: FinishedSlots, at offset: UInt64) {
         open[finished.pause] = Takeover(id: finished.pause, slots: finished.slots, offset: offset)
     }

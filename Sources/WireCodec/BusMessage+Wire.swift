@@ -120,6 +120,7 @@ extension BusRequest: WireCodable {
             writer.uint8(11)
             writer.value(measure)
         case .inquire(.moves): writer.uint8(12)
+        case .inquire(.room): writer.uint8(13)
         }
     }
 
@@ -138,6 +139,7 @@ extension BusRequest: WireCodable {
         case 10: self = .resume(try reader.value())
         case 11: self = .inquire(.weights(try reader.value()))
         case 12: self = .inquire(.moves)
+        case 13: self = .inquire(.room)
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -193,6 +195,9 @@ extension BusReply: WireCodable {
         case .inquired(.moves(let moves)):
             writer.uint8(14)
             writer.records(moves)
+        case .inquired(.rooms(let rooms)):
+            writer.uint8(15)
+            writer.records(rooms)
         }
     }
 
@@ -213,6 +218,8 @@ extension BusReply: WireCodable {
         case 12: self = .settled(try reader.value())
         case 13: self = .inquired(.weights(try reader.value()))
         case 14: self = .inquired(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
+        // A primary speaks for its own shard only.
+        case 15: self = .inquired(.rooms(try reader.records("rooms", limit: 1)))
         case let kind: throw reader.error("reply kind", .unknownKind(UInt64(kind)))
         }
     }

@@ -350,8 +350,9 @@ extension Job.Kind: WireCodable {
             writer.uint8(3)
             writer.value(order)
         case .migration(let plan):
-            writer.uint8(4)
+            writer.uint8(plan.drained.isEmpty ? 4 : 6)
             writer.value(plan)
+            if !plan.drained.isEmpty { writer.list(plan.drained) }
         case .keyImport(let order):
             writer.uint8(5)
             writer.record { $0.value(order) }
@@ -375,6 +376,11 @@ extension Job.Kind: WireCodable {
         case 5:
             self = .keyImport(
                 try reader.record("import") { (reader) throws(WireError) in try reader.value() })
+        case 6:
+            var plan: MigrationPlan = try reader.value()
+            plan.drained = try reader.list("drained shards", limit: ClusterState.nodeLimit)
+            try reader.refuseDefaults("drained shards", plan.drained.isEmpty)
+            self = .migration(plan)
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
         }
     }

@@ -9,7 +9,7 @@ import WireCodec
 @Suite struct FailoverTests {
     /// Node 0 is the primary of the only shard with slots, and node 1 its replica. Nodes 2 and 3
     /// vote too.
-    private func replicated(seed: UInt64, isInSync: Bool = true) throws -> VirtualCluster {
+    func replicated(seed: UInt64, isInSync: Bool = true) throws -> VirtualCluster {
         let cluster = VirtualCluster(nodes: 4, seed: seed)
         for other in 1...3 { #expect(cluster.meet(0, other) != nil, "seed \(seed)") }
         let shard = try #require(cluster.state(0)?.nodes[cluster.node(0)]?.shard)
@@ -49,7 +49,7 @@ import WireCodec
         expectHandover(to: 1, in: cluster, within: .seconds(6))
         let record = try #require(cluster.state(1)?.failovers.last)
         #expect(record.formerPrimary == cluster.node(0))
-        #expect(record.account.cause == .leaseExpired)
+        #expect(record.cause == .leaseExpired)
         #expect(record.account.fence == .expired)
         #expect(record.account.lostBytes == nil)
         #expect(cluster.state(1)?.slots(servedBy: cluster.node(1)) == .all)
@@ -72,6 +72,7 @@ import WireCodec
         expectHandover(to: 1, in: cluster, within: .milliseconds(500))
         #expect(cluster.state(1)?.failovers.last?.account.lostBytes == 120)
         #expect(cluster.state(1)?.failovers.last?.account.fence == .ended)
+        #expect(cluster.state(1)?.failovers.last?.cause == .processEnded)
         #expect(cluster.view(1)?.members[cluster.node(0)]?.health == .dead)
     }
 
@@ -451,7 +452,7 @@ import WireCodec
 }
 
 extension VirtualCluster {
-    fileprivate func expectChange(
+    func expectChange(
         _ command: ClusterCommand, at location: SourceLocation = #_sourceLocation
     ) {
         guard case .success(.applied(.changed, _))? = answer(0, .propose(command)) else {

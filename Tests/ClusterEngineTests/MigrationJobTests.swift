@@ -33,4 +33,23 @@ import Testing
         #expect(cluster.run(for: .seconds(10)) { cluster.state(0)?.jobs[id]?.status != .running })
         #expect(cluster.state(0)?.jobs[id]?.status == .failed(reason))
     }
+
+    @Test(arguments: [false, true])
+    func `a drain succeeds only if its shard has no slots at its end`(hasSlot: Bool) throws {
+        let cluster = VirtualCluster(nodes: 1, seed: 7)
+        #expect(cluster.run(for: .seconds(5)) { cluster.state(0)?.nodes.isEmpty == false })
+        let shard = try #require(cluster.state(0)?.shards.first).id
+        var plan = MigrationPlan([])
+        plan.drained = [shard]
+        if hasSlot {
+            cluster.expectChange(.assignSlots([SlotAssignment(shard: shard, slots: .all)]))
+        }
+        let job = Job(
+            id: JobID(high: 1, low: 1), kind: .migration(plan), createdAt: 0, createdBy: "test")
+        _ = cluster.answer(0, .propose(.createJob(job)))
+        #expect(
+            cluster.run(for: .seconds(5)) { cluster.state(0)?.jobs[job.id]?.status.isEnded == true }
+        )
+        #expect((cluster.state(0)?.jobs[job.id]?.status == .succeeded) == !hasSlot)
+    }
 }

@@ -75,7 +75,7 @@ import Testing
     @Test func `an answer to another question is our own mistake`() async {
         func expectInternal(_ body: (ClusterService) async throws -> Void) async {
             let control = ScriptedControl(
-                draft, answers: [.success(.met(node(2))), .success(.met(node(2)))])
+                draft, answers: [.success(.met(node(2)))], reads: [.success(.met(node(2)))])
             do {
                 try await body(ClusterService(control))
                 Issue.record("a wrong answer was taken")
@@ -86,7 +86,7 @@ import Testing
                 }
             }
         }
-        await expectInternal { _ = try await $0.bumpEpochHere() }
+        await expectInternal { try await $0.unassign(slots(0, 9), from: nil) }
         await expectInternal { _ = try await $0.linearizableView() }
         let control = ScriptedControl(draft, answers: [.success(.readable(1))])
         await #expect(throws: ClusterError.internal("a meeting was answered as something else")) {
@@ -170,7 +170,7 @@ import Testing
     // MARK: Reading
 
     @Test func `a linearizable read shows what was committed before it`() async throws {
-        let control = ScriptedControl(draft, answers: [.success(.readable(draft.applied + 2))])
+        let control = ScriptedControl(draft, reads: [.success(.readable(draft.applied + 2))])
         let service = ClusterService(control)
         let view = try await ticking {
             control.publish { $0.applied += 1 }
@@ -181,7 +181,7 @@ import Testing
     }
 
     @Test func `without a quorum there is no linearizable read`() async {
-        let control = ScriptedControl(draft, answers: [.failure(.noLeader)])
+        let control = ScriptedControl(draft, reads: [.failure(.noLeader)])
         await #expect(throws: ClusterError.noLeader) {
             try await ClusterService(control).linearizableView()
         }

@@ -34,7 +34,7 @@ import Testing
         #expect(MigrationPlan(moves).slots == three.state.slots.slots(of: shard(2)))
         // The same job again, while it runs.
         #expect(try await drain(2, control).id == job.id)
-        let plan = try ClusterService.planDrain(
+        let plan = try await ClusterService(control).planDrain(
             of: node(2), idempotencyKey: nil, in: control.board.view)
         #expect(plan.blockers.isEmpty)
     }
@@ -64,10 +64,26 @@ import Testing
     @Test func `several nodes are drained onto the others`() async throws {
         let control = ScriptedControl(three)
         let first = try await drain(2, control)
-        // While the first one is under way, and after it.
-        let second = try await drain(3, control)
-        #expect(try moves(second).map(\.target) == [shard(1)])
         #expect(try Set(moves(first).map(\.target)) == [shard(1), shard(3)])
+        // The third shard is still getting slots, so it would not be empty afterwards.
+        let dry = try await ClusterService(control).planDrain(
+            of: node(3), idempotencyKey: nil, in: control.board.view)
+        #expect(dry.blockers == [.conflictingJob(first.id)])
+        await #expect(throws: ClusterError.conflictingJob(first.id)) {
+            try await ticking {
+                control.advance(by: .seconds(1))
+            } during: {
+                try await drain(3, control)
+            }
+        }
+        let second = try await ticking {
+            control.publish { $0.finish(first) }
+        } during: {
+            try await drain(3, control)
+        }
+        #expect(try moves(second).map(\.target) == [shard(1)])
+        #expect(
+            try moves(second).map(\.slots) == [control.board.view.state.slots.slots(of: shard(3))])
     }
 
     @Test func `a dead node gets no slots`() async throws {

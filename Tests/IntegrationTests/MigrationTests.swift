@@ -77,6 +77,37 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a move that does not fit is announced, and leaves its target room`()
+            async throws
+        {
+            try await withNodes(2, options: ["--max-memory", "8000000"]) { nodes in
+                let doors = nodes.map(\.door)
+                try await Cluster.bootstrap(doors)
+                let clients = ClusterConnections(doors.map(\.port))
+                let value = String(repeating: "x", count: 10_000)
+                for number in 0..<900 {
+                    #expect(clients.ask(["SET", "key:\(number)", value], in: "") == "+OK")
+                }
+                let target = try await Cluster.shard(of: doors[1].id, seenFrom: doors[0])
+                let all = #"{"slots":["0-8191"],"target_shard_id":"\#(target)"}"#
+                let few = #"{"slots":["0-99"],"target_shard_id":"\#(target)"}"#
+                for (path, body, codes) in [
+                    ("migrations", few, []), ("migrations", all, ["no_memory"]),
+                    ("rebalances", #"{"excluded_shard_ids":["\#(target)"]}"#, ["no_memory"]),
+                ] as [(String, String, [String])] {
+                    let plan = try await doors[0].send("POST", "/v1/\(path)?dry_run", body)
+                    #expect(try plan.json["blockers"].list.map { $0["code"].string } == codes)
+                    #expect(plan.text.contains("not known") == false)
+                }
+                let job = try await doors[0].send("POST", "/v1/migrations?wait=60s", all)
+                #expect(try job.json["state"].string == "failed", "\(job.text)")
+                // Slot 15495, and most of the tenth that is left.
+                for number in 0..<60 {
+                    #expect(clients.ask(["SET", "{a}\(number)", value], in: "") == "+OK")
+                }
+            }
+        }
+
         @Test func `the plan of a dry run is carried out once, and metrics count it`() async throws
         {
             try await withNodes(2) { nodes in

@@ -48,7 +48,10 @@ final class MoveWorld {
 
     static func id(_ number: Int) -> NodeID { NodeID(high: 0, middle: 0, low: UInt32(number + 1)) }
 
-    init(seed: UInt64) {
+    /// - Parameter lightSlotLimit: ``MigrationSettings/lightSlotLimit``.
+    init(seed: UInt64, lightSlotLimit: Int = MigrationSettings().lightSlotLimit) {
+        var settings = MigrationSettings()
+        settings.lightSlotLimit = lightSlotLimit
         generator = TestGenerator(state: seed)
         movers = (0..<2).map { number in
             let partitions = UnguardedPartitions(
@@ -57,7 +60,7 @@ final class MoveWorld {
                 ReplicatedStore(
                     keyspace: EmbeddedKeyspace(partitions),
                     log: UnguardedBacklog(byteLimit: 1 << 20)
-                ), node: Self.id(number))
+                ), node: Self.id(number), settings: settings)
         }
         state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         commit(.found(founder: Self.id(0), address: Self.address(0), at: .second))
@@ -234,6 +237,7 @@ final class MoveWorld {
     }
 
     private func carryOut(_ number: Int) {
+        movers[number].checkInvariants()
         if isSecuring, movers[number].awaitedOffset != nil {
             movers[number].secured(replicated: .max, flushed: .max, at: now)
         }

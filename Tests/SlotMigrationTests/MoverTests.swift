@@ -26,6 +26,33 @@ import Testing
         #expect(world.state.migrations.map(\.movedKeyCount).reduce(0, +) > 50)
     }
 
+    @Test(arguments: [(0, 2), (10, 2), (20_000, 32)])
+    func `slots with few keys change hands in large batches`(size: Int, pauseCount: Int) {
+        let world = MoveWorld(seed: 1)
+        let moved = slots(0...2_047)
+        for number in 0..<(size == 0 ? 0 : 8_000) where moved.contains(keySlot("key\(number)")) {
+            world.set("key\(number)", String(repeating: "x", count: size))
+        }
+        #expect(world.move(moved, from: 0) != nil)
+        #expect(world.finish())
+        #expect((pauseCount * 3 / 4...pauseCount).contains(world.movers[0].totals.pauseCount))
+        #expect(world.state.slots.slots(of: world.shard(1)) == moved)
+    }
+
+    @Test func `the next primary of a source drops the keys of moved slots`() {
+        let world = MoveWorld(seed: 1)
+        for number in 0..<100 { world.set("{a}\(number)", "old") }
+        #expect(world.move(SlotSet(keySlot("a")), from: 0) != nil)
+        for _ in 0..<50 { world.pass() }
+        #expect(world.movers.map { $0.store.keyspace.storedKeyCount() } == [100, 100])
+        // This node becomes the primary only now.
+        let duty = world.movers[0].duty
+        world.movers[0].follow(nil, at: world.now)
+        world.movers[0].follow(duty, at: world.now)
+        for _ in 0..<150 { world.pass() }
+        #expect(world.movers.map { $0.store.keyspace.storedKeyCount() } == [0, 100])
+    }
+
     @Test func `a job says that its target cannot make the keys safe`() throws {
         let world = MoveWorld(seed: 1)
         world.isSecuring = false
@@ -69,7 +96,7 @@ import Testing
 
     @Test func `nothing is lost while clients write and links break`() {
         for seed in 1...5 as ClosedRange<UInt64> {
-            let world = MoveWorld(seed: seed)
+            let world = MoveWorld(seed: seed, lightSlotLimit: seed < 4 ? 0 : 1_024)
             world.lostAnswers = seed % 2 == 0 ? 5 : 0
             for number in 0..<300 { world.set("key\(number)", "old") }
             var moving: JobID?

@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test func `slots wait for their cut-over while clients write`() throws {
-        let world = MoveWorld(seed: 1)
+        let world = MoveWorld(seed: 1, lightSlotLimit: 0)
         for number in 0..<2_000 { world.set("key\(number)", "old") }
         let wanted = slots(0...299)
         let job = try #require(
@@ -45,7 +45,7 @@ import Testing
     }
 
     @Test func `a migration that is paused moves nothing, and goes on`() throws {
-        let world = MoveWorld(seed: 2)
+        let world = MoveWorld(seed: 2, lightSlotLimit: 0)
         for number in 0..<2_000 { world.set("key\(number)", "\(number)") }
         let job = try #require(world.move(slots(0...999), from: 0))
         while moved(in: world).isEmpty { world.pass(limit: 5_000) }

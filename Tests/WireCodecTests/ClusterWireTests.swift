@@ -16,8 +16,8 @@ import WireSpecimens
         }
         #expect(kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...45))
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
-        #expect(kinds(draw.requests().map(\.1)) == Array(0...12))
-        #expect(kinds(draw.replies().map(\.1)) == Array(0...14))
+        #expect(kinds(draw.requests().map(\.1)) == Array(0...13))
+        #expect(kinds(draw.replies().map(\.1)) == Array(0...15))
         #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...12))
         #expect(kinds(draw.outcomes()) == Array(0...3))
     }

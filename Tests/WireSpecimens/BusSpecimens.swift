@@ -30,7 +30,7 @@ extension Draw {
             ("standing", .standing), ("transfer", .transfer(to: optional { $0.node() })),
             ("topology", .topology(topologyRequest())), ("twin", .findTwin(of: node(), boot())),
             ("settle", .settle(settleRequest())), ("resume", .resume(shardID())),
-            ("inquire moves", .inquire(.moves)),
+            ("inquire moves", .inquire(.moves)), ("inquire room", .inquire(.room)),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .inquire(.weights($0))) }
     }
 
@@ -102,6 +102,7 @@ extension Draw {
             ("twin", .twin(.lives(boot(), at: address()))),
             ("withdrawn", .withdrawn(nonce: generator.next())),
             ("settled", .settled(settledMember())),
+            ("room", .inquired(.rooms([MemoryRoom(of: shardID(), byteCount: counter())]))),
             ("weighed", .inquired(.weights(slotWeights()))),
             ("moves", .inquired(.moves([moveStatus(), moveStatus()]))),
             ("handing over", .handingOver(to: raftID(), from: Term(counter()))),

@@ -146,6 +146,7 @@ extension Draw {
         if int(0...3) == 0 {
             var plan = MigrationPlan(list(0...2) { $0.slotMove() })
             plan.options = migrationOptions()
+            plan.drained = list(0...1) { $0.shardID() }
             return .migration(plan)
         }
         if int(0...3) == 0 { return .keyImport(importOrder()) }

@@ -33,12 +33,21 @@ extension ClusterEngine {
         }
     }
 
-    /// A migration has succeeded if its targets have all its slots.
+    /// A migration has succeeded if its targets have all its slots, and the shards that it drains
+    /// have none.
     private func outcome(of plan: MigrationPlan) -> Job.Status {
         let diverted = plan.moves.compactMap { state.diverted(of: $0).ranges.first?.start }
-        guard let slot = diverted.first else { return .succeeded }
-        return .failed(
-            state.slots.owner(of: slot).map { .slotBusy(slot, owner: $0) } ?? .slotUnassigned(slot))
+        if let slot = diverted.first {
+            let owner = state.slots.owner(of: slot)
+            return .failed(owner.map { .slotBusy(slot, owner: $0) } ?? .slotUnassigned(slot))
+        }
+        guard let shard = plan.drained.first(where: { !state.slots.slots(of: $0).isEmpty }) else {
+            return .succeeded
+        }
+        let blocker = Blocker(
+            code: .servesSlots, subject: "shard:\(shard)",
+            message: "shard \(shard.short) has got other slots meanwhile; send the request again")
+        return .failed(.blocked([blocker]))
     }
 
     /// Ends the job when a shard of its plan is gone. Lets the slots change hands when the time for

@@ -51,6 +51,7 @@ extension ClusterEngine {
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         view.isSyncOrdered = state.settings.durability == .sync
         view.nodes = state.nodes
+        view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         view.streamEnd = streamEnds[shard.id].flatMap {
             $0.history == shard.primarySince ? $0 : nil
         }
@@ -71,9 +72,11 @@ extension ClusterEngine {
         let shard = view.shard
         let forecast = FailoverForecast(
             of: shard, among: presentReplicas(of: shard), in: view.nodes)
+        // Members of older levels could not read this cause.
+        let isTooNew = skip.cause == .processEnded && state.featureLevel < .third
         let skipped = SkippedFailover(
             shard: shard.id, primary: shard.primary, primarySince: shard.primarySince,
-            reason: skip.reason, cause: skip.cause,
+            reason: skip.reason, cause: isTooNew ? .leaseExpired : skip.cause,
             candidates: skip.rejected ?? forecast.candidates,
             at: view.wallClock)
         if !state.hasRecorded(skipped) { proposeDuty(.automate(.skip(skipped)), at: now) }
@@ -134,8 +137,10 @@ extension ClusterEngine {
     private mutating func endIfDone(_ job: Job, at now: Instant) {
         guard case .failover(let order) = job.kind else { return }
         let status: Job.Status
-        if state.failovers.contains(where: { $0.account.job == job.id }) {
-            status = .succeeded
+        if let record = state.failovers.first(where: { $0.account.job == job.id }) {
+            let reason = "the primary has restarted with the best data, and keeps its shard"
+            let isKept = record.primary == record.formerPrimary && order.successor == nil
+            status = isKept ? .failed(.notReady(reason)) : .succeeded
         } else if let shard = state.shards[order.shard] {
             guard shard.replicas.isEmpty || shard.primary == order.successor else { return }
             status =

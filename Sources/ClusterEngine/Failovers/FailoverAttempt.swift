@@ -9,6 +9,15 @@ struct FailoverAttempt: Identifiable, Sendable {
         case collecting(FailoverAccount.Fence, since: Instant)
     }
 
+    /// When the leader began to replace a primary.
+    struct Start {
+        let primarySince: Revision
+        let at: Instant
+        /// Wall-clock milliseconds since 1970.
+        let wallClock: Int64
+        var fencedAt: Instant?
+    }
+
     let id: ShardID
     let primarySince: Revision
     let mode: FailoverAccount.Mode
@@ -16,7 +25,8 @@ struct FailoverAttempt: Identifiable, Sendable {
     let job: JobID?
     let named: NodeID?
     let since: Instant
-    let beganAt: Int64
+    /// That of the first attempt since the primary has served. The record has these times.
+    var start: Start
     var phase: Phase
     var fencedAt: Instant?
     /// The end of the primary's stream, if it has told.
@@ -43,13 +53,15 @@ struct FailoverAttempt: Identifiable, Sendable {
         guard let trail = view.trail, successor.report.isComplete,
             let position = successor.report.position, position.history == primarySince
         else { return nil }
-        let end = min(fencedAt ?? since, view.leaseEnd)
+        let end = min(start.fencedAt ?? start.at, view.leaseEnd)
+        // A death is detected by its notice, however old the last report is.
+        let lastSign = max(trail.last, view.endedAt.flatMap { $0 <= start.at ? $0 : nil } ?? .zero)
         let loss = trail.expectedLoss(behind: position.offset, at: end)
         return FailoverEstimate(
-            silenceMilliseconds: UInt64(max(0, trail.last.duration(to: since).wholeMilliseconds)),
+            silenceMilliseconds: UInt64(max(0, lastSign.duration(to: start.at).wholeMilliseconds)),
             lostBytes: loss.map { min($0, UInt64(WireLimit.peerCounter)) },
             keptUntil: trail.lastTime(within: position.offset).map {
-                beganAt - $0.duration(to: since).wholeMilliseconds
+                start.wallClock - $0.duration(to: start.at).wholeMilliseconds
             })
     }
 
@@ -57,15 +69,16 @@ struct FailoverAttempt: Identifiable, Sendable {
         to successor: FailoverPlan.Answer, by plan: FailoverPlan,
         behind fence: FailoverAccount.Fence, at now: Instant
     ) -> Failover {
-        let fencedAt = fencedAt ?? since
+        let fencedAt = start.fencedAt ?? start.at
         return Failover(
             shard: id, primarySince: primarySince, successor: successor.process,
             inSync: plan.inSync,
             account: FailoverAccount(
                 mode: mode, cause: cause, fence: fence, job: job,
                 candidates: plan.candidates + [plan.absentPrimary].compactMap(\.self),
-                beganAt: beganAt,
-                fencingMilliseconds: UInt64(max(0, since.duration(to: fencedAt).wholeMilliseconds)),
+                beganAt: start.wallClock,
+                fencingMilliseconds: UInt64(
+                    max(0, start.at.duration(to: fencedAt).wholeMilliseconds)),
                 collectingMilliseconds: UInt64(
                     max(0, fencedAt.duration(to: now).wholeMilliseconds)),
                 lostBytes: plan.lostBytes))
@@ -77,6 +90,7 @@ struct FailoverAttempt: Identifiable, Sendable {
         precondition(
             isCollecting == (fencedAt != nil), "\(id) is \(phase), fenced at \(fencedAt as Any)")
         precondition(fencedAt ?? since >= since, "\(id) was fenced before the attempt")
+        precondition(start.at <= since, "an attempt for \(id) began before the first one")
         precondition(!isProposed || isCollecting, "\(id) gets a successor while it is \(phase)")
         precondition((job != nil) == (cause == .requested), "the job does not fit \(cause)")
         precondition(mode == .forced || job != nil, "nobody has asked for the mode \(mode)")

@@ -53,6 +53,8 @@ struct FailoverController: Sendable {
         var trail: StreamTrail?
         /// ``FailoverPlan/Situation/streamEnd``.
         var streamEnd: StreamPosition?
+        /// When this node learned that the primary's process has ended.
+        var endedAt: Instant?
     }
 
     private struct Return {
@@ -90,6 +92,8 @@ struct FailoverController: Sendable {
     private var ended: [ShardID: (job: JobID, reason: ClusterError)] = [:]
     /// When a shard may have its next attempt.
     private var pauses: [ShardID: Instant] = [:]
+    /// The starts of unplanned failovers whose attempts have found no successor so far.
+    private var starts: [ShardID: FailoverAttempt.Start] = [:]
     private var skips = SkipWatch()
     /// The members that the last attempt has found unfit.
     private var rejected: [ShardID: [FailoverCandidate]] = [:]
@@ -147,6 +151,8 @@ struct FailoverController: Sendable {
         let id = view.shard.id
         if returned[id]?.primarySince != view.shard.primarySince { returned[id] = nil }
         if waiting[id]?.primarySince != view.shard.primarySince { waiting[id] = nil }
+        let mayServe = returned[id] == nil && fence(in: view, at: now) == nil
+        if mayServe || starts[id]?.primarySince != view.shard.primarySince { starts[id] = nil }
         if let attempt = attempts[id], attempt.primarySince != view.shard.primarySince {
             _ = end(attempt, at: now)
             return attempt.asked.map { .inform($0) }
@@ -168,6 +174,7 @@ struct FailoverController: Sendable {
         returned = returned.filter { !isGone($0.key) }
         waiting = waiting.filter { !isGone($0.key) }
         pauses = pauses.filter { !isGone($0.key) }
+        starts = starts.filter { !isGone($0.key) }
         ended = ended.filter { !isGone($0.key) }
         early = early.filter { !isGone($0.key) }
         rejected = rejected.filter { !isGone($0.key) }
@@ -190,8 +197,9 @@ struct FailoverController: Sendable {
         let reason = hindrance(in: view, at: now)
         if reason == nil { rejected[id] = nil }
         guard skips.isDue(view.shard, reason, at: now), let reason else { return nil }
+        let loss: FailoverAccount.Cause = view.hasEnded ? .processEnded : .leaseExpired
         return Skip(
-            reason: reason, cause: returned[id] == nil ? .leaseExpired : .restarted,
+            reason: reason, cause: returned[id] == nil ? loss : .restarted,
             rejected: reason == .noCandidate ? rejected[id] : nil)
     }
 
@@ -247,9 +255,13 @@ struct FailoverController: Sendable {
         job: JobID? = nil, named: NodeID? = nil, _ now: Instant
     ) {
         precondition(attempts[view.shard.id] == nil, "two attempts for \(view.shard.id)")
+        let start =
+            (job == nil ? starts[view.shard.id] : nil)
+            ?? FailoverAttempt.Start(
+                primarySince: view.shard.primarySince, at: now, wallClock: view.wallClock)
         attempts[view.shard.id] = FailoverAttempt(
             id: view.shard.id, primarySince: view.shard.primarySince, mode: mode, cause: cause,
-            job: job, named: named, since: now, beganAt: view.wallClock,
+            job: job, named: named, since: now, start: start,
             phase: cause == .requested ? .releasing : .fencing)
     }
 
@@ -300,6 +312,7 @@ struct FailoverController: Sendable {
         at now: Instant
     ) -> [FailoverStep] {
         attempt.fencedAt = now
+        attempt.start.fencedAt = attempt.start.fencedAt ?? now
         attempt.phase = .collecting(fence, since: now)
         attempt.askedAt = .zero
         return decide(&attempt, behind: fence, since: now, in: view, at: now)
@@ -381,6 +394,7 @@ struct FailoverController: Sendable {
 
     private mutating func end(_ attempt: FailoverAttempt, at now: Instant) -> [FailoverStep] {
         attempts[attempt.id] = nil
+        if attempt.job == nil { starts[attempt.id] = attempt.start }
         pauses[attempt.id] = now.advanced(by: Self.pause)
         return attempt.asked.map { .resume($0, attempt.id) }
     }

@@ -3,6 +3,7 @@ extension ClusterCommand {
     /// that do not know the level cannot read it (DESIGN D14).
     package var level: FeatureLevel {
         switch action {
+        case .automate(.skip(let skipped)) where skipped.cause == .processEnded: .third
         case .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:
             .second
@@ -24,6 +25,7 @@ extension Job.Kind {
     fileprivate var level: FeatureLevel {
         switch self {
         case .bootstrap, .join: .first
+        case .migration(let plan) where !plan.drained.isEmpty: .third
         case .failover, .migration, .keyImport: .second
         }
     }

@@ -84,6 +84,8 @@ public struct Blocker: Hashable, Sendable {
         case primaryUnreachable = "primary_unreachable"
         /// No replica can become the primary.
         case noCandidate = "no_candidate"
+        /// Keys do not fit into the memory that a node may use.
+        case noMemory = "no_memory"
     }
 
     public let code: Code

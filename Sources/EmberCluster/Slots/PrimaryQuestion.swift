@@ -4,17 +4,33 @@ public enum PrimaryQuestion: Hashable, Sendable {
     case weights(SlotMeasure)
     /// "How far are the slots that you give to other shards?"
     case moves
+    /// "How many bytes of keys may other shards bring?"
+    case room
+}
+
+/// The memory that a shard's primary has left for keys of other shards.
+public struct MemoryRoom: Hashable, Sendable {
+    public let shard: ShardID
+    /// Nil without a limit. Keys of running migrations that have not changed hands take none of it.
+    public let byteCount: UInt64?
+
+    public init(of shard: ShardID, byteCount: UInt64?) {
+        self.shard = shard
+        self.byteCount = byteCount
+    }
 }
 
 public enum PrimaryAnswer: Hashable, Sendable {
     case weights(SlotWeights)
     case moves([MoveStatus])
+    case rooms([MemoryRoom])
 
     /// Before any primary has answered.
     public init(to question: PrimaryQuestion) {
         switch question {
         case .weights: self = .weights(SlotWeights())
         case .moves: self = .moves([])
+        case .room: self = .rooms([])
         }
     }
 
@@ -25,7 +41,8 @@ public enum PrimaryAnswer: Hashable, Sendable {
             weights.merge(more)
             self = .weights(weights)
         case (.moves(let moves), .moves(let more)): self = .moves(moves + more)
-        case (.weights, .moves), (.moves, .weights): break
+        case (.rooms(let rooms), .rooms(let more)): self = .rooms(rooms + more)
+        case (.weights, _), (.moves, _), (.rooms, _): break
         }
     }
 }

@@ -65,7 +65,24 @@ extension ClusterState {
         }
     }
 
-    private var movesUnderWay: [SlotMove] {
+    /// The state when the running migrations and the plan are through.
+    public func projected(after plan: MigrationPlan) -> ClusterState {
+        var state = self
+        for move in movesUnderWay + plan.moves { state.slots.assign(move.slots, to: move.target) }
+        state.jobs = OrderedTable()
+        return state
+    }
+
+    /// The first running migration that brings slots to one of the shards.
+    public func migration(to shards: [ShardID]) -> JobID? {
+        jobs.first { job in
+            guard job.status == .running, case .migration(let plan) = job.kind else { return false }
+            return plan.moves.contains { shards.contains($0.target) }
+        }?.id
+    }
+
+    /// The moves of running migrations, with the slots that have not moved yet.
+    public var movesUnderWay: [SlotMove] {
         jobs.flatMap { job -> [SlotMove] in
             guard job.status == .running, case .migration(let plan) = job.kind else { return [] }
             return plan.moves.map {

@@ -42,6 +42,10 @@ public struct FailoverAccount: Hashable, Sendable {
         case leaseExpired = 1
         /// The primary came back as another process.
         case restarted = 2
+        /// The primary's process has ended: it has said goodbye, or its death was reported. An
+        /// account stores this as ``leaseExpired`` behind the fence ``Fence/ended``; see
+        /// ``FailoverRecord/cause``.
+        case processEnded = 3
     }
 
     /// Why the old primary served nothing any more when the entry was appended.
@@ -62,11 +66,11 @@ public struct FailoverAccount: Hashable, Sendable {
     /// Best first. The first one became the primary. The former primary is the last, if it did not
     /// answer; its position is the end of its data when the leader last heard it.
     public let candidates: [FailoverCandidate]
-    /// Wall-clock milliseconds since 1970, as the leader read them.
+    /// When the leader's first attempt began, in wall-clock milliseconds since 1970.
     public let beganAt: Int64
     /// Until the old primary served nothing any more.
     public let fencingMilliseconds: UInt64
-    /// Until the candidates had reported, from then on.
+    /// From then until the successor was chosen, over all attempts.
     public let collectingMilliseconds: UInt64
     /// Bytes of the old primary's effects that the new one lacks; nil when nobody knows.
     public let lostBytes: UInt64?
@@ -155,6 +159,11 @@ public struct FailoverRecord: Identifiable, Hashable, Sendable {
     public let account: FailoverAccount
     /// Whether an operator has seen it; see ``FailoverBlock``.
     public var isAcknowledged = false
+
+    /// Why the shard needed another primary.
+    public var cause: FailoverAccount.Cause {
+        account.cause == .leaseExpired && account.fence == .ended ? .processEnded : account.cause
+    }
 
     /// The end of the last history, where the new primary's begins. Nil if it began without data.
     public var fork: StreamPosition? { account.candidates.first?.position }

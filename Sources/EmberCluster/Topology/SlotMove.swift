@@ -16,6 +16,9 @@ public struct MigrationPlan: Hashable, Sendable {
     public let moves: [SlotMove]
     /// At the start; see ``ClusterState/options(of:_:)``.
     public var options = MigrationOptions()
+    /// The goal of a drain: the job succeeds only if these shards have no slots at its end.
+    /// Ascending. The log takes them from the third feature level on.
+    public var drained: [ShardID] = []
 
     /// Each move has a slot that no other one has.
     public static let moveLimit = HashSlot.count
@@ -42,8 +45,8 @@ public struct SlotPause: Identifiable, Hashable, Sendable {
     public let targetSince: Revision
     public let keyCount: Int
 
-    /// Number of slots that change hands at a time. Lower: more entries in the log. Higher: clients
-    /// of more slots wait at the same time.
+    /// Number of slots that change hands at a time, unless they have few keys. Lower: more entries
+    /// in the log. Higher: clients of more slots wait at the same time.
     public static let slotLimit = 64
 
     public init(

@@ -201,17 +201,18 @@ extension ControlHandlers {
     /// what it would do. Both closures get the `Idempotency-Key`.
     func start(
         by request: HTTPRequest,
-        plan: (ClusterView, String?) throws(ClusterError) -> ChangePlan,
+        plan: (ClusterView, String?) async throws(ClusterError) -> ChangePlan,
         begin: (String?) async throws(ClusterError) -> Job
     ) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run", "wait")
         let wait = try wait(query)
         let key = request.headers["Idempotency-Key"]
         if try query.flag("dry_run") {
-            let reading = localReading
-            return try self.plan(from: reading) { () throws(ClusterError) in
-                try plan(reading.view, key)
+            let reading = try await planningBasis(nil)
+            let planned = try await asking { () throws(ClusterError) in
+                try await plan(reading.view, key)
             }
+            return try reply(PlanDocument(planned), from: reading)
         }
         let job = try await asking { () throws(ClusterError) in try await begin(key) }
         return try await accepted(job, wait)
@@ -326,10 +327,19 @@ extension ControlHandlers {
         try IfMatch(request)?.condition(of: subject, in: service.view.state.id)
     }
 
-    /// The state for a dry run. With `If-Match` this is the latest committed state, so that a node
-    /// that lags cannot accept an old tag.
+    /// The state that a change is planned on: everything that was committed before its request.
+    func planningReading() async throws(Problem) -> Reading {
+        let view = try await asking { () throws(ClusterError) in try await service.planningView() }
+        return Reading(view: view, consistency: .linearizable)
+    }
+
+    /// The state for a dry run. Without a quorum it is the local one, and the reply says so; but
+    /// not with `If-Match`, because a node that lags could accept an old tag.
     func planningBasis(_ condition: Precondition?) async throws(Problem) -> Reading {
-        guard let condition else { return localReading }
+        guard let condition else {
+            guard service.view.leader != nil else { return localReading }
+            return (try? await planningReading()) ?? localReading
+        }
         let reading = try await confirmedReading()
         if let refusal = reading.view.state.refusal(of: condition) { throw problem(refusal) }
         return reading

@@ -23,7 +23,7 @@ extension ControlHandlers {
     func acknowledgeFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let id = try failoverID(request)
-        _ = try failover(id, localReading)
+        _ = try failover(id, try await planningReading())
         try await asking { () throws(ClusterError) in try await service.acknowledgeFailover(id) }
         return try failover(id, localReading)
     }
@@ -106,7 +106,7 @@ extension FailoverDocument {
             skip_reason: nil,
             former_primary_id: record.formerPrimary.description,
             primary_id: record.primary.description, mode: account.mode.name,
-            cause: account.cause.name, fence: account.fence.name,
+            cause: record.cause.name, fence: account.fence.name,
             operation_id: account.job?.description,
             candidates: account.candidates.map { FailoverCandidateDocument($0) },
             began_at: RFC3339.string(milliseconds: account.beganAt),
@@ -165,6 +165,7 @@ extension FailoverAccount.Cause {
         switch self {
         case .requested: "requested"
         case .leaseExpired: "lease_expired"
+        case .processEnded: "process_ended"
         case .restarted: "restarted"
         }
     }

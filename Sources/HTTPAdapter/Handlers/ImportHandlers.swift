@@ -15,7 +15,7 @@ extension ControlHandlers {
         let credentials = try order.credentials
         let (merges, isPartial) = (order.merge ?? false, order.partial ?? false)
         if try query.flag("dry_run") {
-            let reading = localReading
+            let reading = try await planningBasis(nil)
             let plan = try await asking { () throws(ClusterError) in
                 try await service.planImport(
                     from: source, credentials, merges: merges, isPartial: isPartial,

@@ -34,20 +34,23 @@ extension ControlHandlers {
         let condition = basis ?? tagged
         let change = try options?.change(at: "/options")
         let isDryRun = try query.flag("dry_run")
+        let reading = isDryRun ? try await planningBasis(condition) : try await planningReading()
         // A new plan would lack the slots that the earlier request has moved already.
         let earlier = try await asking { () throws(ClusterError) in
-            try ClusterService.migration(repeating: key, of: slots, in: service.view)
+            try ClusterService.migration(repeating: key, of: slots, in: reading.view)
         }
         if let earlier, !isDryRun { return try await accepted(earlier, wait) }
-        let reading = try await planningBasis(condition)
-        if let refusal = tagged.flatMap(reading.view.state.refusal) { throw problem(refusal) }
+        for condition in [basis, tagged].compactMap(\.self) {
+            if let refusal = reading.view.state.refusal(of: condition) { throw problem(refusal) }
+        }
         var plan: MigrationPlan
         do { plan = try await makePlan(reading.view) } catch { throw problem(error) }
         if let change { plan.options = change.changed(plan.options) }
         if isDryRun {
-            return try self.plan(from: reading) { () throws(ClusterError) in
-                try ClusterService.planMigration(plan, idempotencyKey: key, in: reading.view)
+            let planned = try await asking { () throws(ClusterError) in
+                try await service.planMigration(plan, idempotencyKey: key, in: reading.view)
             }
+            return try reply(PlanDocument(planned), from: reading)
         }
         let job = try await asking { () throws(ClusterError) in
             try await service.startMigration(
@@ -62,7 +65,7 @@ extension ControlHandlers {
         return try await start(
             by: request,
             plan: { view, key throws(ClusterError) in
-                try ClusterService.planDrain(of: node, idempotencyKey: key, in: view)
+                try await service.planDrain(of: node, idempotencyKey: key, in: view)
             },
             begin: { key throws(ClusterError) in
                 try await service.startDrain(
@@ -126,7 +129,7 @@ extension ControlHandlers {
         case .cutover: return try await steer(request, MigrationOptionsChange(cutOver: .automatic))
         case .cancel:
             let id = try jobID(in: request)
-            _ = try migrationJob(id, localReading)
+            _ = try migrationJob(id, try await planningReading())
             _ = try await asking { () throws(ClusterError) in
                 try await service.cancelJob(id.description)
             }
@@ -141,7 +144,7 @@ extension ControlHandlers {
         _ request: HTTPRequest, _ change: MigrationOptionsChange
     ) async throws(Problem) -> HTTPResponse {
         let id = try jobID(in: request)
-        _ = try migrationJob(id, localReading)
+        _ = try migrationJob(id, try await planningReading())
         try await asking { () throws(ClusterError) in
             try await service.steerMigration(id, change)
         }

@@ -70,6 +70,12 @@ extension ChangePlan.Warning {
             "no replica has complete data; all that the new primary lacks is lost"
         case .waitsForReplica: "no replica is in sync yet; the operation waits for one"
         case .waits(let reason): reason
+        case .roomUnknown(let shard):
+            "it is not known whether the keys fit into the memory of shard \(shard.short): a "
+                + "primary has not answered, or runs an older version"
+        case .movesInPart(let shard):
+            "the operation would fail when the memory of shard \(shard.short) is used up; the "
+                + "slots that have moved until then stay there"
         }
     }
 }

@@ -39,7 +39,7 @@ extension ControlHandlers {
                 try ClusterService.planAssignment(assignments, leaving: left, in: reading.view)
             }
         }
-        let left = service.leftBehind(by: assignments, in: service.view)
+        let left = service.leftBehind(by: assignments, in: try await planningReading().view)
         try await asking { () throws(ClusterError) in
             try await service.assign(assignments, expecting: condition)
         }
@@ -63,7 +63,7 @@ extension ControlHandlers {
                     of: slots, from: shard, leaving: left, in: reading.view)
             }
         }
-        let before = service.view
+        let before = try await planningReading().view
         let left = service.leftBehind(byTaking: slots, from: shard, in: before)
         let owners = before.state.shards.map(\.id).filter { owner in
             (shard == nil || shard == owner)

@@ -5,7 +5,7 @@
 // divided anew, and the command is refused if the whole store has no room for it.
 //
 // Only commands of clients are checked. What a primary tells, and what is read from the disk, is
-// always executed.
+// always executed. The target of a migration asks for room before it executes what arrives.
 
 package import EmberCluster
 public import RESPCodec
@@ -62,6 +62,36 @@ extension EmbeddedKeyspace {
             byteCount <= $0.memory.byteCount &- $0.bytesUsed
         }
         return hasShare || hasMemory(for: byteCount)
+    }
+
+    /// Bytes that keys from other shards may still take. A tenth of the limit stays free for this
+    /// store's own clients, so the result is negative when they have used some of that. Dropped
+    /// keys do not count. Nil without a limit.
+    package func roomForArrivals() -> Int? {
+        guard let limit = arrivalLimit else { return nil }
+        return (0..<layout.partitionCount).reduce(limit) { room, index in
+            room - partitions.withPartition(index) { $0.bytesUsed - $0.contents.droppedByteCount }
+        }
+    }
+
+    /// Whether so many bytes of keys from another shard fit; see ``roomForArrivals()``. Frees as
+    /// many dropped keys as that takes.
+    package func makeRoom(forArrivalOf byteCount: Int) -> Bool {
+        guard let limit = arrivalLimit, let room = roomForArrivals() else { return true }
+        guard byteCount <= room else { return false }
+        var freed = 1
+        while freed > 0, byteCount > limit - bytesUsed() {
+            freed = (0..<layout.partitionCount).reduce(0) { count, index in
+                count + partitions.withPartition(index) { $0.contents.freeDropped(128) }
+            }
+        }
+        // Keys that have arrived are in no partition's share yet.
+        return hasMemory(for: byteCount)
+    }
+
+    private var arrivalLimit: Int? {
+        let limit = partitions.withPartition(0) { $0.memory.limitOfStore }
+        return limit == .max ? nil : limit - limit / 10
     }
 
     @usableFromInline

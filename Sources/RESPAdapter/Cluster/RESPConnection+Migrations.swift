@@ -150,7 +150,7 @@ extension RESPConnection {
         let (service, author) = (server.service, author)
         answerLater { () async throws(ClusterError) -> LateReply in
             let plan = try ClusterService.moves(
-                of: slots, from: nil, to: shard, in: service.view.state)
+                of: slots, from: nil, to: shard, in: await service.planningView().state)
             let job = try await service.startMigration(
                 plan, createdBy: author, idempotencyKey: nil)
             return .text(job.id.description)

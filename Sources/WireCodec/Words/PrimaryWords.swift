@@ -7,6 +7,7 @@ import EmberCluster
 // move status   job, shard source, shard target, u8 phase, varint copied, remaining and backlog
 //               bytes, varint pauses, paused milliseconds, retries, optional bytes
 //               per second
+// memory room   shard, optional varint bytes
 
 extension SlotMeasure: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -75,5 +76,16 @@ extension MoveStatus: WireCodable {
         pausedMilliseconds = try reader.varint("paused milliseconds")
         retryCount = try reader.varint("retries")
         bytesPerSecond = try reader.optionalCounter("bytes per second")
+    }
+}
+
+extension MemoryRoom: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(shard)
+        writer.optionalCounter(byteCount)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(of: try reader.value(), byteCount: try reader.optionalCounter("room"))
     }
 }

@@ -11,6 +11,10 @@ final class ScriptedControl: ControlPlane {
         var draft: ViewDraft
         var clock = Instant(nanoseconds: 60_000_000_000)
         var answers: [Result<EngineAnswer, ClusterError>] = []
+        /// For read indices, which are not among `calls`.
+        var reads: [Result<EngineAnswer, ClusterError>] = []
+        /// The leader's state, while this node lags behind it.
+        var committed: ViewDraft?
         var calls: [EngineCall] = []
         var callDuration: Duration = .zero
     }
@@ -20,9 +24,12 @@ final class ScriptedControl: ControlPlane {
     let board: ViewBoard
     private let state: Mutex<State>
 
-    init(_ draft: ViewDraft, answers: [Result<EngineAnswer, ClusterError>] = []) {
+    init(
+        _ draft: ViewDraft, answers: [Result<EngineAnswer, ClusterError>] = [],
+        reads: [Result<EngineAnswer, ClusterError>] = []
+    ) {
         board = ViewBoard(view: draft.view)
-        state = Mutex(State(draft: draft, answers: answers))
+        state = Mutex(State(draft: draft, answers: answers, reads: reads))
     }
 
     // MARK: ControlPlane
@@ -34,7 +41,9 @@ final class ScriptedControl: ControlPlane {
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {
-        let scripted = state.withLock { state in
+        if let committed = state.withLock({ $0.committed.take() }) { publish { $0 = committed } }
+        let scripted: Result<EngineAnswer, ClusterError>? = state.withLock { state in
+            if call == .readIndex { return state.reads.isEmpty ? nil : state.reads.removeFirst() }
             state.calls.append(call)
             state.clock = state.clock.advanced(by: state.callDuration)
             return state.answers.isEmpty ? nil : state.answers.removeFirst()
@@ -61,6 +70,13 @@ final class ScriptedControl: ControlPlane {
 
     /// The next call fails.
     func fails(with error: ClusterError) { state.withLock { $0.answers.append(.failure(error)) } }
+
+    /// The log has these changes. This node hears of them when it next calls the leader.
+    func lag(behind change: (inout ViewDraft) -> Void) {
+        var draft = state.withLock { $0.draft }
+        change(&draft)
+        state.withLock { [draft] in $0.committed = draft }
+    }
 
     func takes(_ duration: Duration) { state.withLock { $0.callDuration = duration } }
 

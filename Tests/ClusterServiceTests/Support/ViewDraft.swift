@@ -66,6 +66,23 @@ struct ViewDraft {
         apply(.setInSync(record.id, primarySince: record.primarySince, members))
     }
 
+    /// All slots of a running migration change hands, and the job ends.
+    mutating func finish(_ job: Job) {
+        guard case .migration(let plan) = job.kind, state.jobs[job.id]?.status == .running else {
+            return
+        }
+        for move in plan.moves {
+            let since = [move.source, move.target].compactMap { state.shards[$0]?.primarySince }
+            apply(
+                .pauseSlots(
+                    SlotPause(
+                        of: move, for: job.id, sourceSince: since[0], targetSince: since[1],
+                        keyCount: 0)))
+            apply(.moveSlots(applied))
+        }
+        apply(.endJob(job.id, .succeeded, at: 1))
+    }
+
     @discardableResult
     mutating func apply(_ command: ClusterCommand) -> ApplyOutcome {
         applied += 1

@@ -74,6 +74,8 @@ final class StubCluster: ControlPlane {
                     levels: FeatureLevel.all,
                     seen: state.withLock { $0.view.raft.applied.rawValue }))
         case .inquire(.moves, _): return .primaries(.moves(Self.moveStatuses))
+        case .inquire(.room, let shards):
+            return .primaries(.rooms((shards ?? []).map { MemoryRoom(of: $0, byteCount: nil) }))
         case .inquire(.weights(let measure), _):
             var weights = SlotWeights()
             for slot in SlotSet.all.slots {

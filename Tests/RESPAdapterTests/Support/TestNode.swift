@@ -26,6 +26,8 @@ final class ScriptedControlPlane: ControlPlane {
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {
+        // The view on the board is always the newest.
+        if call == .readIndex { return .readable(0) }
         received.withLock { $0.append(call) }
         return try await script(call)
     }

@@ -26,7 +26,7 @@ final class FailoverMetrics: Sendable {
 
         mutating func add(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
             let account = record.account
-            decided[account.cause, default: 0] += 1
+            decided[record.cause, default: 0] += 1
             lostBytes &+= record.knownLostBytes
             estimatedLostBytes &+= record.estimatedLostBytes(by: estimate) ?? record.knownLostBytes
             if let estimate { detecting.add(milliseconds: estimate.silenceMilliseconds) }
