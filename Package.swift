@@ -74,13 +74,13 @@ let package = Package(
             "NodeStore",
             ["EmberCluster", "RaftConsensus", "WireCodec", "DurableLog", "ClusterEngine"]),
 
-        // Carries out the engine's effects through ports, one turn at a time; and what the log and
-        // the leader ask of a node's data.
+        // Carries out the engine's effects through ports, one turn at a time, and drives the data
+        // plane through ports of its own.
         ring(
             "NodeDriver",
             [
                 "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
-                "SlotMigration", "WireCodec", "ClusterEngine", "NodeStore",
+                "SlotMigration", "WireCodec", "ClusterEngine", "ClusterService", "NodeStore",
             ]),
 
         // The whole control plane in virtual time: one thread, one seed.

@@ -35,4 +35,7 @@ package struct MemberDuty: Hashable, Sendable {
             ReplicationDuty(role, of: shard.id, since: shard.primarySince, as: view.boot),
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
     }
+
+    /// Whether replies of this node wait for its replicas.
+    var isSynchronousPrimary: Bool { replication.isPrimary && settings.durability == .sync }
 }

@@ -1,20 +1,21 @@
 package import ClusterEngine
+package import ClusterService
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
-package import SlotMigration
+import ShardReplication
+import SlotMigration
+package import WireCodec
 
-/// The receivers of a new view of the cluster: the data side, and the threads of clients.
+/// The receivers of the control thread's decisions: the data thread, and the threads of clients.
 package protocol DutyDoors {
+    var board: ViewBoard { get }
     /// Nil until the keys of the former process are read.
     var foundKeys: FoundKeys? { get }
-    /// - Parameter isOtherRole: Whether clients must wait until the data side has taken it over.
-    func follow(_ duty: MemberDuty, isOtherRole: Bool)
-    func migrate(_ duty: MigrationDuty?)
+    func send(_ task: DataTask)
+    /// Sends the task when every I/O thread has polled the board after this call.
+    func send(afterThreadsPolled task: DataTask)
     /// Shows the view to the threads of clients.
     func show(_ view: ClusterView)
-    /// Tells the data side as soon as no thread executes commands in slots that the log has paused
-    /// up to this revision.
-    func calm(through revision: Revision)
 }
 
 /// The origin of the keys that a process has found on its disk.
@@ -42,18 +43,85 @@ package struct NodeDuties: Sendable {
     /// Where ``migration`` is from.
     private var migrationsAt: (cluster: ClusterID, applied: LogIndex)?
 
+    /// The number of the last barrier, and whether the data thread has passed it. Before its first
+    /// role it has passed none.
+    private var barrier = (number: 0, isPassed: false)
+    private var resumeCount = 0
+
     package init() {}
+
+    // MARK: The lease
+
+    /// A new lease is published only when the data thread has taken its role, or has resumed after
+    /// a pause. Before that it would refuse commands, or execute writes that reach neither replicas
+    /// nor disk. Clients wait meanwhile.
+    package func publishLease(
+        until deadline: Instant, orWaitUntil end: Instant, on board: ViewBoard
+    ) {
+        if Mutant.leaseBeforeRole.isPlanted {
+            return board.publishLease(until: deadline, orWaitUntil: end)
+        }
+        board.publishLease(
+            until: barrier.isPassed ? deadline : min(deadline, board.leaseDeadline),
+            orWaitUntil: barrier.isPassed ? end : max(deadline, end))
+    }
+
+    private mutating func awaitData(through doors: some DutyDoors) {
+        barrier = (barrier.number + 1, false)
+        doors.send(.barrier(barrier.number))
+    }
+
+    /// Takes an answer of the data thread. A turn must follow, which publishes the lease again.
+    package mutating func receive(
+        _ report: DataReport, for engine: inout ClusterEngine, at now: Instant
+    ) {
+        switch report {
+        case .paused(let id, let stream): engine.settled(id, stream, at: now)
+        case .answer(let answer, let origin): engine.inquired(answer, for: origin, at: now)
+        case .barrier(let number): if number == barrier.number { barrier.isPassed = true }
+        }
+    }
+
+    // MARK: Failovers
+
+    /// The data stops when all I/O threads know that commands have to wait. So no client gets a
+    /// refusal in the middle of its commands.
+    package func pause(
+        _ request: SettleRequest, as id: StandstillID, through doors: some DutyDoors
+    ) {
+        let task = DataTask.pause(request, id, resumeCount: resumeCount)
+        if Mutant.pauseBeforeThreads.isPlanted { return doors.send(task) }
+        doors.send(afterThreadsPolled: task)
+    }
+
+    package mutating func resume(through doors: some DutyDoors) {
+        resumeCount += 1
+        doors.send(.resume)
+        awaitData(through: doors)
+    }
+
+    // MARK: The log
 
     package mutating func publish(_ view: ClusterView, through doors: some DutyDoors) {
         if mayFollow(view, with: doors.foundKeys), let duty = MemberDuty(view), duty != member {
-            let isOtherRole = duty.replication != member?.replication
-            member = duty
-            doors.follow(duty, isOtherRole: isOtherRole)
+            follow(duty, through: doors)
         }
         let hasOtherMoves = followMoves(view)
-        if hasOtherMoves { doors.migrate(migration) }
+        if hasOtherMoves { doors.send(.migrate(migration)) }
         doors.show(view)
-        if hasOtherMoves, let pause = migration?.pauses.last { doors.calm(through: pause.id) }
+        guard hasOtherMoves, let pause = migration?.pauses.last else { return }
+        doors.send(afterThreadsPolled: .slotsQuiesced(through: pause.id))
+    }
+
+    /// Clients may be served before the data thread has heard of the duty. So their replies are
+    /// held from here on, if the duty makes a new promise.
+    private mutating func follow(_ duty: MemberDuty, through doors: some DutyDoors) {
+        let isOtherRole = duty.replication != member?.replication
+        let holds =
+            duty.isSynchronousPrimary && (isOtherRole || member?.isSynchronousPrimary != true)
+        member = duty
+        doors.send(.follow(duty, holds ? doors.board.effects.holdAll() : nil))
+        if isOtherRole { awaitData(through: doors) }
     }
 
     /// After a restart, a node may have read less of the log than its keys are from. The view then

@@ -1,5 +1,5 @@
 // A node's data as a member of its shard: what the log and the leader ask of it, around the
-// replicator. The runtime and the simulator both use it, each with its own connections.
+// replicator.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
@@ -172,10 +172,16 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             isRecovered: store.isRecovered,
             keptBoot: store.isRecovered ? store.keptBoot : .none)
     }
-}
 
-extension ReplicationDuty {
-    fileprivate var isPrimary: Bool { if case .primary = role { true } else { false } }
+    /// Stops the process if the member contradicts itself.
+    package func checkInvariants() {
+        replicator.checkInvariants()
+        inSync.checkInvariants()
+        let isPromised = replicator.duty?.isPrimary == true && settings.durability == .sync
+        precondition(rule == .all || isPromised, "replies wait by \(rule) without a promise")
+        let refusesWrites = if case .reads = rule { true } else { false }
+        precondition(lacksReplicas == refusesWrites, "the store does not follow the rule \(rule)")
+    }
 }
 
 extension InSyncSettings {

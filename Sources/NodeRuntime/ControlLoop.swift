@@ -9,8 +9,6 @@ import NIOCore
 import NodeDriver
 import NodeStore
 import RaftConsensus
-import ShardReplication
-import SlotMigration
 import WireCodec
 
 /// The control thread: owns the engine, feeds it what happens, and carries out what it decides.
@@ -40,23 +38,18 @@ final class ControlLoop: BusReceiver {
     private var disbelievedAt: Instant? = .zero
     /// Called when this process may not go on as its node.
     private let mustEnd: () -> Void
-    private let data: (any DataSide)?
+    private let data: any DataSide
     private let witness: Witness?
     private var isWitnessLost = false
     private var duties = NodeDuties()
-    /// Number of the last task of the data side that clients must wait for, and whether it is done.
-    private var dataTask: (number: Int, isDone: Bool)
-    /// Set while the data stands still, or shall.
-    private var standstill: StandstillID?
 
     init(
         loop: any EventLoop, bus: Bus, engine: ClusterEngine, board: ViewBoard,
-        counters: BusCounters, log: Logger, data: (any DataSide)?, witness: Witness?,
+        counters: BusCounters, log: Logger, data: any DataSide, witness: Witness?,
         mustEnd: @escaping () -> Void
     ) {
         self.witness = witness
         self.data = data
-        dataTask = (0, data == nil)
         self.mustEnd = mustEnd
         self.loop = loop
         self.bus = bus
@@ -79,13 +72,9 @@ final class ControlLoop: BusReceiver {
         board.readers.whenCaughtUp { [loop] in
             loop.execute { bound.value.input { _, _ in } }
         }
-        if let data {
-            engine.beginLoading()
-            data.whenReady { [loop] in
-                loop.execute {
-                    bound.value.input { engine, now in engine.endLoading(at: now) }
-                }
-            }
+        engine.beginLoading()
+        data.whenLoaded { [loop] in
+            loop.execute { bound.value.input { engine, now in engine.endLoading(at: now) } }
         }
         reportWitness()
         tick()
@@ -144,9 +133,10 @@ final class ControlLoop: BusReceiver {
         if engine.receive(message, from: peer, at: NodeClock.now()) { settleLater() }
     }
 
-    func opened(_ stream: InboundDataStream) {
-        guard let data else { return closeSocket(stream.socket) }
-        data.accept(stream)
+    func opened(_ stream: InboundDataStream) { data.accept(stream) }
+
+    func received(_ report: DataReport) {
+        input { engine, now in duties.receive(report, for: &engine, at: now) }
     }
 
     func propose(_ command: ClusterCommand, then ended: @escaping (_ isDecided: Bool) -> Void) {
@@ -296,7 +286,7 @@ final class ControlLoop: BusReceiver {
         guard isRunning else { return }
         let (version, offset) = (topologyInUse, streamOffset)
         engine.keysAreWritten(
-            since: data?.writingSince, isFull: board.effects.refusesWrites)
+            since: data.writingSince, isFull: board.effects.refusesWrites)
         engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
             .carryOut(through: self)
     }
@@ -324,15 +314,8 @@ extension ControlLoop: NodePorts {
 
     var publishedLease: Instant { board.leaseDeadline }
 
-    /// A new lease is published only when the data side has taken its role, or has resumed after a
-    /// standstill. Before that it would refuse commands, or execute writes that reach neither
-    /// replicas nor disk. Clients wait meanwhile.
     func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
-        guard !dataTask.isDone else {
-            return board.publishLease(until: deadline, orWaitUntil: end)
-        }
-        board.publishLease(
-            until: min(deadline, board.leaseDeadline), orWaitUntil: max(deadline, end))
+        duties.publishLease(until: deadline, orWaitUntil: end, on: board)
     }
 
     func publish(_ view: ClusterView) {
@@ -340,52 +323,14 @@ extension ControlLoop: NodePorts {
         if let witness { bus.keep(engine.obituary, in: cluster, with: witness) }
     }
 
-    /// Publishes the lease again when the data side has done all that it was asked for.
-    private func waitForData() {
-        guard let data else { return }
-        let number = dataTask.number + 1
-        dataTask = (number, false)
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        data.whenReady {
-            bound.eventLoop.execute {
-                guard bound.value.dataTask.number == number else { return }
-                bound.value.dataTask.isDone = true
-                bound.value.input { _, _ in }
-            }
-        }
-    }
-
     func settle(_ request: SettleRequest, as id: StandstillID) {
-        standstill = id
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        let answer: @Sendable (StreamReport) -> Void = { report in
-            bound.eventLoop.execute {
-                bound.value.input { engine, now in engine.settled(id, report, at: now) }
-            }
-        }
-        guard let data else { return answer(.empty) }
-        // Clients get no refusal in the middle of their commands: these wait before the data stands
-        // still. It may have to go on before all threads know of that.
-        board.readers.whenAllHaveLooked {
-            bound.eventLoop.execute {
-                if bound.value.standstill == id { data.settle(request, answer: answer) }
-            }
-        }
+        duties.pause(request, as: id, through: self)
     }
 
-    func resume() {
-        standstill = nil
-        data?.resume()
-        waitForData()
-    }
+    func resume() { duties.resume(through: self) }
 
     func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin) {
-        let bound = NIOLoopBound(self, eventLoop: loop)
-        data?.inquire(question, of: slots) { answer in
-            bound.eventLoop.execute {
-                bound.value.input { engine, now in engine.inquired(answer, for: origin, at: now) }
-            }
-        }
+        data.send(.query(question, of: slots, for: origin))
     }
 
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
@@ -435,19 +380,13 @@ extension ControlLoop: NIOScheduledCallbackHandler {
 }
 
 extension ControlLoop: DutyDoors {
-    var foundKeys: FoundKeys? { data == nil ? FoundKeys() : data?.foundKeys }
+    var foundKeys: FoundKeys? { data.foundKeys }
 
-    func follow(_ duty: MemberDuty, isOtherRole: Bool) {
-        data?.follow(duty)
-        if isOtherRole { waitForData() }
+    func send(_ task: DataTask) { data.send(task) }
+
+    func send(afterThreadsPolled task: DataTask) {
+        board.readers.whenAllHaveLooked { [data] in data.send(task) }
     }
-
-    func migrate(_ duty: MigrationDuty?) { data?.migrate(duty) }
 
     func show(_ view: ClusterView) { board.publish(view, at: NodeClock.now()) }
-
-    func calm(through revision: Revision) {
-        guard let data else { return }
-        board.readers.whenAllHaveLooked { data.calmed(through: revision) }
-    }
 }

@@ -117,7 +117,7 @@ package final class NodeRuntime: ControlPlane {
     ///
     /// - Parameters:
     ///   - protection: Nil when the cluster has no secret.
-    ///   - data: Follows the shard's primary, or leads its replicas; nil: nobody does.
+    ///   - data: Follows the shard's primary, or leads its replicas.
     ///   - witness: Tells the others if this process dies; nil: they have to find out.
     ///   - mustEnd: Called when another process has this node's identity, or when this version does
     ///     not know the cluster's feature level. This process serves nothing any more.
@@ -125,7 +125,7 @@ package final class NodeRuntime: ControlPlane {
     /// - Throws: A bind error, or `WireError` for a snapshot of another version.
     package func start(
         listening: NodeListening, settings: EngineSettings = EngineSettings(),
-        protection: BusProtection? = nil, data: (any DataSide)? = nil, witness: Witness? = nil,
+        protection: BusProtection? = nil, data: any DataSide, witness: Witness? = nil,
         mustEnd: @escaping @Sendable () -> Void = { _exit(NodeRuntime.uselessStatus) }
     ) async throws -> NodeAddress {
         let (loop, board, log, counters) = (loop, board, log, busCounters)
@@ -152,14 +152,15 @@ package final class NodeRuntime: ControlPlane {
                     control: NIOLoopBound(control, eventLoop: loop), address: address)
             }
         }.flatMap { $0 }.get()
-        data?.start(
-            as: stored.identity.node, boot: stored.boot,
+        let control = DataControl(
             plan: { [loop] node, kind, answer in
                 loop.execute { answer(started.control.value.planDataStream(kind, to: node)) }
             },
             propose: { [loop] command, ended in
                 loop.execute { started.control.value.propose(command, then: ended) }
-            })
+            },
+            report: { [loop] report in loop.execute { started.control.value.received(report) } })
+        data.start(as: stored.identity.node, boot: stored.boot, control: control)
         run(started.control)
         log.info(
             "node started",

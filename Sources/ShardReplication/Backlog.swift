@@ -61,6 +61,9 @@ package struct Backlog: Sendable {
     package private(set) var end: UInt64 = 0
     /// Somebody has read everything and waits for more.
     private var isAwaited = false
+    /// Whether the reader checks for new bytes by itself. Appending says that nobody waits then, so
+    /// the reader must read once more after it has stopped that.
+    package var isPolled = false
     /// Whether there are replicas, or may soon be. Otherwise the bytes are only counted.
     package var isKept = true {
         didSet { if !isKept { (pieces, used, spare) = ([], 0, nil) } }
@@ -115,7 +118,7 @@ package struct Backlog: Sendable {
 
     private mutating func endWait() -> Bool {
         defer { isAwaited = false }
-        return isAwaited
+        return isAwaited && !isPolled
     }
 
     private mutating func add(_ bytes: UnsafeRawBufferPointer) {
@@ -176,6 +179,15 @@ package struct Backlog: Sendable {
     }
 
     private static let nothing = BacklogBlock(byteCount: 0)
+
+    func checkInvariants() {
+        var next = start
+        for (index, piece) in pieces.enumerated() {
+            precondition(piece.start == next, "a piece begins at \(piece.start), not at \(next)")
+            next += UInt64(index == pieces.count - 1 ? used : piece.block.bytes.count)
+        }
+        precondition(next == end, "the pieces end at \(next), and the stream at \(end)")
+    }
 }
 
 /// A backlog that the effects of a store go to, from several threads.
@@ -190,18 +202,25 @@ package protocol BacklogAccess: EffectSink {
 /// `@unchecked`: only that thread uses it.
 package final class UnguardedBacklog: BacklogAccess, @unchecked Sendable {
     private var backlog: Backlog
+    /// Gets the end of the stream whenever it has moved, and whether a reader waits for that.
+    package var onChange: (_ end: UInt64, _ isAwaited: Bool) -> Void = { _, _ in }
 
     package init(byteLimit: Int) { backlog = Backlog(byteLimit: byteLimit) }
 
     package var offset: UInt64 { backlog.end }
 
-    package func append(_ unit: EffectUnit) { _ = backlog.append(unit) }
+    package func append(_ unit: EffectUnit) {
+        let isAwaited = backlog.append(unit)
+        onChange(backlog.end, isAwaited)
+    }
 
     package func enter(_ cluster: EnteredCluster) { backlog.enter(cluster) }
 
     package func withBacklog<Result>(
         _ body: (inout Backlog) -> sending Result
     ) -> sending Result {
-        body(&backlog)
+        let end = backlog.end
+        defer { if backlog.end != end { onChange(backlog.end, false) } }
+        return body(&backlog)
     }
 }

@@ -245,6 +245,14 @@ package struct InSyncWatch: Sendable {
         let joining = candidates.lazy.filter(\.isAwaited).map(\.member)
         awaited = Set(committed).union(asked).union(joining).sorted()
     }
+
+    /// Stops the process if the log may list a member that writes do not wait for.
+    package func checkInvariants() {
+        precondition(committed == committed.sorted(), "the committed set is not in order")
+        for member in committed + (request ?? []) + asked {
+            precondition(awaited.contains(member), "\(member) may be listed and is not awaited")
+        }
+    }
 }
 
 extension Replicator {

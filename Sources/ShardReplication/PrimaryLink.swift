@@ -249,4 +249,12 @@ package struct PrimaryLink: Identifiable, Sendable {
         guard !part.isEmpty else { return }
         inserts.append(Insert(offset: copied, kind: .copy, bytes: part))
     }
+
+    /// - Parameter end: Of the stream.
+    func checkInvariants(end: UInt64) {
+        precondition(acknowledged <= sent, "\(acknowledged) acknowledged of \(sent) bytes")
+        precondition(sent <= end, "\(sent) sent of \(end) bytes")
+        precondition((phase == .greeting) == (replica == nil), "the request does not fit \(phase)")
+        precondition(!isComplete || phase == .following, "a replica is complete while \(phase)")
+    }
 }

@@ -52,7 +52,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     }
 
     /// Bytes that the journal has had so far.
-    var journaled: UInt64 { log.withBacklog { $0.journal?.byteCount ?? 0 } }
+    package var journaled: UInt64 { log.withBacklog { $0.journal?.byteCount ?? 0 } }
 
     /// ``StoreDisk/kept``. What is in memory only is as safe as it gets.
     var kept: UInt64 { disk?.kept ?? .max }
@@ -321,5 +321,12 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         if cursor.isAtEnd { (number, cursor) = (number + 1, SlotCursor()) }
         nextCopy = (number, cursor)
         return true
+    }
+
+    /// Stops the process if the store claims more than it has.
+    func checkInvariants() {
+        log.withBacklog { $0.checkInvariants() }
+        precondition(lineage != nil || !isRecovered, "keys of no history count as recovered")
+        precondition(lineage != nil || nextCopy == nil, "a part of a copy becomes a base")
     }
 }

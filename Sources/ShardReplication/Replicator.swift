@@ -1,8 +1,7 @@
 // The replication of one node: it leads its shard or follows the shard's primary, as the log says.
 //
 // No I/O in here. Whoever owns a replicator opens and closes connections as it asks, hands in what
-// comes, and sends what `write` gives as fast as the connection takes it. Runtime, simulator and
-// tests do so around the same code.
+// comes, and sends what `write` gives as fast as the connection takes it.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
@@ -28,6 +27,8 @@ package struct ReplicationDuty: Hashable, Sendable {
         self.since = since
         self.boot = boot
     }
+
+    package var isPrimary: Bool { if case .primary = role { true } else { false } }
 }
 
 package enum ReplicatorEffect: Hashable, Sendable {
@@ -366,6 +367,24 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 replicas[index].insert(.compare(slot), at: offset)
             }
         }
+    }
+
+    // MARK: Invariants
+
+    /// Stops the process if the links do not fit the role or the stream.
+    package func checkInvariants() {
+        store.checkInvariants()
+        let isPrimary = duty?.isPrimary == true
+        precondition(isPrimary || replicas.isEmpty, "replicas follow a node that is no primary")
+        precondition(!isPrimary || store.lineage != nil, "a primary has no history")
+        if let primary {
+            precondition(duty?.role == .replica(of: primary.primary), "a link to a former primary")
+            precondition(
+                primary.phase != .following || store.lineage != nil, "a part of a copy follows")
+        }
+        let nodes = replicas.compactMap { $0.replica?.node }
+        precondition(Set(nodes).count == nodes.count, "a replica has two links")
+        for link in replicas { link.checkInvariants(end: store.offset) }
     }
 }
 

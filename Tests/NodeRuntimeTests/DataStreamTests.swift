@@ -17,31 +17,19 @@ import WireCodec
     private struct Side: DataSide {
         let service: ReplicationService<LockedPartitions>
 
-        func start(
-            as node: NodeID, boot: Boot, plan: @escaping DataStreamPlanner,
-            propose: @escaping ChangeProposer
-        ) {
-            service.start(as: node, boot: boot, plan: plan) { _, _ in }
+        func start(as node: NodeID, boot: Boot, control: DataControl) {
+            var control = control
+            control.propose = { _, _ in }
+            service.start(as: node, boot: boot, control: control)
         }
-        func follow(_ duty: MemberDuty) {}
-        func whenReady(_ answer: @escaping @Sendable () -> Void) { answer() }
+        func send(_ task: DataTask) {
+            if case .follow = task { return }
+            service.send(task)
+        }
+        func whenLoaded(_ answer: @escaping @Sendable () -> Void) { answer() }
         func accept(_ stream: InboundDataStream) { service.accept(stream) }
-        func settle(
-            _ request: SettleRequest, answer: @escaping @Sendable (StreamReport) -> Void
-        ) {
-            service.settle(request, answer: answer)
-        }
-        func resume() { service.resume() }
-        func migrate(_ duty: MigrationDuty?) {}
-        func calmed(through revision: Revision) {}
         var writingSince: Instant? { nil }
         var foundKeys: FoundKeys? { service.foundKeys }
-        func inquire(
-            _ question: PrimaryQuestion, of slots: SlotSet,
-            answer: @escaping @Sendable (PrimaryAnswer) -> Void
-        ) {
-            service.inquire(question, of: slots, answer: answer)
-        }
     }
 
     private struct Member {
@@ -98,8 +86,8 @@ import WireCodec
             (replica, .replica(of: primary.node.id)),
         ] {
             let boot = member.node.service.view.boot
-            member.replication.follow(
-                MemberDuty(ReplicationDuty(role, of: shard, since: 1, as: boot)))
+            member.replication.send(
+                .follow(MemberDuty(ReplicationDuty(role, of: shard, since: 1, as: boot))))
         }
         for index in 0..<500 { primary.set("during\(index)", "\(index)") }
         primary.set("large", large)

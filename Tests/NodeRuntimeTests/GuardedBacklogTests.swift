@@ -37,7 +37,7 @@ import Testing
         let wakeCount = Mutex(0)
         backlog.onBytes { wakeCount.withLock { $0 += 1 } }
         for isPolled in [true, false] {
-            backlog.setPolled(isPolled)
+            backlog.withBacklog { $0.isPolled = isPolled }
             _ = backlog.withBacklog { $0.read(from: $0.end) == nil }
             write(to: keyspace)
             #expect(wakeCount.withLock { $0 } == (isPolled ? 0 : 1))

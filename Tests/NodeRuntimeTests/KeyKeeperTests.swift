@@ -1,3 +1,4 @@
+import ClusterEngine
 import ClusterService
 import EmberCluster
 import Foundation
@@ -48,7 +49,7 @@ import WireCodec
 
         private func isLoaded() async {
             await withCheckedContinuation { continuation in
-                replication.whenReady { continuation.resume() }
+                replication.whenLoaded { continuation.resume() }
             }
         }
 
@@ -56,15 +57,16 @@ import WireCodec
         var kept: UInt64 { replication.keeper.withLock { $0?.kept ?? 0 } }
 
         /// The log has made this node a primary without replicas.
-        func lead(as boot: Boot) async throws {
+        func lead(
+            as boot: Boot, report: @escaping @Sendable (DataReport) -> Void = { _ in }
+        ) async throws {
             let shard = ShardID(high: 1, middle: 2, low: 3)
             replication.start(
-                as: NodeID(high: 1, middle: 1, low: 1), boot: boot, plan: { $2(nil) },
-                propose: { _, _ in })
-            replication.follow(
-                MemberDuty(
-                    ReplicationDuty(
-                        .primary(isFollowed: false), of: shard, since: boot.epoch, as: boot)))
+                as: NodeID(high: 1, middle: 1, low: 1), boot: boot,
+                control: DataControl(plan: { $2(nil) }, propose: { _, _ in }, report: report))
+            let duty = ReplicationDuty(
+                .primary(isFollowed: false), of: shard, since: boot.epoch, as: boot)
+            replication.send(.follow(MemberDuty(duty)))
             try await KeyKeeperTests.wait(
                 "the store serves", until: { send("GET", "a").first != "-" })
         }
@@ -93,20 +95,21 @@ import WireCodec
     @Test func `a handover waits for replies that wait for the disk`() async throws {
         let folder = try TemporaryDirectory()
         let store = try await Store(in: try DataDirectory(folder("node")), .always)
-        try await store.lead(as: Boot(epoch: 1, nonce: 1))
+        let reports = Mutex<[StreamReport]>([])
+        try await store.lead(as: Boot(epoch: 1, nonce: 1)) {
+            if case .paused(_, let report) = $0 { reports.withLock { $0.append(report) } }
+        }
         store.send("SET", "a", "1")
         store.progress.noteWaiting(1)
-        let reports = Mutex<[StreamReport]>([])
-        store.replication.settle(
-            SettleRequest(shard: ShardID(high: 1, middle: 2, low: 3), primarySince: 1)
-        ) { report in reports.withLock { $0.append(report) } }
+        let request = SettleRequest(shard: ShardID(high: 1, middle: 2, low: 3), primarySince: 1)
+        store.replication.send(.pause(request, StandstillID(rawValue: 1), resumeCount: 0))
         try await Self.wait("replies need no lease") { store.progress.handedOverOffset > 0 }
         #expect(reports.withLock { $0.isEmpty })
         store.progress.noteWaiting(-1)
         try await Self.wait("it tells how far it goes") { reports.withLock { !$0.isEmpty } }
         let offset = reports.withLock { $0.first?.position?.offset }
         #expect(offset == store.progress.writtenOffset)
-        store.replication.resume()
+        store.replication.send(.resume)
         try await Self.wait("replies need a lease again") { store.progress.handedOverOffset == 0 }
         await store.replication.stop()
     }

@@ -49,7 +49,7 @@ import WireCodec
     }
 
     @Test func `clients wait for the data side, which hears of each duty once`() async throws {
-        let data = RecordingSide()
+        let data = EmptyDataSide(isReady: false)
         let node = try await TestNode.start(directory("a"), data: data)
         let board = node.runtime.board
         await node.sees("commands wait") { _ in board.servingTerm.waitDeadline > .zero }
@@ -58,7 +58,7 @@ import WireCodec
         await node.isReady()
         let last = board.viewGeneration + 10
         await node.sees("more views") { _ in board.viewGeneration >= last }
-        let duties = data.state.withLock { $0.duties }
+        let duties = data.duties
         #expect(Set(duties).count == duties.count, "\(duties)")
         await node.stop()
     }
@@ -223,50 +223,4 @@ import WireCodec
         }
         await node.stop()
     }
-}
-
-/// Remembers what it is asked for. From its first duty on it is ready when the test says so.
-private final class RecordingSide: DataSide {
-    struct State {
-        var duties: [MemberDuty] = []
-        var isReady = false
-        var waiting: [@Sendable () -> Void] = []
-    }
-
-    let state = Mutex(State())
-
-    func becomeReady() {
-        let waiting = state.withLock { state in
-            state.isReady = true
-            return state.waiting
-        }
-        for answer in waiting { answer() }
-    }
-
-    func start(
-        as node: NodeID, boot: Boot, plan: @escaping DataStreamPlanner,
-        propose: @escaping ChangeProposer
-    ) {}
-    func follow(_ duty: MemberDuty) { state.withLock { $0.duties.append(duty) } }
-    func whenReady(_ answer: @escaping @Sendable () -> Void) {
-        let isReady = state.withLock { state in
-            let isReady = state.isReady || state.duties.isEmpty
-            if !isReady { state.waiting.append(answer) }
-            return isReady
-        }
-        if isReady { answer() }
-    }
-    func accept(_ stream: InboundDataStream) {}
-    func settle(_ request: SettleRequest, answer: @escaping @Sendable (StreamReport) -> Void) {
-        answer(.empty)
-    }
-    func resume() {}
-    func migrate(_ duty: MigrationDuty?) {}
-    func calmed(through revision: Revision) {}
-    var writingSince: Instant? { nil }
-    var foundKeys: FoundKeys? { FoundKeys() }
-    func inquire(
-        _ question: PrimaryQuestion, of slots: SlotSet,
-        answer: @escaping @Sendable (PrimaryAnswer) -> Void
-    ) {}
 }

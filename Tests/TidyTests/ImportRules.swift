@@ -5,12 +5,12 @@ enum ImportRules {
     static let pureRing: Set<String> = [
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
-        "ClusterEngine", "NodeStore", "NodeDriver",
+        "ClusterEngine", "NodeStore",
     ]
 
     /// The rules for calls hold here, too. These targets know the service layer's board, which has
     /// a lock.
-    static let sansIO = pureRing.union(["DataPath"])
+    static let sansIO = pureRing.union(["DataPath", "NodeDriver"])
 
     static let allowed: [String: Set<String>] = [
         // The pure ring imports itself and checksums, and not even the C library.
@@ -37,7 +37,7 @@ enum ImportRules {
 
         "NodeDriver": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
-            "SlotMigration", "WireCodec", "ClusterEngine", "NodeStore",
+            "SlotMigration", "WireCodec", "ClusterEngine", "ClusterService", "NodeStore",
         ],
 
         // Use cases speak the words of the machines, and know no wire, no disk and no adapter.

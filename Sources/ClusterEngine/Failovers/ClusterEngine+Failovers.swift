@@ -10,6 +10,8 @@ package import WireCodec
 /// next one, because the data has gone on between them.
 package struct StandstillID: Hashable, Sendable {
     fileprivate let rawValue: UInt64
+
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// A member's data stands still, because the leader chooses the next primary of its shard.

@@ -122,6 +122,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case leaseBeforeRouting = "D13-lease-before-routing"
     case answerBeforeView = "D13-answer-before-view"
 
+    // The driver of the data plane.
+    case leaseBeforeRole = "D13-lease-before-role"
+    case pauseBeforeThreads = "D13-pause-before-threads"
+    case handoverDropsReplies = "D13-handover-drops-replies"
+    case waitCountsSent = "D13-wait-counts-sent"
+
     /// Whether this run is to have this bug.
     @inlinable
     public var isPlanted: Bool {

@@ -7,12 +7,13 @@ package import KeyStorage
 import Keyspace
 import Logging
 import NIOCore
+import NodeDriver
 import ShardReplication
 import Synchronization
 
 extension ReplicationService {
     /// Begins to read the keys from the data directory, and keeps them there from then on. To be
-    /// called before ``start(as:boot:plan:propose:)``.
+    /// called before ``start(as:boot:control:)``.
     ///
     /// The node may start meanwhile. It answers for no key, and stands for no shard, until the keys
     /// are there. The process ends if they cannot be read; the log names file and offset then, and
@@ -83,7 +84,7 @@ extension ReplicationService {
         }
         self.keeper.withLock { $0 = keeper }
         keeper.start(
-            beginBase: { [weak self] in self?.onLoop { $0?.writeBase() } },
+            beginBase: { [weak self] in self?.send(.disk(.rewriteDue)) },
             keyByteCount: { [keyspace] in keyspace.bytesUsed() },
             hasFlushed: { [weak self] in self?.hasFlushed() })
         return keeper

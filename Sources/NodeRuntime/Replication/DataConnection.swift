@@ -3,13 +3,14 @@ import EmberCluster
 import HostSystem
 import NIOCore
 import NIOPosix
+import NodeDriver
 
 /// The owner of data connections. It hears of their events.
 protocol DataConnectionOwner: AnyObject {
-    func received(_ bytes: [UInt8], on link: UInt64)
+    func received(_ bytes: [UInt8], on link: DataLink)
     /// The connection takes more.
-    func isWritable(_ link: UInt64)
-    func closed(_ link: UInt64, _ reason: String)
+    func becameWritable(_ link: DataLink)
+    func closed(_ link: DataLink, _ reason: String)
 }
 
 /// One data stream on its event loop: opens and seals what its owner receives and sends.
@@ -21,7 +22,7 @@ final class DataConnection: ChannelInboundHandler {
     /// executes a huge value reads nothing meanwhile, which must not end its connection.
     private static let userTimeout = 10_000
 
-    private let link: UInt64
+    private let link: DataLink
     private weak var owner: (any DataConnectionOwner)?
     private var input: StreamInput
     private var output: DataOutput
@@ -33,7 +34,7 @@ final class DataConnection: ChannelInboundHandler {
     private var reason = "the connection was closed"
 
     private init(
-        _ link: UInt64, _ owner: any DataConnectionOwner, input: StreamInput, output: DataOutput,
+        _ link: DataLink, _ owner: any DataConnectionOwner, input: StreamInput, output: DataOutput,
         beginning: [UInt8], awaitsGreeting: Bool
     ) {
         self.link = link
@@ -48,7 +49,7 @@ final class DataConnection: ChannelInboundHandler {
 
     /// Continues a stream that another node has opened.
     static func accept(
-        _ stream: InboundDataStream, as link: UInt64, for owner: any DataConnectionOwner,
+        _ stream: InboundDataStream, as link: DataLink, for owner: any DataConnectionOwner,
         on loop: any EventLoop
     ) -> DataConnection {
         let connection = DataConnection(
@@ -62,7 +63,7 @@ final class DataConnection: ChannelInboundHandler {
     }
 
     static func open(
-        _ stream: OutboundDataStream, as link: UInt64, for owner: any DataConnectionOwner,
+        _ stream: OutboundDataStream, as link: DataLink, for owner: any DataConnectionOwner,
         on loop: any EventLoop
     ) -> DataConnection {
         let connection = DataConnection(
@@ -106,12 +107,9 @@ final class DataConnection: ChannelInboundHandler {
     /// Whether the connection is open and takes more.
     var isWritable: Bool { beginning == nil && context?.channel.isWritable == true }
 
-    func write(_ bytes: [UInt8]) {
-        guard let context else { return }
-        context.write(wrapOutboundOut(ByteBuffer(bytes: output.seal(bytes))), promise: nil)
+    func send(_ bytes: [UInt8]) {
+        context?.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: output.seal(bytes))), promise: nil)
     }
-
-    func flush() { context?.flush() }
 
     func close() {
         owner = nil
@@ -136,7 +134,7 @@ final class DataConnection: ChannelInboundHandler {
         // The preface of an accepted stream is in clear, as is what an unsealed one says first.
         let first = greeting == nil ? bytes : output.seal(bytes)
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: first)), promise: nil)
-        owner?.isWritable(link)
+        owner?.becameWritable(link)
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -179,7 +177,7 @@ final class DataConnection: ChannelInboundHandler {
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
-        if isWritable { owner?.isWritable(link) }
+        if isWritable { owner?.becameWritable(link) }
     }
 
     func channelInactive(context: ChannelHandlerContext) { fail(reason) }

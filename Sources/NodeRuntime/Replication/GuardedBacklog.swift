@@ -11,7 +11,6 @@ package final class GuardedBacklog: BacklogAccess {
     /// and longer.
     private struct Waker {
         var wake: @Sendable () -> Void = {}
-        var isPolled = false
     }
 
     private let backlog: Mutex<Backlog>
@@ -30,10 +29,6 @@ package final class GuardedBacklog: BacklogAccess {
     /// Calls `wake` when there are bytes that a link waits for.
     func onBytes(_ wake: @escaping @Sendable () -> Void) { waker.withLock { $0.wake = wake } }
 
-    /// Says whether the reader looks for new bytes by itself. It is not woken then, so it must look
-    /// once more after it has stopped that.
-    func setPolled(_ isPolled: Bool) { waker.withLock { $0.isPolled = isPolled } }
-
     package var offset: UInt64 { backlog.withLock { $0.end } }
 
     package func append(_ unit: EffectUnit) {
@@ -41,7 +36,7 @@ package final class GuardedBacklog: BacklogAccess {
             defer { publish(backlog) }
             return backlog.append(unit)
         }
-        if isAwaited { waker.withLock { $0.isPolled ? nil : $0.wake }?() }
+        if isAwaited { waker.withLock { $0.wake }() }
     }
 
     package func enter(_ cluster: EnteredCluster) { withBacklog { $0.enter(cluster) } }

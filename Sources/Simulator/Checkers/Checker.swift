@@ -29,6 +29,12 @@ package protocol Checker: AnyObject {
     func decided(_ effect: EngineEffect, by node: SimNode, in world: World)
     /// An input and its effects are dealt with.
     func stepped(_ node: SimNode, in world: World)
+    /// An input of the data thread and its effects are dealt with.
+    func dataStepped(_ node: SimNode, in world: World)
+    /// The gate has let a data command through to the store.
+    func admitted(by node: SimNode, in world: World)
+    /// `WAIT` answers that so many replicas have the stream up to the offset.
+    func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World)
     /// A data command was executed for a client at this moment.
     func served(_ slot: HashSlot, by node: SimNode, in world: World)
     /// The node has executed commands of a client, who has got this reply, or will. They arrived at
@@ -71,6 +77,9 @@ extension Checker {
     ) {}
     package func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {}
     package func stepped(_ node: SimNode, in world: World) {}
+    package func dataStepped(_ node: SimNode, in world: World) {}
+    package func admitted(by node: SimNode, in world: World) {}
+    package func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {}
     package func served(_ slot: HashSlot, by node: SimNode, in world: World) {}
     package func executed(
         _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
@@ -94,7 +103,7 @@ package func standardCheckers() -> [any Checker] {
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
-        StandstillChecker(), MoveChecker(),
+        StandstillChecker(), MoveChecker(), DataDriverChecker(),
     ]
 }
 

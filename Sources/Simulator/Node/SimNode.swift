@@ -123,13 +123,19 @@ package final class SimProcess {
     package internal(set) var glance: EngineGlance
     package let board: ViewBoard
     package let keyspace: EmbeddedKeyspace<UnguardedPartitions>
-    let member: SimMember
-    var replicator: SimReplicator { member.replicator }
-    let mover: SimMover
+    let driver: SimDriver
+    let dataThread: SimDataThread
+    /// Tasks that the data thread has not begun.
+    var dataQueue: [DataWork] = []
+    var member: ShardMember<UnguardedPartitions, UnguardedBacklog> { driver.member }
+    var replicator: Replicator<UnguardedPartitions, UnguardedBacklog> { driver.replicator }
+    var mover: SlotMover<UnguardedPartitions, UnguardedBacklog> { driver.mover }
     /// The node has one I/O thread.
     var gate: ServingGate
     /// When the present command of this thread ends.
     var busyUntil: Int64 = 0
+    /// The same, if that command holds the lock of its partition.
+    var lockedUntil: Int64 = 0
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()
     var nextHeldLook: Int64?
@@ -137,22 +143,16 @@ package final class SimProcess {
     var replicas: SimReplicas?
     /// Nil when the keys are in memory only.
     let keeper: SimKeeper?
-    let release: SimRelease
-    /// The duty as a primary for which replies wait for replicas; nil without one.
-    var holding: ReplicationDuty?
+    /// The data thread waits until the device has the stream up to here.
+    var awaitedFlush: UInt64?
+    /// Nanoseconds between two steps of a rewrite of the key files.
+    var rewritePauseMean: Int64 = 0
     var duties = NodeDuties()
     let foundKeys: FoundKeys
-    /// When the data thread begins its last task.
-    var lastDataTask: Int64 = 0
-    var isDataWakeDue = false
-    var isMoveTickDue = false
+    var lastWait: UInt64 = 0
     /// The last node that got slots of this one, and how many slots have gone in all.
     var lastTarget: NodeID?
     var movedSlotCount = 0
-    /// Number of the timer that runs.
-    var dataTimer: UInt64 = 0
-    /// The leader waits for reports about these.
-    var settling: [StandstillID] = []
     /// The last report of the process to the leader.
     var reported: StreamReport?
     var store: NodeStore<SimVolume>
@@ -179,7 +179,7 @@ package final class SimProcess {
     /// - Parameter keep: Reads the keys of former processes, and keeps those of this one.
     init(
         _ stored: StoredIdentity, engine: ClusterEngine, store: NodeStore<SimVolume>, seed: UInt64,
-        backlogByteLimit: Int, keep: (SimStore) throws(KeyLogError) -> SimKeeper?
+        plan: Plan, dataThread: SimDataThread, keep: (SimStore) throws(KeyLogError) -> SimKeeper?
     ) throws(KeyLogError) {
         var engine = engine
         board = ViewBoard(view: engine.makeView())
@@ -192,15 +192,13 @@ package final class SimProcess {
         keyspace = EmbeddedKeyspace(
             UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: seed, high: ~seed)))
         let keys = ReplicatedStore(
-            keyspace: keyspace, log: UnguardedBacklog(byteLimit: backlogByteLimit))
+            keyspace: keyspace, log: UnguardedBacklog(byteLimit: plan.backlogByteLimit))
         keeper = try keep(keys)
         foundKeys = FoundKeys(keys)
-        let release = SimRelease(board.effects)
-        self.release = release
-        member = ShardMember(
-            Replicator(keys, node: stored.identity.node, boot: stored.boot)
-        ) { release.follow($0) }
-        mover = SlotMover(member.replicator.store, node: stored.identity.node)
+        self.dataThread = dataThread
+        driver = DataDriver(
+            Replicator(keys, node: stored.identity.node, boot: stored.boot), effects: board.effects,
+            chunkByteCount: plan.connectionRoom, ports: dataThread)
     }
 
     /// Clients are gone before a node says goodbye.
@@ -209,33 +207,6 @@ package final class SimProcess {
     /// Between two clusters a node is deaf.
     var isAdopting: Bool {
         (queue + underWay).contains { if case .adopt = $0 { true } else { false } }
-    }
-
-    // MARK: Links
-
-    func speaker(for purpose: SimDataLink.Purpose) -> any LinkSpeaker {
-        switch purpose {
-        case .replication: replicator
-        case .migration: mover
-        }
-    }
-
-    /// The link that this process wants to have open.
-    func openedLink(for purpose: SimDataLink.Purpose) -> LinkID? {
-        switch purpose {
-        case .replication: replicator.primary?.id
-        case .migration: mover.sender?.id
-        }
-    }
-
-    /// Nil for a replica that has heard of its role before this process. It tries again.
-    func accept(_ purpose: SimDataLink.Purpose, at now: Instant) -> LinkID? {
-        switch purpose {
-        case .replication:
-            guard case .primary(isFollowed: true)? = replicator.duty?.role else { return nil }
-            return replicator.accept(at: now)
-        case .migration: return mover.accept(at: now)
-        }
     }
 
     // MARK: Streams

@@ -14,6 +14,8 @@ struct SimPorts: NodePorts {
     let node: SimNode
     let process: SimProcess
 
+    private var doors: SimDutyDoors { SimDutyDoors(world: world, node: node, process: process) }
+
     func willCarryOut(_ effect: EngineEffect) {
         for checker in world.checkers { checker.decided(effect, by: node, in: world) }
     }
@@ -47,7 +49,7 @@ struct SimPorts: NodePorts {
         if deadline > publishedLease, isViewBehind(process.glance.applied) {
             fail("the lease grows before the data path has the routing")
         }
-        process.board.publishLease(until: deadline, orWaitUntil: end)
+        process.duties.publishLease(until: deadline, orWaitUntil: end, on: process.board)
     }
 
     /// Whether the published view lacks entries up to the index.
@@ -61,16 +63,16 @@ struct SimPorts: NodePorts {
         world.fail("D13", "\(world.describe(node)): \(problem)")
     }
 
-    func publish(_ view: ClusterView) { world.publish(view, at: node, process) }
+    func publish(_ view: ClusterView) { process.duties.publish(view, through: doors) }
 
     func settle(_ request: SettleRequest, as id: StandstillID) {
-        world.hand(.settle(request, id), to: process, of: node)
+        process.duties.pause(request, as: id, through: doors)
     }
 
-    func resume() { world.hand(.resume, to: process, of: node) }
+    func resume() { process.duties.resume(through: doors) }
 
     func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin) {
-        world.hand(.inquire(question, of: slots, for: origin), to: process, of: node)
+        doors.send(.query(question, of: slots, for: origin))
     }
 
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {

@@ -85,6 +85,7 @@ extension World {
         let duration = drawCommandTime()
         guard duration > 0 else { return execute(request, at: node, life: node.life) }
         process.busyUntil = time + duration
+        if threadRandom.chance(500) { process.lockedUntil = process.busyUntil }
         schedule(.command(request, node: node.index, life: node.life), at: time + duration)
     }
 
@@ -163,7 +164,7 @@ extension World {
     ) {
         let since = process.gate.routing.primarySince
         let effects = process.board.effects
-        if !isSynchronous { effects.write(through: process.replicator.store.offset) }
+        effects.noteWaiting(1)
         process.held.hold(
             HeldReply(request: request, reply: reply, primarySince: since, written: written),
             until: effects.writtenOffset, isOfWrite: written != nil, primarySince: since,
@@ -236,7 +237,8 @@ extension World {
         }
         if process.replicator.store.offset > offset {
             for checker in checkers { checker.moved(node, in: self) }
-            wakeReplicas(of: node, process)
+            let end = process.replicator.store.offset
+            if dataRandom.chance(100) { hand(.wait(through: end), to: process, of: node) }
         }
         return slot
     }
@@ -291,11 +293,14 @@ extension World {
             }
             return nil
         }
+        for checker in checkers { checker.admitted(by: node, in: self) }
         let written = process.board.effects.writtenOffset
         process.keyspace.execute(call, into: &reply)
         guard reply.bytes.first != UInt8(ascii: "-") else { return slot }
         for checker in checkers { checker.served(slot, by: node, in: self) }
-        if process.board.effects.writtenOffset > written { replicate(from: node, process) }
+        if isSynchronous, process.board.effects.writtenOffset > written {
+            replicate(from: node, process)
+        }
         return slot
     }
 
@@ -338,12 +343,15 @@ extension World {
                 handedOverOffset: effects.handedOverOffset, process.gate)
             switch step {
             case .write(let held):
+                effects.noteWaiting(-1)
                 for checker in checkers {
                     checker.released(since: held.primarySince, by: node, in: self)
                 }
                 noteAcknowledged(held.written, by: node)
                 answer(held.request, held.reply)
-            case .close(let held): answer(held.request, .closed)
+            case .close(let held):
+                effects.noteWaiting(-1)
+                answer(held.request, .closed)
             case .wait: break looking
             }
         }

@@ -40,7 +40,7 @@ extension World {
                 files: node.volume, log: opened.log, generation: stored.identity.generation)
             let process = try SimProcess(
                 stored, engine: engine, store: store, seed: node.random.next(),
-                backlogByteLimit: plan.backlogByteLimit
+                plan: plan, dataThread: SimDataThread(of: node, in: self)
             ) { [persistence, time] keys throws(KeyLogError) in
                 guard let persistence else { return nil }
                 return try SimKeeper(
@@ -48,6 +48,7 @@ extension World {
             }
             if isSynchronous { attachReplicas(to: process) }
             node.process = process
+            observeBacklog(of: node, process)
             beginLoading(node, process)
             node.identity = stored.identity
             trace(.started, node, stored.boot.epoch) {

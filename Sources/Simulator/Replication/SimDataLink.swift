@@ -1,31 +1,12 @@
-import EmberCluster
-import ShardReplication
-import SlotMigration
-
-/// A machine that speaks over links. It does no I/O.
-protocol LinkSpeaker: AnyObject {
-    func receive(_ bytes: [UInt8], on id: LinkID, at now: Instant)
-    func closed(_ id: LinkID, _ reason: String, at now: Instant)
-    func write(_ id: LinkID, into output: inout [UInt8], limit: Int, at now: Instant)
-}
-
-extension Replicator: LinkSpeaker {}
-extension SlotMover: LinkSpeaker {}
+import NodeDriver
 
 /// A connection from a replica to its primary, or between the primaries of two shards.
 final class SimDataLink {
-    enum Purpose {
-        case replication
-        case migration
-    }
-
     /// A process, with its name for the link.
-    struct End {
+    struct End: Equatable {
         let node: Int
         let life: Int
-        let purpose: Purpose
-        /// Each purpose has names of its own.
-        let link: LinkID
+        let link: DataLink
     }
 
     enum Side: Int {
@@ -47,6 +28,8 @@ final class SimDataLink {
         var isEnded = false
         /// The reader has closed the connection.
         var isUnread = false
+        /// The reader takes nothing for a while.
+        var isHeld = false
         /// Since when no packet has got through.
         var blockedSince: Int64?
     }
@@ -60,8 +43,6 @@ final class SimDataLink {
     var isSilent = false
 
     init(from opener: End, to listener: End) { ends = [opener, listener] }
-
-    var purpose: Purpose { self[.opener].purpose }
 
     subscript(side: Side) -> End { ends[side.rawValue] }
 

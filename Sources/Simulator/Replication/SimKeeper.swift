@@ -96,6 +96,8 @@ final class SimKeeper: StoreDisk {
         written = taken
     }
 
+    var isFlushing: Bool { flush != nil }
+
     /// - Returns: Whether there is anything to flush, and no flush under way.
     func beginFlush(at time: Int64) -> Bool {
         guard flush == nil, let begun = log.beginFlush() else { return false }
@@ -126,11 +128,6 @@ final class SimKeeper: StoreDisk {
 
     // MARK: Bases
 
-    /// Copies the keys of some slots, if the files have grown too large.
-    ///
-    /// - Returns: Whether there is more to copy.
-    func copyKeys(slotCount: Int) -> Bool {
-        if log.needsBase(for: store.keyspace.bytesUsed()) { _ = store.beginBase() }
-        return (0..<slotCount).allSatisfy { _ in store.copyNext(byteLimit: 1_000) }
-    }
+    /// Whether the files have grown too large.
+    var isBaseDue: Bool { log.needsBase(for: store.keyspace.bytesUsed()) }
 }

@@ -5,17 +5,13 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import NodeDriver
-import ShardReplication
 
 extension World {
     // MARK: Opening
 
-    func connectData(
-        _ link: LinkID, for purpose: SimDataLink.Purpose, to target: NodeID, from node: SimNode,
-        _ process: SimProcess
-    ) {
-        let end = SimDataLink.End(
-            node: node.index, life: node.life, purpose: purpose, link: link)
+    func connectData(_ link: DataLink, to target: NodeID, from node: SimNode, _ process: SimProcess)
+    {
+        let end = SimDataLink.End(node: node.index, life: node.life, link: link)
         let address = process.board.view.state.nodes[target]?.address
         let delay = drawLatency() + drawLatency() + drawRetransmissions()
         guard let other = address.flatMap({ index(of: $0) }), delay < SimStream.connectTimeout,
@@ -29,26 +25,37 @@ extension World {
     func acceptData(_ end: SimDataLink.End, at node: SimNode) {
         let asker = nodes[end.node]
         guard asker.life == end.life, let asking = asker.process,
-            asking.openedLink(for: end.purpose) == end.link
+            asking.driver.wants(end.link)
         else { return }
         guard let process = node.process,
             process.engine.identity.cluster == asking.engine.identity.cluster,
-            let accepted = process.accept(end.purpose, at: node.clock.now(at: time))
+            let accepted = process.driver.accept(end.link.kind, at: node.clock.now(at: time))
         else { return schedule(.dataRefused(end), at: time + drawLatency()) }
-        let listener = SimDataLink.End(
-            node: node.index, life: node.life, purpose: end.purpose, link: accepted)
+        let listener = SimDataLink.End(node: node.index, life: node.life, link: accepted)
         dataLinks.removeAll(where: \.isOver)
         dataLinks.append(SimDataLink(from: end, to: listener))
-        settleData(of: node)
-        if !asker.isPaused { settleData(of: asker) }
+        schedule(.dataWritable(end), at: time)
+    }
+
+    /// The open connection that a process knows by this name.
+    func connection(at end: SimDataLink.End) -> (link: SimDataLink, side: SimDataLink.Side)? {
+        for link in dataLinks {
+            let side: SimDataLink.Side = link[.opener] == end ? .opener : .listener
+            if link[side] == end, !link.way(to: side).isUnread { return (link, side) }
+        }
+        return nil
+    }
+
+    func noteWritable(_ end: SimDataLink.End) {
+        let node = nodes[end.node]
+        guard node.life == end.life, let process = node.process else { return }
+        process.driver.becameWritable(end.link, at: node.clock.now(at: time))
     }
 
     func refuseData(_ end: SimDataLink.End) {
         let node = nodes[end.node]
         guard node.life == end.life, let process = node.process else { return }
-        process.speaker(for: end.purpose)
-            .closed(end.link, "refused", at: node.clock.now(at: time))
-        settleData(of: node)
+        process.driver.closed(end.link, "refused", at: node.clock.now(at: time))
     }
 
     // MARK: Sending
@@ -75,18 +82,6 @@ extension World {
         link.update(to: side) { $0.isWakeScheduled = true }
         let arrival = way.inFlight.first?.arrival ?? way.lastArrival
         schedule(.data(link, to: side), at: max(time, arrival, earliest))
-    }
-
-    /// The process closes what it calls by this name.
-    func closeData(
-        _ id: LinkID, for purpose: SimDataLink.Purpose, by node: SimNode, farewell: [UInt8]
-    ) {
-        for link in dataLinks where link.purpose == purpose {
-            guard let side = link.side(of: node), link[side].link == id,
-                !link.way(to: side).isUnread
-            else { continue }
-            closeData(link, by: side, farewell: farewell)
-        }
     }
 
     /// The process closes its end. What it has sent still arrives.
@@ -133,6 +128,12 @@ extension World {
 
     // MARK: Receiving
 
+    func setReading(_ isReading: Bool, _ link: SimDataLink, at side: SimDataLink.Side) {
+        guard link.way(to: side).isHeld == isReading else { return }
+        link.update(to: side) { $0.isHeld = !isReading }
+        if isReading { wake(link, to: side) }
+    }
+
     /// Bytes are due at one side, or the end of the connection.
     func deliver(_ link: SimDataLink, to side: SimDataLink.Side) {
         link.update(to: side) { $0.isWakeScheduled = false }
@@ -149,23 +150,22 @@ extension World {
             return reset(link, for: side.other)
         }
         guard !link.way(to: side).isUnread else { return reset(link, for: side.other) }
+        guard !link.way(to: side).isHeld else { return }
+        let wasFull = link.way(to: side).byteCount >= plan.connectionRoom
         let bytes = link.update(to: side) { $0.take(until: time) }
         let now = node.clock.now(at: time)
+        if wasFull { schedule(.dataWritable(sender), at: time) }
         if !bytes.isEmpty {
-            process.speaker(for: end.purpose).receive(bytes, on: end.link, at: now)
+            process.driver.receive(bytes, on: end.link, at: now)
             for checker in checkers { checker.moved(node, in: self) }
         }
         let way = link.way(to: side)
         if way.isEnded, way.inFlight.isEmpty, way.lastArrival <= time {
             link.update(to: side) { $0.isUnread = true }
-            process.speaker(for: end.purpose).closed(end.link, "closed", at: now)
+            process.driver.closed(end.link, "closed", at: now)
         } else if way.isEnded || !way.inFlight.isEmpty {
             wake(link, to: side)
         }
-        settleData(of: node)
-        // There is room again.
-        let other = nodes[sender.node]
-        if other.life == sender.life, !other.isPaused { settleData(of: other) }
     }
 
     /// The writer learns that nobody reads.

@@ -6,7 +6,6 @@ import EmberCluster
 import KeyStorage
 import NodeDriver
 import ShardReplication
-import SlotMigration
 
 /// A task of the thread that writes the node's key files.
 enum KeyTask {
@@ -15,23 +14,32 @@ enum KeyTask {
     /// The device has what it was given.
     case flushed
     case tick
-    case copy
 }
 
-/// Tells the threads of clients which replies may leave, as `ReplyRelease` does in the runtime.
-final class SimRelease {
-    let effects: EffectProgress
-    /// The last one that the data thread has heard of.
-    var hold = EffectProgress.Hold()
+/// The thread of the key files, as the driver uses it.
+struct SimKeyDisk: KeyDiskPort {
+    let world: World
+    let node: SimNode
+    let process: SimProcess
 
-    init(_ effects: EffectProgress) { self.effects = effects }
+    var isFull: Bool { process.keeper?.isFull ?? false }
 
-    func follow(_ rule: ReplyRule) {
-        switch rule {
-        case .all: effects.release(through: EffectProgress.unlimited, after: hold)
-        case .through(let offset): effects.release(through: offset, after: hold)
-        case .reads(let offset): effects.releaseReads(abandoningAfter: offset, after: hold)
-        }
+    func commit() { world.keep(node, process) }
+
+    func requestFlush() {
+        process.awaitedFlush = process.replicator.store.offset
+        world.keep(node, process)
+        world.continueFlush(of: node, process)
+    }
+
+    func admitsRewrite(of byteCount: Int) -> Bool { true }
+
+    /// A base of few keys is whole before a flush ends. One of many takes seconds.
+    func requestRewriteStep() {
+        let pause = world.copyRandom.exponential(mean: process.rewritePauseMean)
+        world.schedule(
+            .dataWork(.task(.disk(.rewriteMayContinue)), node: node.index, life: node.life),
+            at: world.time + pause)
     }
 }
 
@@ -56,16 +64,6 @@ extension World {
         if !isDone, violation == nil { fail("L0", "no settings within 10 s: \(differences)") }
     }
 
-    /// Clients of a new primary are served before its data thread has heard of the duty.
-    func holdReplies(for duty: MemberDuty, _ process: SimProcess) -> EffectProgress.Hold? {
-        guard case .primary = duty.replication.role, duty.settings.durability == .sync else {
-            process.holding = nil
-            return nil
-        }
-        defer { process.holding = duty.replication }
-        return process.holding == duty.replication ? nil : process.board.effects.holdAll()
-    }
-
     // MARK: Disks
 
     /// The process has its keys after some time. Until then it stands for no shard.
@@ -74,7 +72,7 @@ extension World {
         process.engine.beginLoading()
         process.board.effects.load(true)
         let end = time + 100_000 + promiseRandom.exponential(mean: 50_000_000)
-        process.lastDataTask = end
+        process.dataThread.lastTask = end
         schedule(.keys(.loaded, node: node.index, life: node.life), at: end)
         schedule(.keys(.tick, node: node.index, life: node.life), at: end + Self.keyInterval)
         if keeper.flushing == .always {
@@ -91,38 +89,47 @@ extension World {
                 input(node) { engine, now in engine.endLoading(at: now) }
             case .flushed:
                 let offset = try keeper.endFlush()
-                let isAlways = keeper.flushing == .always
-                if isAlways { process.board.effects.flush(through: offset) }
-                guard isAlways || process.mover.awaitedOffset != nil else { return }
-                // The next flush is for the bytes that were written meanwhile.
-                settleData(of: node)
+                if keeper.flushing == .always {
+                    process.board.effects.flush(through: offset)
+                    hand(.task(.disk(.keptMore)), to: process, of: node)
+                    lookAtHeld(node)
+                    // The next flush is for the bytes that were written meanwhile.
+                    keep(node, process)
+                }
+                continueFlush(of: node, process)
             case .tick:
                 try keeper.write()
                 flushKeys(of: node, process)
-                schedule(.keys(.copy, node: node.index, life: node.life), at: time + 1_000)
+                if keeper.isBaseDue {
+                    process.rewritePauseMean = copyRandom.pick([1_000, 200_000_000, 200_000_000])
+                    hand(.task(.disk(.rewriteDue)), to: process, of: node)
+                }
                 schedule(
                     .keys(.tick, node: node.index, life: node.life), at: time + Self.keyInterval)
-            case .copy:
-                // A base of few keys is whole before a flush ends. One of many takes seconds.
-                let goesOn = keeper.copyKeys(slotCount: copyRandom.pick([20_000, 2_000, 2_000]))
-                try keeper.write()
-                guard goesOn else { return }
-                schedule(
-                    .keys(.copy, node: node.index, life: node.life),
-                    at: time + copyRandom.exponential(mean: 200_000_000))
             }
         }
     }
 
     /// Hands the effects of all executed commands to the kernel, before their replies leave.
     func keep(_ node: SimNode, _ process: SimProcess) {
-        guard let keeper = process.keeper else { return }
+        guard let keeper = process.keeper, node.process === process else { return }
         onDisk(of: node) { () throws(KeyLogError) in try keeper.write() }
         if keeper.flushing == .always { flushKeys(of: node, process) }
     }
 
+    /// Answers the data thread when the device has all that it has asked for.
+    func continueFlush(of node: SimNode, _ process: SimProcess) {
+        guard let offset = process.awaitedFlush, let keeper = process.keeper else { return }
+        if keeper.flushedOffset < offset {
+            flushKeys(of: node, process)
+            if keeper.isFlushing { return }
+        }
+        process.awaitedFlush = nil
+        hand(.task(.disk(.flushed(through: offset))), to: process, of: node)
+    }
+
     func flushKeys(of node: SimNode, _ process: SimProcess) {
-        guard process.keeper?.beginFlush(at: time) == true else { return }
+        guard node.process === process, process.keeper?.beginFlush(at: time) == true else { return }
         let latency = 100_000 + promiseRandom.exponential(mean: plan.diskLatencyMean)
         schedule(
             .keys(.flushed, node: node.index, life: node.life),

@@ -6,6 +6,7 @@ import ClusterEngine
 import ClusterService
 package import EmberCluster
 import Keyspace
+import NodeDriver
 import NodeStore
 import RaftConsensus
 import WireCodec
@@ -57,14 +58,17 @@ package final class World: @unchecked Sendable {
         case heldLook(node: Int, life: Int)
         /// The thread has been woken, because the topology has changed.
         case look(node: Int, life: Int)
-        /// The data of a node stands still.
-        case settled(StandstillID, StreamReport, node: Int, life: Int)
-        case dataTask(DataTask, node: Int, life: Int)
+        /// The data thread answers the control thread.
+        case dataReport(DataReport, node: Int, life: Int)
+        /// Nil: the next task of the data thread's queue.
+        case dataWork(DataWork?, node: Int, life: Int)
         case keys(KeyTask, node: Int, life: Int)
         /// A replica's connection has reached this node.
         case dataAccept(SimDataLink.End, node: Int)
         /// It could not be opened.
         case dataRefused(SimDataLink.End)
+        /// It is open, or takes more again.
+        case dataWritable(SimDataLink.End)
         case data(SimDataLink, to: SimDataLink.Side)
         /// The next turn of a node that has new inputs.
         case turnOf(node: Int, life: Int)
@@ -271,15 +275,16 @@ package final class World: @unchecked Sendable {
             lookAtHeld(nodes[index])
         case .look(let index, let life):
             if nodes[index].life == life { lookAgain(nodes[index]) }
-        case .settled(let id, let report, let index, let life):
-            guard nodes[index].life == life else { return }
-            input(nodes[index]) { engine, now in engine.settled(id, report, at: now) }
-        case .dataTask(let task, let index, let life):
-            if nodes[index].life == life { carryOut(task, at: nodes[index]) }
+        case .dataReport(let report, let index, let life):
+            guard nodes[index].life == life, let process = nodes[index].process else { return }
+            input(nodes[index]) { process.duties.receive(report, for: &$0, at: $1) }
+        case .dataWork(let work, let index, let life):
+            if nodes[index].life == life { carryOut(work, at: nodes[index]) }
         case .keys(let task, let index, let life):
             if nodes[index].life == life { carryOut(task, at: nodes[index]) }
         case .dataAccept(let end, let index): acceptData(end, at: nodes[index])
         case .dataRefused(let end): refuseData(end)
+        case .dataWritable(let end): noteWritable(end)
         case .data(let link, let side): deliver(link, to: side)
         case .turnOf(let index, let life):
             if nodes[index].life == life { takeTurn(of: nodes[index]) }
@@ -303,10 +308,10 @@ package final class World: @unchecked Sendable {
             .disk(let index, _), .call(_, _, let index, _, _), .request(_, let index),
             .stop(let index, _), .turnOf(let index, _), .released(let index, _, _),
             .heldLook(let index, _), .look(let index, _), .command(_, let index, _),
-            .flush(_, let index, _), .settled(_, _, let index, _),
-            .dataTask(_, let index, _), .dataAccept(_, let index), .keys(_, let index, _):
+            .flush(_, let index, _), .dataReport(_, let index, _),
+            .dataWork(_, let index, _), .dataAccept(_, let index), .keys(_, let index, _):
             nodes[index]
-        case .dataRefused(let end): nodes[end.node]
+        case .dataRefused(let end), .dataWritable(let end): nodes[end.node]
         case .data(let link, let side): nodes[link[side].node]
         case .link, .linkEnded, .reply, .turn, .wake, .start, .ambushed, .fault, .faultEnd: nil
         }

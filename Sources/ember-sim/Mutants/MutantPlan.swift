@@ -60,6 +60,8 @@ enum MutantPlan {
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
+        case .leaseBeforeRole, .pauseBeforeThreads, .handoverDropsReplies, .waitCountsSent:
+            ["failovers"]
         case .newLeaderForgetsLeases: ["stale-reads", "lease-drift"]
         case .repliesLeaveLate: ["lease-drift", "stale-reads"]
         }

@@ -17,7 +17,7 @@ struct TestNode {
     static func start(
         _ path: String, respPort: UInt16 = 7_001, busPort: Int = 0,
         settings: EngineSettings = EngineSettings(), protection: BusProtection? = nil,
-        data: (any DataSide)? = nil
+        data: any DataSide = EmptyDataSide()
     ) async throws -> TestNode {
         let runtime = try NodeRuntime.open(DataDirectory(path), log: quietLog)
         let address = try await runtime.start(

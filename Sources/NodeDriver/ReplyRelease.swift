@@ -1,12 +1,11 @@
 import ClusterService
-import NodeDriver
 
 /// Tells the I/O threads which replies may leave.
 ///
-/// Confined to the event loop of the replication.
+/// Confined to the data thread.
 final class ReplyRelease {
     private let effects: EffectProgress
-    /// The last one that the replication has heard of.
+    /// The last one that the data thread has heard of.
     var hold = EffectProgress.Hold()
 
     init(_ effects: EffectProgress) { self.effects = effects }
@@ -20,7 +19,7 @@ final class ReplyRelease {
     /// The shard stays here, or it is another node's now. Replies need the lease again.
     func endHandover() { effects.handOver(through: 0) }
 
-    func follow(_ rule: ReplyRule) {
+    func apply(_ rule: ReplyRule) {
         switch rule {
         case .all: effects.release(through: EffectProgress.unlimited, after: hold)
         case .through(let offset): effects.release(through: offset, after: hold)

@@ -1,0 +1,112 @@
+// The callers that wait for the data plane: the leader during a failover, clients after `WAIT`, and
+// operators who compare the stores of a shard.
+
+import ClusterEngine
+@_spi(Mutants) package import EmberCluster
+import Keyspace
+package import ShardReplication
+import WireCodec
+
+extension DataDriver {
+    func answerCallers(at now: Instant) {
+        reportPause(at: now)
+        if !waiters.isEmpty {
+            answerWaiters { $0.deadline <= now || $0.replicaCount <= replicaCount(at: $0.offset) }
+            timers.set(.wait, to: waiters.nextDeadline)
+        }
+        if !comparisons.isEmpty, let verification = replicator.verification, verification.isDone {
+            answerComparisons(with: verification)
+        }
+    }
+
+    // MARK: The leader
+
+    func pause(_ request: SettleRequest, as id: StandstillID, after count: Int, at now: Instant) {
+        guard count == resumeCount else { return }
+        guard member.settle(request, at: now) else { return ports.report(.paused(id, .empty)) }
+        pauses.append(id)
+        timers.set(.drain, to: now.advanced(by: replicator.settings.drainLimit))
+    }
+
+    /// Drops the leader's questions.
+    func resume(at now: Instant) {
+        resumeCount += 1
+        pauses = []
+        timers.cancel(.drain)
+        replies.endHandover()
+        replicator.goOn(at: now)
+    }
+
+    /// The leader asks again when an answer takes long, so all get the same one. It comes when all
+    /// replies have left, whether they wait for replicas or for the disk. Otherwise their
+    /// connections would be closed when this node is no primary any more. A full disk lets none
+    /// leave, and then another primary is the remedy.
+    private func reportPause(at now: Instant) {
+        guard !pauses.isEmpty, let report = member.settledReport else { return }
+        var awaitsReplies = replies.areWaiting && ports.disk?.isFull != true
+        if Mutant.handoverDropsReplies.isPlanted { awaitsReplies = false }
+        guard !awaitsReplies else {
+            replies.handOver(through: store.offset)
+            return timers.set(.step, to: now.advanced(by: .milliseconds(1)))
+        }
+        for id in pauses { ports.report(.paused(id, report)) }
+        pauses = []
+    }
+
+    // MARK: WAIT
+
+    /// Waits until so many replicas have the stream up to the offset.
+    ///
+    /// - Parameters:
+    ///   - id: Names the wait for ``cancelWait(_:)``.
+    ///   - answer: Gets the number of these replicas. It is smaller when the time is over, or this
+    ///     node is no primary any more.
+    package func wait(
+        _ id: UInt64, for count: Int, through offset: UInt64, until deadline: Instant,
+        at now: Instant, answer: @escaping (Int) -> Void
+    ) {
+        let known = replicaCount(at: offset)
+        guard known < count, deadline > now, mayWait else { return answer(known) }
+        waiters.add(
+            .init(id: id, offset: offset, replicaCount: count, deadline: deadline, answer: answer))
+        replicator.askReplicas()
+        step(at: now)
+    }
+
+    /// The client is gone.
+    package func cancelWait(_ id: UInt64) { answerWaiters { $0.id == id } }
+
+    private var mayWait: Bool {
+        if case .replica? = replicator.duty?.role { false } else { !isStopped }
+    }
+
+    /// Replicas that have everything up to this offset.
+    private func replicaCount(at offset: UInt64) -> Int {
+        if Mutant.waitCountsSent.isPlanted {
+            return replicator.replicas.count { $0.sent >= offset }
+        }
+        return replicator.replicas.count { $0.isComplete && $0.acknowledged >= offset }
+    }
+
+    func answerWaiters(where isDone: (ReplicaWaiters.Waiter) -> Bool) {
+        for waiter in waiters.take(where: isDone) { waiter.answer(replicaCount(at: waiter.offset)) }
+    }
+
+    // MARK: Comparing
+
+    /// Compares the store with those of the replicas. Callers share a comparison that is under way.
+    ///
+    /// - Parameter answer: Gets nil if this node is no primary, or stops.
+    package func compare(at now: Instant, answer: @escaping (Verification?) -> Void) {
+        guard case .primary? = replicator.duty?.role, !isStopped else { return answer(nil) }
+        comparisons.append(answer)
+        if comparisons.count == 1 { replicator.verify(at: now) }
+        step(at: now)
+    }
+
+    func answerComparisons(with verification: Verification?) {
+        let answers = comparisons
+        comparisons = []
+        for answer in answers { answer(verification) }
+    }
+}

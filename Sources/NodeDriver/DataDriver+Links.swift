@@ -1,0 +1,105 @@
+// The links of the data plane: their events, and the bytes that they get.
+
+package import EmberCluster
+import Keyspace
+import ShardReplication
+import SlotMigration
+
+extension DataDriver {
+    /// Chunks that a link gets in a row. The kernel may take everything at once, and other links
+    /// and tasks must have their turn.
+    private static var chunkLimit: Int { 4 }
+    /// The pause after these. It is long enough for an event loop to poll its sockets.
+    private static var yieldTime: Duration { .microseconds(100) }
+
+    // MARK: Events
+
+    /// Another node has opened a connection.
+    ///
+    /// - Returns: Its name; nil if it shall be closed. A replica may hear of its role before this
+    ///   node, and tries again.
+    package func accept(_ kind: DataLink.Kind, at now: Instant) -> DataLink? {
+        switch kind {
+        case .replication:
+            guard case .primary(isFollowed: true)? = replicator.duty?.role else { return nil }
+            return DataLink(kind, replicator.accept(at: now))
+        case .migration:
+            defer { step(at: now) }
+            return DataLink(kind, mover.accept(at: now))
+        }
+    }
+
+    /// Whether a link that the driver has asked for is still wanted.
+    package func wants(_ link: DataLink) -> Bool {
+        link.id == (link.kind == .replication ? replicator.primary?.id : mover.sender?.id)
+    }
+
+    package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
+        switch link.kind {
+        case .replication: replicator.receive(bytes, on: link.id, at: now)
+        case .migration: mover.receive(bytes, on: link.id, at: now)
+        }
+        step(at: now)
+    }
+
+    /// The connection has been opened, or takes more.
+    package func becameWritable(_ link: DataLink, at now: Instant) {
+        // This comes from a write to the link, and the writer checks again by itself.
+        if !isStepping { step(at: now) }
+    }
+
+    /// The connection is closed, or could not be opened.
+    package func closed(_ link: DataLink, _ reason: String, at now: Instant) {
+        switch link.kind {
+        case .replication:
+            replicator.closed(link.id, reason, at: now)
+            linksChanged(at: now)
+        case .migration: mover.closed(link.id, reason, at: now)
+        }
+        step(at: now)
+    }
+
+    // MARK: Writing
+
+    func writeToReplicas(at now: Instant) {
+        replicator.hasWaitingWrites = areReplicasAwaited
+        for id in replicator.replicas.map(\.id) { write(to: DataLink(.replication, id), at: now) }
+    }
+
+    /// A replica reads nothing while its disk takes nothing.
+    func writeToPrimary(at now: Instant) {
+        guard let link = replicator.primary.map({ DataLink(.replication, $0.id) }) else { return }
+        ports.setReading(replicator.isPaused || !store.isCongested, on: link)
+        replicator.diskHasMore(at: now)
+        write(to: link, at: now)
+    }
+
+    func writeToMigrations(at now: Instant) {
+        if let id = mover.sender?.id { write(to: DataLink(.migration, id), at: now) }
+        for id in mover.receivers.map(\.id) { write(to: DataLink(.migration, id), at: now) }
+    }
+
+    func sendHeartbeats() {
+        for id in replicator.replicas.map(\.id) where ports.isWritable(DataLink(.replication, id)) {
+            var heartbeat: [UInt8] = []
+            replicator.writeSign(id, into: &heartbeat)
+            if !heartbeat.isEmpty { ports.send(heartbeat, on: DataLink(.replication, id)) }
+        }
+    }
+
+    /// Writes as much as the connection takes.
+    private func write(to link: DataLink, at now: Instant) {
+        for _ in 0..<Self.chunkLimit {
+            guard ports.isWritable(link) else { return }
+            chunk.removeAll(keepingCapacity: true)
+            switch link.kind {
+            case .replication:
+                replicator.write(link.id, into: &chunk, limit: chunkByteCount, at: now)
+            case .migration: mover.write(link.id, into: &chunk, limit: chunkByteCount, at: now)
+            }
+            guard !chunk.isEmpty else { return }
+            ports.send(chunk, on: link)
+        }
+        timers.set(.step, to: now.advanced(by: Self.yieldTime))
+    }
+}

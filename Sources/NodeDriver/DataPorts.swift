@@ -1,0 +1,89 @@
+package import EmberCluster
+package import ShardReplication
+
+/// A connection that carries keys between two nodes.
+package struct DataLink: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable {
+        /// From a replica to its primary.
+        case replication
+        /// From the source of slots to their target.
+        case migration
+    }
+
+    package let kind: Kind
+    /// Each kind has numbers of its own.
+    package let id: LinkID
+
+    package init(_ kind: Kind, _ id: LinkID) {
+        self.kind = kind
+        self.id = id
+    }
+}
+
+/// The environment of a ``DataDriver``: links, a disk, a timer and the control thread.
+///
+/// The runtime implements it with sockets and threads, the simulator with virtual ones. A port may
+/// report an event of a link before it returns.
+package protocol DataPorts: AnyObject {
+    /// Opens a connection. The outcome is ``DataDriver/becameWritable(_:at:)`` or
+    /// ``DataDriver/closed(_:_:at:)``.
+    func connect(_ link: DataLink, to node: NodeID)
+    /// Whether the connection is open and takes more.
+    func isWritable(_ link: DataLink) -> Bool
+    func send(_ bytes: [UInt8], on link: DataLink)
+    /// While a link is not read, its bytes wait in both kernels, and then at the peer.
+    func setReading(_ isReading: Bool, on link: DataLink)
+    /// Sends these last bytes if the connection takes them at once, and closes it.
+    func close(_ link: DataLink, farewell: [UInt8])
+
+    /// Nil when the keys are in memory only.
+    var disk: (any KeyDiskPort)? { get }
+
+    /// Calls ``DataDriver/timerFired(at:)`` at the instant or soon after, instead of the time that
+    /// was set before.
+    func setTimer(to deadline: Instant)
+    /// The time of day in Unix milliseconds.
+    var wallMilliseconds: Int64 { get }
+
+    /// Hands a change to the log, and answers with ``DataTask/proposalEnded(_:isDecided:)``.
+    func propose(_ command: ClusterCommand)
+    /// From now on commands for exactly these slots wait, and are not redirected.
+    func claim(_ slots: SlotSet)
+    func report(_ report: DataReport)
+    func note(_ event: DataEvent)
+}
+
+/// An event for operators, metrics and checkers. The driver does not depend on its handling.
+package enum DataEvent: Sendable {
+    /// The role has changed, or the links were checked.
+    case statusChanged
+    case replicationEnded(EndedLink)
+    /// A migration from this node is interrupted, and goes on by itself.
+    case migrationInterrupted(LinkEnd)
+    /// An input has had all its consequences.
+    case stepped
+}
+
+/// The key files of a node, as the data thread uses them.
+package protocol KeyDiskPort {
+    /// Whether the disk takes no more records.
+    var isFull: Bool { get }
+    /// Hands the journal to the kernel.
+    func commit()
+    /// Answers with ``KeyDiskEvent/flushed(through:)``.
+    func requestFlush()
+    /// Whether a rewrite of so many bytes may begin now. If not, it is due again later.
+    func admitsRewrite(of byteCount: Int) -> Bool
+    /// Answers with ``KeyDiskEvent/rewriteMayContinue``.
+    func requestRewriteStep()
+}
+
+package enum KeyDiskEvent: Sendable {
+    /// ``StoreDisk/kept`` has grown.
+    case keptMore
+    /// The device has the stream up to the offset; nil if it takes no more.
+    case flushed(through: UInt64?)
+    /// The files have grown too large.
+    case rewriteDue
+    case rewriteMayContinue
+}

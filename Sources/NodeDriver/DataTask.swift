@@ -1,0 +1,42 @@
+// The messages between the control thread and the data thread of a node. Each side takes them in
+// the order in which the other has sent them.
+
+package import ClusterEngine
+package import ClusterService
+package import EmberCluster
+package import SlotMigration
+package import WireCodec
+
+/// An input of the ``DataDriver`` that another thread has sent.
+package enum DataTask: Sendable {
+    /// The log gives the node this role. Replies wait from the hold on, if there is one.
+    case follow(MemberDuty, EffectProgress.Hold? = nil)
+    /// The log asks for these moves of slots; nil on a node that is no primary.
+    case migrate(MigrationDuty?)
+    /// No I/O thread executes commands in slots that the log has paused up to this revision.
+    case slotsQuiesced(through: Revision)
+    /// The leader compares the members of the shard. The data stops, and is reported.
+    ///
+    /// - resumeCount: Number of ``resume`` tasks that were sent before the leader asked. A later
+    ///   one may overtake this task, and makes it void.
+    case pause(SettleRequest, StandstillID, resumeCount: Int)
+    /// The data goes on.
+    case resume
+    case query(PrimaryQuestion, of: SlotSet, for: InquiryOrigin)
+    /// - isDecided: The log has accepted or refused the change, and an earlier task has brought the
+    ///   result. False if nobody knows.
+    case proposalEnded(ClusterCommand, isDecided: Bool)
+    /// Asks for a report when all earlier tasks are done.
+    case barrier(Int)
+    /// The stream has effects that a link waits for.
+    case effectsAppended
+    case disk(KeyDiskEvent)
+}
+
+/// An answer of the ``DataDriver`` to the control thread.
+package enum DataReport: Sendable {
+    /// The data has stopped, and goes so far.
+    case paused(StandstillID, StreamReport)
+    case answer(PrimaryAnswer, for: InquiryOrigin)
+    case barrier(Int)
+}

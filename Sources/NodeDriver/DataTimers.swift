@@ -1,0 +1,50 @@
+import EmberCluster
+
+/// The deadlines of a ``DataDriver``. They share the one timer of its ports.
+struct DataTimers {
+    enum Name: Int, CaseIterable {
+        /// The heartbeats of the replication links.
+        case tick
+        /// A lost link may be opened again.
+        case retry
+        /// A replica without a link may have to leave the in-sync set.
+        case absence
+        case migrationTick
+        /// The next batch of effects is due.
+        case batch
+        /// The last bytes of a dead primary have had time to arrive.
+        case drain
+        /// A client has waited long enough for replicas.
+        case wait
+        /// Something is left to do that no event would bring about.
+        case step
+    }
+
+    private var deadlines = Name.allCases.map { _ in Instant.distantFuture }
+    /// The instant that the port's timer is set to.
+    private var armed = Instant.distantFuture
+
+    func isSet(_ name: Name) -> Bool { deadlines[name.rawValue] != .distantFuture }
+
+    /// Keeps an earlier deadline.
+    mutating func set(_ name: Name, to deadline: Instant) {
+        deadlines[name.rawValue] = min(deadlines[name.rawValue], deadline)
+    }
+
+    mutating func cancel(_ name: Name) { deadlines[name.rawValue] = .distantFuture }
+
+    /// The port's timer has fired. Returns the timers that are due, and cancels them.
+    mutating func takeDue(at now: Instant) -> [Name] {
+        armed = .distantFuture
+        let due = Name.allCases.filter { deadlines[$0.rawValue] <= now }
+        for name in due { cancel(name) }
+        return due
+    }
+
+    /// The instant to set the port's timer to; nil if it fires early enough.
+    mutating func arm() -> Instant? {
+        guard let next = deadlines.min(), next < armed else { return nil }
+        armed = next
+        return next
+    }
+}

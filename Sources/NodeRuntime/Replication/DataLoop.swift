@@ -1,0 +1,166 @@
+import ClusterService
+import EmberCluster
+import HostSystem
+import Keyspace
+import Logging
+import NIOCore
+import NodeDriver
+import ShardReplication
+import SlotMigration
+import WireCodec
+
+/// The data thread: the ports of a ``DataDriver``, made of sockets and an event loop.
+///
+/// Confined to `loop`: every method runs there.
+final class DataLoop<Partitions: PartitionAccess & Sendable> {
+    /// The receivers of what the data thread publishes. They may be called on any thread.
+    struct Outputs {
+        let control: DataControl
+        let claim: (SlotSet) -> Void
+        let status: (ReplicationStatus?) -> Void
+        let migrations: (MigrationFigures) -> Void
+        /// Puts a task into the queue of this thread.
+        let enqueue: @Sendable (DataTask) -> Void
+    }
+
+    /// Set by `init`, which has to pass `self`.
+    private(set) var driver: DataDriver<Partitions, GuardedBacklog>!
+    let disk: (any KeyDiskPort)?
+    private let loop: any EventLoop
+    private let outputs: Outputs
+    private let log: Logger
+    private var connections: [DataLink: DataConnection] = [:]
+    private var timer: NIOScheduledCallback?
+    private var migrations = MigrationFigures()
+
+    /// - Parameter keeper: Nil when the keys are in memory only.
+    init(
+        _ replicator: Replicator<Partitions, GuardedBacklog>, effects: EffectProgress,
+        keeper: (any StoreKeeper)?, on loop: any EventLoop, outputs: Outputs, log: Logger
+    ) {
+        disk = keeper.map { KeyDisk(keeper: $0, enqueue: outputs.enqueue) }
+        self.loop = loop
+        self.outputs = outputs
+        self.log = log
+        driver = DataDriver(replicator, effects: effects, ports: self)
+    }
+
+    func stop() {
+        driver.stop(at: NodeClock.now())
+        timer?.cancel()
+        for connection in connections.values { connection.close() }
+        connections = [:]
+    }
+
+    func accept(_ stream: InboundDataStream) {
+        let kind: DataLink.Kind = stream.kind == .migration ? .migration : .replication
+        guard let link = driver.accept(kind, at: NodeClock.now()) else {
+            return closeSocket(stream.socket)
+        }
+        connections[link] = DataConnection.accept(stream, as: link, for: self, on: loop)
+        // The connection may have been writable before it was known here.
+        received(stream.begun, on: link)
+    }
+
+    private func open(_ link: DataLink, _ stream: OutboundDataStream?) {
+        guard driver.wants(link) else { return }
+        guard let stream else { return closed(link, "the node's address is not known") }
+        precondition(connections[link] == nil, "\(link) has a connection")
+        connections[link] = DataConnection.open(stream, as: link, for: self, on: loop)
+    }
+}
+
+extension DataLoop: DataConnectionOwner {
+    func received(_ bytes: [UInt8], on link: DataLink) {
+        driver.receive(bytes, on: link, at: NodeClock.now())
+    }
+
+    func becameWritable(_ link: DataLink) { driver.becameWritable(link, at: NodeClock.now()) }
+
+    func closed(_ link: DataLink, _ reason: String) {
+        connections[link] = nil
+        driver.closed(link, reason, at: NodeClock.now())
+    }
+}
+
+extension DataLoop: NIOScheduledCallbackHandler {
+    func handleScheduledCallback(eventLoop: some EventLoop) {
+        timer = nil
+        driver.timerFired(at: NodeClock.now())
+    }
+}
+
+extension DataLoop: DataPorts {
+    func connect(_ link: DataLink, to node: NodeID) {
+        let bound = NIOLoopBound(self, eventLoop: loop)
+        outputs.control.plan(node, link.kind == .migration ? .migration : .replication) { stream in
+            bound.eventLoop.execute { bound.value.open(link, stream) }
+        }
+    }
+
+    func isWritable(_ link: DataLink) -> Bool { connections[link]?.isWritable ?? false }
+
+    func send(_ bytes: [UInt8], on link: DataLink) { connections[link]?.send(bytes) }
+
+    func setReading(_ isReading: Bool, on link: DataLink) {
+        connections[link]?.isReading = isReading
+    }
+
+    func close(_ link: DataLink, farewell: [UInt8]) {
+        guard let connection = connections.removeValue(forKey: link) else { return }
+        if !farewell.isEmpty, connection.isWritable { connection.send(farewell) }
+        connection.close()
+    }
+
+    func setTimer(to deadline: Instant) {
+        timer?.cancel()
+        let delay = max(0, NodeClock.now().duration(to: deadline).wholeNanoseconds)
+        // This fails only when the loop has ended.
+        timer = try? loop.assumeIsolated().scheduleCallback(in: .nanoseconds(delay), handler: self)
+    }
+
+    var wallMilliseconds: Int64 { NodeClock.wallMilliseconds() }
+
+    func propose(_ command: ClusterCommand) {
+        outputs.control.propose(command) { [enqueue = outputs.enqueue] isDecided in
+            enqueue(.proposalEnded(command, isDecided: isDecided))
+        }
+    }
+
+    func claim(_ slots: SlotSet) { outputs.claim(slots) }
+
+    func report(_ report: DataReport) { outputs.control.report(report) }
+
+    func note(_ event: DataEvent) {
+        switch event {
+        case .statusChanged: outputs.status(driver.replicator.status(at: NodeClock.now()))
+        case .replicationEnded(let link):
+            log.notice(
+                "replication link ended",
+                metadata: ["peer": "\(link.node?.short ?? "unknown")", "reason": "\(link.end)"])
+        case .migrationInterrupted(let reason):
+            log.notice(
+                "a migration has been interrupted, and goes on by itself",
+                metadata: ["reason": "\(reason)"])
+        case .stepped:
+            let mover = driver.mover
+            let metrics = MigrationFigures(mover.totals, backlogByteCount: mover.backlogByteCount)
+            if metrics != migrations { outputs.migrations(metrics) }
+            migrations = metrics
+        }
+    }
+}
+
+/// The thread of the key files, as the driver uses it.
+private struct KeyDisk: KeyDiskPort {
+    let keeper: any StoreKeeper
+    let enqueue: @Sendable (DataTask) -> Void
+
+    var isFull: Bool { keeper.isFull }
+    func commit() { keeper.commit() }
+    func requestFlush() { keeper.flushSoon { [enqueue] in enqueue(.disk(.flushed(through: $0))) } }
+    func admitsRewrite(of byteCount: Int) -> Bool { keeper.admitsBase(of: byteCount) }
+    func requestRewriteStep() {
+        keeper.whenReady { [enqueue] in enqueue(.disk(.rewriteMayContinue)) }
+    }
+}

@@ -1,0 +1,56 @@
+import DataPath
+import EmberCluster
+import NodeDriver
+import ShardReplication
+import WireCodec
+
+/// D13: the rules between the threads of a node, and the data plane's own invariants.
+///
+/// - A command is admitted only when the data thread knows that it is the primary, and has
+///   not stopped the data for a failover.
+/// - A primary reports its data only when its replies have left.
+/// - `WAIT` counts only replicas that have had the write.
+final class DataDriverChecker: Checker {
+    private var steps = 0
+    /// The furthest offset of each history that a whole copy has had, by the number of the node.
+    private var reached: [ShardReplication.History: [Int: UInt64]] = [:]
+
+    func dataStepped(_ node: SimNode, in world: World) {
+        guard let driver = node.process?.driver else { return }
+        noteOffset(of: node)
+        steps += 1
+        if steps % world.plan.invariantInterval == 0 { driver.checkInvariants() }
+    }
+
+    private func noteOffset(of node: SimNode) {
+        guard let replicator = node.process?.replicator, replicator.primary != nil,
+            let place = replicator.store.place
+        else { return }
+        reached[place.history, default: [:]][node.index] = place.offset
+    }
+
+    func admitted(by node: SimNode, in world: World) {
+        guard world.plan.replicaCount > 0, let process = node.process else { return }
+        if process.replicator.duty?.isPrimary != true {
+            world.fail("D13", "n\(node.index) admits a command before its data has the role")
+        }
+        if process.replicator.isPaused {
+            world.fail("D13", "n\(node.index) admits a command while its data is stopped")
+        }
+    }
+
+    func reported(_ report: StreamReport, by node: SimNode, in world: World) {
+        guard let process = node.process, report != .empty, !process.held.isEmpty,
+            process.keeper?.isFull != true
+        else { return }
+        world.fail("D13", "n\(node.index) reports its data while replies wait")
+    }
+
+    func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {
+        guard let history = node.process?.replicator.store.lineage?.current else { return }
+        let known = reached[history]?.values.count { $0 >= offset } ?? 0
+        guard count > known else { return }
+        world.fail(
+            "D13", "WAIT at n\(node.index) counts \(count) replicas, and \(known) have had it")
+    }
+}

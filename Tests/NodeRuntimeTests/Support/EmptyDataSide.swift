@@ -1,0 +1,49 @@
+import ClusterEngine
+import EmberCluster
+import NodeDriver
+import Synchronization
+import WireCodec
+
+@testable import NodeRuntime
+
+/// A data side without keys. It remembers its duties.
+final class EmptyDataSide: DataSide {
+    private struct State {
+        var control: DataControl?
+        var duties: [MemberDuty] = []
+        /// Barriers that it has not passed; nil while it passes them at once.
+        var barriers: [Int]?
+    }
+
+    private let state: Mutex<State>
+
+    /// - Parameter isReady: If false, it passes no barrier before ``becomeReady()``.
+    init(isReady: Bool = true) { state = Mutex(State(barriers: isReady ? nil : [])) }
+
+    var duties: [MemberDuty] { state.withLock { $0.duties } }
+
+    func becomeReady() {
+        for number in state.withLock({ $0.barriers.take() }) ?? [] { send(.barrier(number)) }
+    }
+
+    func start(as node: NodeID, boot: Boot, control: DataControl) {
+        state.withLock { $0.control = control }
+    }
+
+    func send(_ task: DataTask) {
+        state.withLock { state in
+            switch task {
+            case .follow(let duty, _): state.duties.append(duty)
+            case .pause(_, let id, _): state.control?.report(.paused(id, .empty))
+            case .barrier(let number) where state.barriers != nil: state.barriers?.append(number)
+            case .barrier(let number): state.control?.report(.barrier(number))
+            default: break
+            }
+        }
+    }
+
+    func whenLoaded(_ answer: @escaping @Sendable () -> Void) { answer() }
+    func accept(_ stream: InboundDataStream) { closeSocket(stream.socket) }
+    var writingSince: Instant? { nil }
+    var foundKeys: FoundKeys? { FoundKeys() }
+}
