@@ -64,13 +64,16 @@ public struct ShardDocument: Codable, Hashable, Sendable {
     /// Of the primary, as the node that answers observes it.
     public var health: String
     public var replica_ids: [String]
+    /// The replicas that the log lists as in sync.
+    public var in_sync_replica_ids: [String]
     public var slot_count: Int
     public var slots: [SlotRangeDocument]
     public var revision: UInt64
 
     public init(
         id: String, epoch: UInt64, config_epoch: UInt64, primary_id: String, health: String,
-        replica_ids: [String], slot_count: Int, slots: [SlotRangeDocument], revision: UInt64
+        replica_ids: [String], in_sync_replica_ids: [String], slot_count: Int,
+        slots: [SlotRangeDocument], revision: UInt64
     ) {
         self.id = id
         self.epoch = epoch
@@ -78,6 +81,7 @@ public struct ShardDocument: Codable, Hashable, Sendable {
         self.primary_id = primary_id
         self.health = health
         self.replica_ids = replica_ids
+        self.in_sync_replica_ids = in_sync_replica_ids
         self.slot_count = slot_count
         self.slots = slots
         self.revision = revision

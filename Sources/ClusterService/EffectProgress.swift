@@ -23,6 +23,7 @@ package final class EffectProgress: Sendable {
     private let safe = Atomic<UInt64>(unlimited)
     private let abandoned = Atomic<UInt64>(unlimited)
     private let handedOver = Atomic<UInt64>(0)
+    private let limit = Atomic<UInt64>(unlimited)
     private let waiting = Atomic<Int>(0)
     private let hold = Mutex(Hold())
     private let flushed = Atomic<UInt64>(unlimited)
@@ -69,6 +70,17 @@ package final class EffectProgress: Sendable {
     package func write(through offset: UInt64) {
         written.value.store(offset, ordering: .releasing)
     }
+
+    // MARK: Back pressure
+
+    /// Whether writes have to wait, because links have too much to send.
+    package var isThrottled: Bool {
+        let limit = limit.load(ordering: .relaxed)
+        return limit != Self.unlimited && writtenOffset >= limit
+    }
+
+    /// Writes wait while ``writtenOffset`` has reached this offset.
+    package func limitWrites(to offset: UInt64) { limit.store(offset, ordering: .relaxed) }
 
     // MARK: Releasing
 

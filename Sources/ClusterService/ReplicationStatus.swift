@@ -3,7 +3,7 @@ package import EmberCluster
 /// The replication of a node's shard at one moment, as the node sees it.
 package struct ReplicationStatus: Hashable, Sendable {
     package enum Link: String, Hashable, Sendable, CaseIterable {
-        /// The connection is being opened, or waits for its next attempt.
+        /// The connection is being opened, or the replica has not caught up on it yet.
         case connecting
         /// The replica takes a copy, and shows no keys.
         case synchronizing

@@ -39,6 +39,10 @@ package struct ServingGate {
     package private(set) var mayRead = false
     /// Whether this node may serve the slots it owns.
     package private(set) var mayServe = false
+    /// Whether writes wait, because links have too much to send. They are not refused.
+    package private(set) var isThrottled = false
+    /// Whether every command for these slots is executed at once.
+    package private(set) var isClear = false
     /// Number of request and reply bytes in the batch at which the thread looks again. A command
     /// that may have taken long sets it to 0.
     package var nextLook = 0
@@ -89,6 +93,8 @@ package struct ServingGate {
         readsWhenDown = board.allowsReadsWhenDown
         mayRead = holdsLease && !isHeldBack
         mayServe = mayRead && !refusesWrites
+        isThrottled = mayServe && board.effects.isThrottled
+        isClear = mayServe && !isThrottled
         nextLook = progress &+ Self.lookInterval
     }
 

@@ -21,10 +21,12 @@ extension DataDriver {
 
     // MARK: The leader
 
-    func pause(_ request: SettleRequest, as id: StandstillID, after count: Int, at now: Instant) {
-        guard count == resumeCount else { return }
-        guard member.settle(request, at: now) else { return ports.report(.paused(id, .empty)) }
-        pauses.append(id)
+    func pause(_ pause: PauseRequest, at now: Instant) {
+        guard pause.resumeCount == resumeCount else { return }
+        guard member.settle(pause.request, at: now) else {
+            return ports.report(.paused(pause.id, .empty))
+        }
+        pauses.append(pause)
         timers.set(.drain, to: now.advanced(by: replicator.settings.drainLimit))
     }
 
@@ -42,15 +44,25 @@ extension DataDriver {
     /// connections would be closed when this node is no primary any more. A full disk lets none
     /// leave, and then another primary is the remedy.
     private func reportPause(at now: Instant) {
-        guard !pauses.isEmpty, let report = member.settledReport else { return }
+        guard let last = pauses.last, var report = member.settledReport else { return }
         var awaitsReplies = replies.areWaiting && ports.disk?.isFull != true
         if Mutant.handoverDropsReplies.isPlanted { awaitsReplies = false }
         guard !awaitsReplies else {
             replies.handOver(through: store.offset)
             return timers.set(.step, to: now.advanced(by: .milliseconds(1)))
         }
-        for id in pauses { ports.report(.paused(id, report)) }
+        report.freshness = last.slots.flatMap { freshness(of: $0, at: now) }
+        for pause in pauses { ports.report(.paused(pause.id, report)) }
         pauses = []
+    }
+
+    private func freshness(of slots: SlotSet, at now: Instant) -> Freshness? {
+        guard replicator.duty?.isPrimary == false, let current = replicator.current else {
+            return nil
+        }
+        return Freshness(
+            ageMilliseconds: UInt64(max(0, current.duration(to: now).wholeMilliseconds)),
+            generationDigest: Freshness.digest(of: slots, generation: store.keyspace.generation))
     }
 
     // MARK: WAIT

@@ -1,5 +1,6 @@
 // The links of the data plane: their events, and the bytes that they get.
 
+import ClusterService
 package import EmberCluster
 import Keyspace
 import ShardReplication
@@ -36,7 +37,9 @@ extension DataDriver {
 
     package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
         switch link.kind {
-        case .replication: replicator.receive(bytes, on: link.id, at: now)
+        case .replication:
+            replicator.receive(bytes, on: link.id, at: now)
+            admitReplicas(at: now)
         case .migration: mover.receive(bytes, on: link.id, at: now)
         }
         step(at: now)
@@ -79,6 +82,24 @@ extension DataDriver {
         for id in mover.receivers.map(\.id) { write(to: DataLink(.migration, id), at: now) }
     }
 
+    /// Has clients wait while links have too much to send. The sources of arriving slots are
+    /// writers, too.
+    func limitWriters(at now: Instant) {
+        var readers = member.readers
+        if let sender = mover.sender, !sender.isComplete {
+            readers.append(.init(sent: sender.sent))
+        }
+        let end = store.offset
+        let limits = flow.limits(for: readers, end: end, delayLimit: member.delayLimit, at: now)
+        for id in mover.receivers.map(\.id) {
+            ports.setReading(end < limits.writeLimit, on: DataLink(.migration, id))
+        }
+        guard limits != flowLimits else { return }
+        flowLimits = limits
+        store.log.withBacklog { $0.retainedFrom = limits.retainedFrom }
+        replies.effects.limitWrites(to: limits.writeLimit)
+    }
+
     func sendHeartbeats() {
         for id in replicator.replicas.map(\.id) where ports.isWritable(DataLink(.replication, id)) {
             var heartbeat: [UInt8] = []
@@ -102,4 +123,9 @@ extension DataDriver {
         }
         timers.set(.step, to: now.advanced(by: Self.yieldTime))
     }
+}
+
+extension SlotSender {
+    /// Whether it has sent the end of its slots. It may read nothing until the log has decided.
+    fileprivate var isComplete: Bool { if case .complete = phase { true } else { false } }
 }

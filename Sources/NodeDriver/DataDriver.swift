@@ -34,10 +34,12 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var chunk: [UInt8] = []
     var waiters = ReplicaWaiters()
     var comparisons: [(Verification?) -> Void] = []
-    /// The leader waits for reports under these names.
-    var pauses: [StandstillID] = []
+    /// The leader waits for reports on these.
+    var pauses: [PauseRequest] = []
     var resumeCount = 0
     var flush = FlushProgress()
+    var flow: FlowControl
+    var flowLimits = FlowControl.Limits()
 
     /// When effects were sent last, and not as a batch.
     private var sentAt = Instant.zero
@@ -62,6 +64,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         self.replies = replies
         self.chunkByteCount = chunkByteCount
         self.ports = ports
+        flow = FlowControl(backlogByteLimit: replicator.store.log.withBacklog { $0.byteLimit })
         member = ShardMember(replicator) { replies.apply($0) }
         mover = SlotMover(replicator.store, node: replicator.node)
     }
@@ -77,7 +80,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             if duty?.since != mover.duty?.since { flush.restart() }
             mover.follow(duty, at: now)
         case .slotsQuiesced(let revision): mover.calmed(through: revision, at: now)
-        case .pause(let request, let id, let count): pause(request, as: id, after: count, at: now)
+        case .pause(let request): pause(request, at: now)
         case .resume: resume(at: now)
         case .query(let question, let slots, let origin):
             return ports.report(.answer(mover.answer(to: question, about: slots), for: origin))
@@ -108,6 +111,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func stop(at now: Instant) {
         step(at: now)
         isStopped = true
+        replies.effects.limitWrites(to: .max)
         if ports.disk != nil { store.noteStop() }
         answerWaiters { _ in true }
         answerComparisons(with: nil)
@@ -153,6 +157,12 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
+    /// A replica that has caught up joins the in-sync set without a tick. The first update makes
+    /// replies wait for it, and the second finds what it must have.
+    func admitReplicas(at now: Instant) {
+        for _ in 0..<2 where member.hasUnlistedReplicas { updateInSync(at: now) }
+    }
+
     /// Whether somebody waits for acknowledgements. Replicas should send them at once then.
     var areReplicasAwaited: Bool {
         !waiters.isEmpty || member.awaitsReplicas || mover.awaitedOffset != nil
@@ -185,6 +195,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         timers.set(.batch, to: now.advanced(by: Self.batchInterval))
         isStepping = true
         writeToReplicas(at: now)
+        limitWriters(at: now)
         let hadEffects = carryOutEffects()
         isStepping = false
         if hadEffects || isStepDue { step(at: now) }
@@ -211,6 +222,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             secureArrivals(at: now)
             writeToMigrations(at: now)
             writeToReplicas(at: now)
+            limitWriters(at: now)
             // The primary may count on what it hears next.
             ports.disk?.commit()
             writeToPrimary(at: now)

@@ -16,10 +16,7 @@ package enum DataTask: Sendable {
     /// No I/O thread executes commands in slots that the log has paused up to this revision.
     case slotsQuiesced(through: Revision)
     /// The leader compares the members of the shard. The data stops, and is reported.
-    ///
-    /// - resumeCount: Number of ``resume`` tasks that were sent before the leader asked. A later
-    ///   one may overtake this task, and makes it void.
-    case pause(SettleRequest, StandstillID, resumeCount: Int)
+    case pause(PauseRequest)
     /// The data goes on.
     case resume
     case query(PrimaryQuestion, of: SlotSet, for: InquiryOrigin)
@@ -31,6 +28,25 @@ package enum DataTask: Sendable {
     /// The stream has effects that a link waits for.
     case effectsAppended
     case disk(KeyDiskEvent)
+}
+
+package struct PauseRequest: Sendable {
+    let request: SettleRequest
+    package let id: StandstillID
+    /// Number of ``DataTask/resume`` tasks that were sent before the leader asked. A later one may
+    /// overtake this request, and makes it void.
+    let resumeCount: Int
+    /// The slots of the shard; nil if the leader may not be able to read a ``Freshness``.
+    let slots: SlotSet?
+
+    package init(
+        _ request: SettleRequest, as id: StandstillID, resumeCount: Int = 0, slots: SlotSet? = nil
+    ) {
+        self.request = request
+        self.id = id
+        self.resumeCount = resumeCount
+        self.slots = slots
+    }
 }
 
 /// An answer of the ``DataDriver`` to the control thread.

@@ -89,7 +89,10 @@ package struct NodeDuties: Sendable {
     package func pause(
         _ request: SettleRequest, as id: StandstillID, through doors: some DutyDoors
     ) {
-        let task = DataTask.pause(request, id, resumeCount: resumeCount)
+        let state = doors.board.view.state
+        let slots = state.featureLevel >= .third ? state.slots.slots(of: request.shard) : nil
+        let task = DataTask.pause(
+            PauseRequest(request, as: id, resumeCount: resumeCount, slots: slots))
         if Mutant.pauseBeforeThreads.isPlanted { return doors.send(task) }
         doors.send(afterThreadsPolled: task)
     }

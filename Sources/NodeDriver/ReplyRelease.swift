@@ -4,7 +4,7 @@ import ClusterService
 ///
 /// Confined to the data thread.
 final class ReplyRelease {
-    private let effects: EffectProgress
+    let effects: EffectProgress
     /// The last one that the data thread has heard of.
     var hold = EffectProgress.Hold()
 

@@ -97,6 +97,29 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// Whether a replica has a whole copy, and the log does not list it as in sync.
+    var hasUnlistedReplicas: Bool {
+        replicator.replicas.contains { link in
+            link.isComplete && !inSync.committed.contains { $0 == link.member }
+        }
+    }
+
+    // MARK: Back pressure
+
+    /// The links that read the stream for replicas.
+    var readers: [FlowControl.Reader] {
+        replicator.replicas.compactMap { link in
+            link.member.map {
+                FlowControl.Reader(
+                    sent: link.sent, isCopying: link.phase != .following,
+                    isAwaited: awaitsReplicas && inSync.awaited.contains($0))
+            }
+        }
+    }
+
+    /// Writers do not go on waiting for a replica that has left the in-sync set for its lag.
+    var delayLimit: Duration { min(FlowControl.delayLimit, inSync.settings.lagLimit) }
+
     // MARK: Replies
 
     /// Whether replies wait for replicas. These should then acknowledge at once.

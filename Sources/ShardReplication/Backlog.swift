@@ -38,7 +38,7 @@ package struct BacklogSlice: Sendable {
 /// The part of the stream that is still in memory.
 ///
 /// Invariants: `start <= end`; the pieces follow each other from `start` to `end`; without the
-/// first one they hold less than `byteLimit`, unless there is only one.
+/// first one they hold less than `byteLimit`, unless there is only one or it is retained.
 package struct Backlog: Sendable {
     /// Small enough that an idle node has little memory, and large enough that blocks change
     /// seldom.
@@ -68,6 +68,8 @@ package struct Backlog: Sendable {
     package var isKept = true {
         didSet { if !isKept { (pieces, used, spare) = ([], 0, nil) } }
     }
+    /// Bytes from this offset on are kept beyond the limit, because a link has yet to send them.
+    package var retainedFrom = UInt64.max
     /// On its way to the disk; nil when nobody keeps the store there.
     package var journal: StoreJournal?
 
@@ -76,7 +78,7 @@ package struct Backlog: Sendable {
     /// Offset of the first byte that is still there.
     package var start: UInt64 { pieces.first?.start ?? end }
 
-    /// Memory of all blocks. At most the limit, a block, and the largest unit of effects.
+    /// Memory of all blocks. At most the limit, a block, and one unit of each writing thread.
     package var byteCount: Int {
         pieces.reduce(spare?.bytes.count ?? 0) { $0 + $1.block.bytes.count }
     }
@@ -148,7 +150,9 @@ package struct Backlog: Sendable {
     }
 
     private mutating func dropOldest() {
-        while pieces.count > 1, end - pieces[1].start >= UInt64(byteLimit) {
+        while pieces.count > 1, end - pieces[1].start >= UInt64(byteLimit),
+            pieces[1].start <= retainedFrom
+        {
             var block = pieces.removeFirst().block
             if spare == nil, block.bytes.count == Self.blockByteCount,
                 isKnownUniquelyReferenced(&block)

@@ -39,8 +39,8 @@ package struct InSyncSettings: Hashable, Sendable {
     /// and the leader must ask it if the primary restarts meanwhile. In `sync` writes wait for it,
     /// so it gets the time that a new link takes.
     package var absenceLimit: Duration
-    /// A replica joins when its lag has been below `joinLagLimit` for so long. The pause keeps a
-    /// replica at the limit from coming and going with each report.
+    /// A replica joins when its lag is below `joinLagLimit`. One that has just left must stay below
+    /// it for so long, so that a replica at the limit does not come and go with each report.
     package var joinDelay: Duration
     package var joinLagLimit = Duration.milliseconds(500)
 
@@ -89,6 +89,8 @@ package struct InSyncWatch: Sendable {
     private var candidates: [Candidate] = []
     /// Since when members of the committed set have had no link.
     private var absent: [InSyncMember: Instant] = [:]
+    /// When members were last found unfit. Entries older than ``flapWindow`` are removed.
+    private var departures: [InSyncMember: Instant] = [:]
     /// Everybody who is in the set, or may be without this node's knowledge. Clients hear of no
     /// write that one of them lacks.
     package private(set) var awaited: [InSyncMember] = []
@@ -97,6 +99,9 @@ package struct InSyncWatch: Sendable {
 
     /// A member that is not heard for so long leaves the set while a migration waits for it.
     private static let moveLimit = Duration.seconds(2)
+
+    /// A process that comes back to the set within this time flaps.
+    private static let flapWindow = Duration.seconds(10)
 
     /// The longest pause between two requests that are refused. Each is an entry of the log.
     private static let pauseMax = Duration.seconds(10)
@@ -186,6 +191,8 @@ package struct InSyncWatch: Sendable {
                 && (!isMoving || replica.silence <= Self.moveLimit + allowance)
         }
         target = (staying + joining).sorted()
+        departures = departures.filter { $0.value.duration(to: now) < Self.flapWindow }
+        for member in committed where !staying.contains(member) { departures[member] = now }
     }
 
     /// Replicas have acknowledged more.
@@ -234,9 +241,8 @@ package struct InSyncWatch: Sendable {
                 ?? Candidate(member: replica.member, since: now)
             // Until the last look, replies may have left without waiting for it.
             if candidate.isAwaited, candidate.needed == nil { candidate.needed = end }
-            if candidate.since.duration(to: now) >= settings.joinDelay {
-                candidate.isAwaited = true
-            }
+            let delay = departures[replica.member] == nil ? .zero : settings.joinDelay
+            if candidate.since.duration(to: now) >= delay { candidate.isAwaited = true }
             return candidate
         }
     }
@@ -258,19 +264,15 @@ package struct InSyncWatch: Sendable {
 extension Replicator {
     /// Nil for a member without a link, or without a whole copy.
     package func acknowledged(by member: InSyncMember) -> UInt64? {
-        replicas.first { link in
-            link.isComplete && link.replica?.node == member.node
-                && link.replica?.boot == member.boot
-        }?.acknowledged
+        replicas.first { $0.isComplete && $0.member == member }?.acknowledged
     }
 
     /// The progress of all replicas. It decides which of them are in sync.
     package func progress(at now: Instant) -> [ReplicaProgress] {
         replicas.compactMap { link in
-            link.replica.map {
+            link.member.map {
                 ReplicaProgress(
-                    member: InSyncMember(node: $0.node, boot: $0.boot),
-                    isComplete: link.isComplete, acknowledged: link.acknowledged,
+                    member: $0, isComplete: link.isComplete, acknowledged: link.acknowledged,
                     lag: clock.lag(of: link.acknowledged, at: now),
                     silence: link.heard.duration(to: now), endWhenHeard: link.endWhenHeard)
             }

@@ -62,6 +62,9 @@ package struct PrimaryLink: Identifiable, Sendable {
         heard = now
     }
 
+    /// The replica's process; nil until it has said who it is.
+    package var member: InSyncMember? { replica.map { InSyncMember(node: $0.node, boot: $0.boot) } }
+
     // MARK: What the replica says
 
     /// - Throws: The link has ended.
@@ -127,7 +130,7 @@ package struct PrimaryLink: Identifiable, Sendable {
                 (sent, acknowledged, isComplete) = (place.offset, place.offset, true)
                 if Mutant.backlogSentAgain.isPlanted { sent = start }
                 if Mutant.effectsSkipped.isPlanted { sent = end }
-                phase = .following
+                (phase, isAsking) = (.following, true)
                 return insert(.proceed(lineage), at: sent)
             }
         }
@@ -235,7 +238,7 @@ package struct PrimaryLink: Identifiable, Sendable {
             // A slot that was empty when it was read may have had keys before that. So the copy is
             // whole at the offset of the last read, and not earlier.
             insert(.complete, at: copied)
-            phase = .following
+            (phase, isAsking) = (.following, true)
             return
         }
         var part: [UInt8] = []

@@ -19,6 +19,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     package private(set) var primaryOffset: UInt64 = 0
     /// When the store had everything up to the end of the primary's stream; nil: not yet.
     package private(set) var current: Instant?
+    /// An end of the primary's stream that the store has not reached, and when it was heard.
+    private var goal: (end: UInt64, heard: Instant)?
     /// Bytes of effects that the store had and the primary's history does not have.
     package private(set) var givenUp: UInt64 = 0
     package private(set) var copiedBytes = 0
@@ -73,6 +75,7 @@ package struct ReplicaLink: Identifiable, Sendable {
             try receive(message, into: store, at: now)
         }) {}
         self.input = input
+        checkGoal(store)
         if phase != .asking {
             progress.note(store.offset, isComplete: phase == .following, needs: store.journaled)
         }
@@ -130,8 +133,15 @@ package struct ReplicaLink: Identifiable, Sendable {
         _ end: UInt64, _ store: ReplicatedStore<Partitions, Log>, at now: Instant
     ) {
         primaryOffset = max(primaryOffset, end)
-        guard phase == .following, store.offset >= end else { return }
-        current = now
+        checkGoal(store)
+        // Under load the stream is always a little further when this is heard.
+        if goal == nil { goal = (end, now) }
+        checkGoal(store)
+    }
+
+    private mutating func checkGoal<Partitions, Log>(_ store: ReplicatedStore<Partitions, Log>) {
+        guard phase == .following, let goal, store.offset >= goal.end else { return }
+        (current, self.goal) = (goal.heard, nil)
         store.noteCaughtUp()
     }
 

@@ -203,6 +203,10 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if primary?.id == id {
+                // This process was stopped, and old heartbeats would make its data seem new.
+                if let heard = primary?.heard, heard.duration(to: now) > settings.silenceLimit {
+                    throw .silent(settings.silenceLimit)
+                }
                 let givenUp = primary?.givenUp ?? 0
                 defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
                 try primary?.receive(bytes, into: store, at: now)

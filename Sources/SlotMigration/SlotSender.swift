@@ -52,7 +52,7 @@ package struct SlotSender: Identifiable, Sendable {
     private(set) var slotByteCount = 0
     private var filter = EffectFilter(for: SlotSet())
     /// Effects up to here are sent.
-    private var sent: UInt64 = 0
+    package private(set) var sent: UInt64 = 0
     private var part: Part?
     private var allowance: CopyAllowance
     private(set) var rate: CopyRate

@@ -15,6 +15,19 @@ package struct SettleRequest: Hashable, Sendable {
     }
 }
 
+/// How new the data of a replica is, by its own knowledge. From the third feature level on.
+package struct Freshness: Hashable, Sendable {
+    /// Since the replica has had everything that its primary had.
+    package let ageMilliseconds: UInt64
+    /// Of the shard's slots, with the generations that their keys have in the replica's store.
+    package let generationDigest: UInt64
+
+    package init(ageMilliseconds: UInt64, generationDigest: UInt64) {
+        self.ageMilliseconds = ageMilliseconds
+        self.generationDigest = generationDigest
+    }
+}
+
 /// How far the data of a member goes. It stands still from then on: a primary executes nothing for
 /// clients, and a replica takes nothing from its primary.
 package struct StreamReport: Hashable, Sendable {
@@ -29,19 +42,22 @@ package struct StreamReport: Hashable, Sendable {
     /// Of recovered data: the last process of the member whose acknowledged effects are all there.
     /// ``Boot/none``: some may be missing.
     package let keptBoot: Boot
+    /// Nil for a primary, and for a replica that has never caught up.
+    package var freshness: Freshness?
 
     /// A member without any data.
     package static let empty = StreamReport(position: nil, isComplete: false)
 
     package init(
         position: StreamPosition?, isComplete: Bool, primaryOffset: UInt64 = 0,
-        isRecovered: Bool = false, keptBoot: Boot = .none
+        isRecovered: Bool = false, keptBoot: Boot = .none, freshness: Freshness? = nil
     ) {
         self.position = position
         self.isComplete = isComplete
         self.primaryOffset = primaryOffset
         self.isRecovered = isRecovered
         self.keptBoot = keptBoot
+        self.freshness = freshness
     }
 }
 
@@ -61,7 +77,8 @@ package struct SettledMember: Hashable, Sendable {
 
 // SettleRequest  shard, varint primary since, optional varint target
 // StreamReport   optional position, bool is complete, varint primary offset, bool is
-//                recovered, 8 bytes kept boot; these only if there is one
+//                recovered; then, if they say something, 8 bytes kept boot, and behind it varint
+//                age and 8 bytes digest
 // SettledMember  request, place, report; nothing may follow
 
 extension SettleRequest: WireCodable {
@@ -84,7 +101,10 @@ extension StreamReport: WireCodable {
         writer.bool(isComplete)
         writer.varint(primaryOffset)
         writer.bool(isRecovered)
-        if keptBoot != .none { writer.uint64(keptBoot.rawValue) }
+        if keptBoot != .none || freshness != nil { writer.uint64(keptBoot.rawValue) }
+        guard let freshness else { return }
+        writer.varint(freshness.ageMilliseconds)
+        writer.uint64(freshness.generationDigest)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -94,12 +114,18 @@ extension StreamReport: WireCodable {
         let isRecovered = try reader.bool("is recovered")
         let isLast = reader.remaining == 0
         let keptBoot = isLast ? .none : Boot(rawValue: try reader.uint64("kept boot"))
-        if !isLast, keptBoot == .none {
+        var freshness: Freshness?
+        if reader.remaining > 0 {
+            freshness = Freshness(
+                ageMilliseconds: try reader.counter("age"),
+                generationDigest: try reader.uint64("generation digest"))
+        }
+        if !isLast, keptBoot == .none, freshness == nil {
             throw reader.error("kept boot", .malformed("an empty one is not written"))
         }
         self.init(
             position: position, isComplete: isComplete, primaryOffset: primaryOffset,
-            isRecovered: isRecovered, keptBoot: keptBoot)
+            isRecovered: isRecovered, keptBoot: keptBoot, freshness: freshness)
     }
 }
 

@@ -40,6 +40,49 @@ extension RealProcesses {
             }
         }
 
+        @Test(arguments: ["async", "sync"])
+        func `a burst waits for the replicas, and costs them no new copy`(
+            durability: String
+        ) async throws {
+            try await withShard(options: ["--replication-backlog-mb", "2"]) { nodes in
+                let door = nodes[0].door
+                let change = #"{"durability":"\#(durability)"}"#
+                #expect(try await door.send("PATCH", "/v1/cluster/config", change).status == 200)
+                let shard = try await Cluster.shard(of: door.id, seenFrom: door)
+                let before = try await door.get("/v1/shards/\(shard)/replication").json
+                let burst = "redis-benchmark -p \(door.port) -t set -d 1000000 -n 200 -c 1 -P 100"
+                let output = try await run(burst.split(separator: " ").map(String.init)).text
+                #expect(output.contains("200 requests completed"), "\(output)")
+                #expect(try await door.redis("WAIT", "2", "30000") == "2")
+                let after = try await door.get("/v1/shards/\(shard)/replication").json
+                #expect(after["full_syncs"].int == before["full_syncs"].int)
+                let listed = try await door.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
+                #expect(listed.list.count == 2)
+            }
+        }
+
+        @Test func `a replica whose link is up takes over at once`() async throws {
+            try await withShard { nodes in
+                let (voter, rule) = (try await nodes[2].door.id, #"{"promotion_rule":"must_not"}"#)
+                #expect(
+                    try await nodes[0].door.send("PATCH", "/v1/nodes/\(voter)", rule).status == 200)
+                #expect(try await nodes[0].door.redis("SET", "a", "1") == "OK")
+                #expect(try await nodes[0].door.redis("WAIT", "2", "30000") == "2")
+                for (primary, replica) in [(0, 1), (1, 0), (0, 1)] {
+                    try await eventually(
+                        "the link of node \(replica) is up",
+                        holds: {
+                            try await nodes[replica].door.redis("INFO", "replication")
+                                .contains("master_link_status:up")
+                        })
+                    try await nodes[primary].kill()
+                    try await waitForPrimary(among: [nodes[replica]])
+                    #expect(try await nodes[replica].door.redis("GET", "a") == "1")
+                    try await nodes[primary].start()
+                }
+            }
+        }
+
         @Test func `shards whose members are all killed go on with all keys`() async throws {
             try await withReplicas { nodes in
                 let doors = nodes.map(\.door)

@@ -102,7 +102,7 @@ import WireCodec
         store.send("SET", "a", "1")
         store.progress.noteWaiting(1)
         let request = SettleRequest(shard: ShardID(high: 1, middle: 2, low: 3), primarySince: 1)
-        store.replication.send(.pause(request, StandstillID(rawValue: 1), resumeCount: 0))
+        store.replication.send(.pause(PauseRequest(request, as: StandstillID(rawValue: 1))))
         try await Self.wait("replies need no lease") { store.progress.handedOverOffset > 0 }
         #expect(reports.withLock { $0.isEmpty })
         store.progress.noteWaiting(-1)

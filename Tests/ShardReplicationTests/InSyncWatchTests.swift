@@ -23,9 +23,9 @@ import Testing
 
     @Test func `a new member has what clients know of before the log is asked to add it`() {
         var watch = InSyncWatch(.sync)
-        watch.update([progress(Self.first, 90, lag: 10)], end: 100, at: time(0))
+        watch.update([progress(Self.first, 90, lag: 600)], end: 100, at: time(0))
         #expect((watch.released, watch.awaited) == (100, []))
-        // It has been close for long enough, so writes wait for it from now on.
+        // It is close, so writes wait for it from now on.
         watch.update([progress(Self.first, 95, lag: 10)], end: 110, at: time(300))
         #expect((watch.awaited, watch.takeRequest()) == ([Self.first], nil))
         // Clients may know of everything up to here.
@@ -47,6 +47,24 @@ import Testing
         watch.answered(isDecided: true)
         watch.update([], end: 130, at: time(590))
         #expect((watch.released, watch.takeRequest()) == (130, nil))
+    }
+
+    @Test func `only a process that has just left waits before it joins`() {
+        let restarted = InSyncMember(node: Self.first.node, boot: 2)
+        for (member, moment, expected) in [
+            (Self.first, 200, 500), (restarted, 200, 200), (Self.first, 11_000, 11_000),
+        ] {
+            var watch = InSyncWatch(.sync)
+            watch.apply([Self.first])
+            watch.update([progress(Self.first, 50, silence: 1_001)], end: 50, at: time(0))
+            watch.apply([])
+            watch.update([], end: 50, at: time(moment - 100))
+            let joined = stride(from: moment, to: moment + 1_000, by: 100).first { moment in
+                watch.update([progress(member, 50)], end: 50, at: time(moment))
+                return watch.awaited == [member]
+            }
+            #expect(joined == expected)
+        }
     }
 
     @Test func `writes wait for a silent member until the log has removed it`() {
@@ -123,8 +141,8 @@ import Testing
         var watch = InSyncWatch(.sync)
         watch.apply([Self.first])
         let restarted = InSyncMember(node: Self.first.node, boot: 2)
-        watch.update([progress(restarted, 50)], end: 50, at: time(0))
-        watch.update([progress(restarted, 50)], end: 50, at: time(200))
+        watch.update([progress(restarted, 50, lag: 600)], end: 60, at: time(0))
+        watch.update([progress(restarted, 50, lag: 800)], end: 60, at: time(200))
         #expect((watch.released, watch.takeRequest()) == (0, []))
     }
 

@@ -64,7 +64,10 @@ extension Draw {
             report: StreamReport(
                 position: optional { StreamPosition(history: $0.counter(), offset: $0.counter()) },
                 isComplete: bool(), primaryOffset: counter(), isRecovered: bool(),
-                keptBoot: bool() ? process().boot : .none))
+                keptBoot: bool() ? process().boot : .none,
+                freshness: optional {
+                    Freshness(ageMilliseconds: $0.counter(), generationDigest: $0.counter())
+                }))
     }
 
     package mutating func nodeStanding() -> NodeStanding {

@@ -54,6 +54,7 @@ extension ClusterEngine {
         view.isSyncOrdered = state.settings.durability == .sync
         view.nodes = state.nodes
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
+        if duties.failovers.isDeciding(shard.id, since: shard.primarySince) { view.state = state }
         view.streamEnd = streamEnds[shard.id].flatMap {
             $0.history == shard.primarySince ? $0 : nil
         }

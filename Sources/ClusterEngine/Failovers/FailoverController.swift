@@ -55,6 +55,8 @@ struct FailoverController: Sendable {
         var streamEnd: StreamPosition?
         /// When this node learned that the primary's process has ended.
         var endedAt: Instant?
+        /// The applied log, while an attempt is under way.
+        var state: ClusterState?
     }
 
     private struct Return {
@@ -346,7 +348,11 @@ struct FailoverController: Sendable {
                 isSyncOrdered: view.isSyncOrdered,
                 isRequested: attempt.cause == .requested, hasHandedOver: fence == .released,
                 fork: view.fork, nodes: view.nodes, leastOffset: view.leastOffset,
-                lastHeard: view.streamEnd ?? view.lastHeard, streamEnd: view.streamEnd))
+                lastHeard: view.streamEnd ?? view.lastHeard, streamEnd: view.streamEnd,
+                catchUp: view.state.flatMap {
+                    let silence = (view.trail?.last ?? attempt.since).duration(to: now)
+                    return CatchUpRule(for: shard.id, in: $0, silence: silence)
+                }))
         if !plan.awaited.isEmpty, waiting[shard.id] == nil {
             waiting[shard.id] = (shard.primarySince, now)
         }

@@ -3,10 +3,11 @@ import WireCodec
 
 /// The choice of the next primary of a shard (DESIGN D6): a pure function of the members' reports.
 ///
-/// A successor must be in the in-sync set that the log lists, and have whole data of the last
-/// primary's history. Of these the one with the most data wins; among equals the one that its
-/// operator prefers, then one in the zone of the last primary. After a restart of everything there
-/// may be none. Then all nodes of the set are waited for, and the one with the most data wins.
+/// A successor must be in the in-sync set that the log lists, or meet the ``CatchUpRule``, and have
+/// whole data of the last primary's history. Of these the one with the most data wins; among equals
+/// the one that its operator prefers, then one in the zone of the last primary. After a restart of
+/// everything there may be none. Then all nodes of the set are waited for, and the one with the
+/// most data wins.
 ///
 /// A member that has come back with the data of its disk may lack what others have. It is chosen at
 /// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
@@ -47,6 +48,8 @@ struct FailoverPlan: Equatable, Sendable {
         var lastHeard: StreamPosition?
         /// The end of the primary's data when it died, if its witness has told it.
         var streamEnd: StreamPosition?
+        /// Nil if only listed members may take over.
+        var catchUp: CatchUpRule?
     }
 
     /// Best first.
@@ -161,7 +164,10 @@ private struct Judged {
             return .otherHistory
         }
         guard position.offset >= situation.leastOffset else { return .lagging }
-        guard situation.shard.isInSync(anyOf: [node]) else { return .notInSync }
+        let hasCaughtUp =
+            position.history == situation.shard.primarySince
+            && situation.catchUp?.admits(answer.report) == true
+        guard situation.shard.isInSync(anyOf: [node]) || hasCaughtUp else { return .notInSync }
         return situation.forbids(node) ? .forbidden : .fit
     }
 

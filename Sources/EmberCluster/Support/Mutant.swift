@@ -127,6 +127,9 @@ public enum Mutant: String, CaseIterable, Sendable {
     case pauseBeforeThreads = "D13-pause-before-threads"
     case handoverDropsReplies = "D13-handover-drops-replies"
     case waitCountsSent = "D13-wait-counts-sent"
+    case writersNeverWait = "D13-writers-never-wait"
+    case unsentEffectsDropped = "D13-unsent-effects-dropped"
+    case unlistedLacksMigration = "D6-unlisted-lacks-migration"
 
     /// Whether this run is to have this bug.
     @inlinable

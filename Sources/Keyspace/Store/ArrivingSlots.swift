@@ -127,6 +127,11 @@ extension EmbeddedKeyspace {
     /// Whether keys of the slot are coming from another shard, and are not whole yet.
     package func isArriving(_ slot: HashSlot) -> Bool { at(slot) { $0.isArriving(slot) } }
 
+    /// The generation that the stored keys of the slot are of; 0 if they are of none.
+    package func generation(of slot: HashSlot) -> Revision {
+        at(slot) { $0.keeping.records[$0.layout.place(of: slot)].generation ?? 0 }
+    }
+
     /// Drops the keys that are still arriving.
     package func cancelArrival(in slots: SlotSet) {
         for slot in slots.slots { at(slot) { $0.cancelArrival(in: slot) } }

@@ -38,7 +38,8 @@ extension Replicator {
             switch primary?.phase {
             case nil, .asking: .connecting
             case .copying: .synchronizing
-            case .following: .connected
+            // Scripts take "connected" for a replica that could take over.
+            case .following: primary?.current == nil ? .connecting : .connected
             }
         let offset = max(primary?.primaryOffset ?? 0, store.offset)
         return .init(

@@ -95,8 +95,8 @@ extension RESPConnection {
             return shared.pointee.reply.error(
                 "CROSSSLOT Keys in request don't hash to the same slot")
         }
-        // This is `gate.admits(slot)`, which the compiler does not inline here.
-        guard shared.pointee.gate.mayServe, shared.pointee.gate.routing.isOwnedHere(slot) else {
+        // The usual case of `gate.admits(slot)`, which the compiler does not inline here.
+        guard shared.pointee.gate.isClear, shared.pointee.gate.routing.isOwnedHere(slot) else {
             return executeElsewhere(id, frame, slot)
         }
         executeInKeyspace(id, frame, slot)
@@ -112,7 +112,7 @@ extension RESPConnection {
         if shared.pointee.gate.isPaused(slot) { return postpone() }
         // Only writes are refused while the disk is full.
         if shared.pointee.gate.admits(slot, isWrite: id.isWrite) {
-            return executeInKeyspace(id, frame, slot)
+            return mustThrottle(id) ? throttle() : executeInKeyspace(id, frame, slot)
         }
         let isCopy = readsCopies && !id.isWrite && shared.pointee.gate.mayReadCopy(of: slot)
         if shared.pointee.gate.mustWait, !isCopy { return postpone() }
@@ -148,6 +148,7 @@ extension RESPConnection {
     private func executeOther(_ id: CommandID, _ frame: CommandFrame) {
         let shared = lane.state
         if mustWaitForSlots(id, frame) { return postpone() }
+        if mustThrottle(id) { return throttle() }
         if id.isExecutedByKeyspace {
             let isAdmitted = shared.pointee.gate.admitsAnySlot(isWrite: id.isWrite)
             guard

@@ -6,6 +6,7 @@ import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem
+import Keyspace
 import Logging
 import NIOCore
 import RESPCodec
@@ -220,6 +221,21 @@ final class RESPConnection: ChannelInboundHandler {
         state.pointee.phase = .yielding
         state.pointee.isPostponed = true
         lane.resumeWhenServing(self)
+    }
+
+    /// Whether the command writes while the links of this node have too much to send.
+    func mustThrottle(_ id: CommandID) -> Bool {
+        guard lane.state.pointee.gate.isThrottled else { return false }
+        return id.server == .exec
+            ? state.pointee.session?.transaction?.hasWrites == true : id.isWrite
+    }
+
+    /// Has the present request, and those behind it, wait until the links have sent more.
+    @inline(never)
+    func throttle() {
+        state.pointee.phase = .yielding
+        state.pointee.isPostponed = true
+        lane.resumeWhenUnthrottled(self)
     }
 
     /// The rest of the input waits until other connections have had their turn.

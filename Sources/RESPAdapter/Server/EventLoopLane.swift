@@ -31,7 +31,10 @@ final class EventLoopLane: @unchecked Sendable {
         /// Connections whose requests wait until this node has a lease or knows who has it, or
         /// until slots have changed hands.
         fileprivate var waiting: [RESPConnection] = []
-        /// The routing when the first of them began to wait for slots. Nil if one waits for a
+        /// Connections whose writes wait until the links have sent more, in the order in which they
+        /// go on.
+        fileprivate var throttled: [RESPConnection] = []
+        /// The routing when the first waiting one began to wait for slots. Nil if one waits for a
         /// lease.
         fileprivate var routingOfWait: RoutingSnapshot?
 
@@ -210,6 +213,27 @@ final class EventLoopLane: @unchecked Sendable {
             let connections = self.state.pointee.waiting
             self.state.pointee.waiting = []
             for connection in connections { connection.takeTurn() }
+        }
+    }
+
+    func resumeWhenUnthrottled(_ connection: RESPConnection) {
+        state.pointee.throttled.append(connection)
+        if state.pointee.throttled.count == 1 { pollThrottle() }
+    }
+
+    /// A connection that uses the room up goes to the end of the list, so that all get their turn.
+    private func pollThrottle() {
+        eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
+            // They stay in the list meanwhile, so that no second timer is set.
+            var count = 0
+            for connection in self.state.pointee.throttled {
+                self.state.pointee.refresh(self.server, at: 0)
+                guard !self.state.pointee.gate.isThrottled else { break }
+                connection.takeTurn()
+                count += 1
+            }
+            self.state.pointee.throttled.removeFirst(count)
+            if !self.state.pointee.throttled.isEmpty { self.pollThrottle() }
         }
     }
 

@@ -37,6 +37,7 @@ extension RESPConnection {
     @inline(never)
     func executeInTransaction(_ id: CommandID, _ frame: CommandFrame) {
         if mustWaitForSlots(id, frame) { return postpone() }
+        if id.server == .exec, mustThrottle(id) { return throttle() }
         let shared = lane.state
         switch id.server {
         case .multi, .exec, .discard, .watch, .quit, .reset:

@@ -32,7 +32,7 @@ package protocol Checker: AnyObject {
     /// An input of the data thread and its effects are dealt with.
     func dataStepped(_ node: SimNode, in world: World)
     /// The gate has let a data command through to the store.
-    func admitted(by node: SimNode, in world: World)
+    func admitted(isWrite: Bool, by node: SimNode, in world: World)
     /// `WAIT` answers that so many replicas have the stream up to the offset.
     func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World)
     /// A data command was executed for a client at this moment.
@@ -78,7 +78,7 @@ extension Checker {
     package func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {}
     package func stepped(_ node: SimNode, in world: World) {}
     package func dataStepped(_ node: SimNode, in world: World) {}
-    package func admitted(by node: SimNode, in world: World) {}
+    package func admitted(isWrite: Bool, by node: SimNode, in world: World) {}
     package func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {}
     package func served(_ slot: HashSlot, by node: SimNode, in world: World) {}
     package func executed(

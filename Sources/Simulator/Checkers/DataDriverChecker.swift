@@ -9,15 +9,19 @@ import WireCodec
 /// - A command is admitted only when the data thread knows that it is the primary, and has
 ///   not stopped the data for a failover.
 /// - A primary reports its data only when its replies have left.
+/// - Writers wait for a replica that replies wait for, and never outrun it.
 /// - `WAIT` counts only replicas that have had the write.
 final class DataDriverChecker: Checker {
     private var steps = 0
+    /// The linked replicas after the last step, by the number of their primary.
+    private var members: [Int: [InSyncMember]] = [:]
     /// The furthest offset of each history that a whole copy has had, by the number of the node.
     private var reached: [ShardReplication.History: [Int: UInt64]] = [:]
 
     func dataStepped(_ node: SimNode, in world: World) {
         guard let driver = node.process?.driver else { return }
         noteOffset(of: node)
+        members[node.index] = driver.replicator.replicas.compactMap(\.member)
         steps += 1
         if steps % world.plan.invariantInterval == 0 { driver.checkInvariants() }
     }
@@ -29,7 +33,7 @@ final class DataDriverChecker: Checker {
         reached[place.history, default: [:]][node.index] = place.offset
     }
 
-    func admitted(by node: SimNode, in world: World) {
+    func admitted(isWrite: Bool, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0, let process = node.process else { return }
         if process.replicator.duty?.isPrimary != true {
             world.fail("D13", "n\(node.index) admits a command before its data has the role")
@@ -37,6 +41,27 @@ final class DataDriverChecker: Checker {
         if process.replicator.isPaused {
             world.fail("D13", "n\(node.index) admits a command while its data is stopped")
         }
+        // A long command has passed the gate earlier.
+        guard isWrite, process.gate.lookedAt == node.clock.now(at: world.time) else { return }
+        let end = process.replicator.store.offset
+        for link in process.replicator.replicas where isAwaited(link.member, by: process) {
+            guard end - link.sent > world.plan.backlogByteLimit else { continue }
+            world.fail("D13", "n\(node.index) admits a write with \(end - link.sent) bytes unsent")
+        }
+    }
+
+    func unlinked(_ node: SimNode, in world: World) {
+        guard let process = node.process, let last = process.replicator.ended.last,
+            case .outrun(_, duringCopy: false) = last.end,
+            let member = members[node.index]?.first(where: { $0.node == last.node }),
+            isAwaited(member, by: process)
+        else { return }
+        world.fail("D13", "the writers of n\(node.index) have outrun a replica in sync")
+    }
+
+    private func isAwaited(_ member: InSyncMember?, by process: SimProcess) -> Bool {
+        process.member.awaitsReplicas
+            && process.member.inSync.awaited.contains { $0 == member }
     }
 
     func reported(_ report: StreamReport, by node: SimNode, in world: World) {

@@ -46,7 +46,14 @@ final class KeptWriteChecker: Checker {
         switch command {
         case .setInSync(let shard, _, let members): inSync[shard] = members.map(\.node)
         case .failOver(let failover):
-            guards[Origin(shard: failover.shard, since: index.rawValue)] = inSync[failover.shard]
+            var members = inSync[failover.shard]
+            // In `async` a replica that has caught up counts as in sync before it is listed.
+            if !world.hasPromises, members?.contains(failover.successor.id) == false,
+                failover.account.candidates.first?.verdict == .fit
+            {
+                members?.append(failover.successor.id)
+            }
+            guards[Origin(shard: failover.shard, since: index.rawValue)] = members
             inSync[failover.shard] = failover.inSync.map(\.node)
         case .admitProcess(let process, _):
             guard let shard = state.nodes[process.id]?.shard else { return }

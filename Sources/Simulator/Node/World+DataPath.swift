@@ -54,6 +54,13 @@ private func text(_ words: [[UInt8]]) -> String {
     return text.split(whereSeparator: \.isNewline).joined(separator: " ")
 }
 
+private func isWrite(_ words: [[UInt8]]) -> Bool {
+    var reply = ReplyWriter(capacity: 64)
+    return withCommandFrame(words) {
+        CommandTable.standard.resolve($0, into: &reply)?.isWrite == true
+    }
+}
+
 /// A reply that the thread has composed and not sent yet.
 struct WrittenReply {
     let request: DataRequest
@@ -89,9 +96,10 @@ extension World {
         schedule(.command(request, node: node.index, life: node.life), at: time + duration)
     }
 
-    /// For a lease, or for a slot that changes hands.
+    /// For a lease, for a slot that changes hands, or for links that have too much to send.
     private func mustWait(_ request: DataRequest, _ gate: ServingGate) -> Bool {
         gate.mustWait && !request.readsCopies || gate.isPaused(History.watchedSlots[request.key])
+            || gate.isThrottled && request.commands.contains(where: isWrite)
     }
 
     private func postpone(_ request: DataRequest, at node: SimNode) {
@@ -293,7 +301,7 @@ extension World {
             }
             return nil
         }
-        for checker in checkers { checker.admitted(by: node, in: self) }
+        for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
         let written = process.board.effects.writtenOffset
         process.keyspace.execute(call, into: &reply)
         guard reply.bytes.first != UInt8(ascii: "-") else { return slot }

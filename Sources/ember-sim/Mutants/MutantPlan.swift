@@ -60,8 +60,10 @@ enum MutantPlan {
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
-        case .leaseBeforeRole, .pauseBeforeThreads, .handoverDropsReplies, .waitCountsSent:
+        case .leaseBeforeRole, .pauseBeforeThreads, .handoverDropsReplies, .waitCountsSent,
+            .writersNeverWait, .unsentEffectsDropped:
             ["failovers"]
+        case .unlistedLacksMigration: ["migration-steps", "migrations"]
         case .newLeaderForgetsLeases: ["stale-reads", "lease-drift"]
         case .repliesLeaveLate: ["lease-drift", "stale-reads"]
         }

@@ -32,7 +32,7 @@ import WireCodec
         hasReturned: Bool = false, isLate: Bool = false, isSynchronous: Bool = false,
         isSyncOrdered: Bool = false, hasHandedOver: Bool = false,
         fork: StreamPosition? = nil, nodes: OrderedTable<ClusterNode> = OrderedTable(),
-        leastOffset: UInt64 = 0
+        leastOffset: UInt64 = 0, catchUp: CatchUpRule? = nil
     ) -> FailoverPlan {
         FailoverPlan(
             FailoverPlan.Situation(
@@ -41,7 +41,7 @@ import WireCodec
                 hasReturned: hasReturned, isLate: isLate, isSynchronous: isSynchronous,
                 isSyncOrdered: isSyncOrdered, isRequested: mode == .unsafe,
                 hasHandedOver: hasHandedOver, fork: fork,
-                nodes: nodes, leastOffset: leastOffset))
+                nodes: nodes, leastOffset: leastOffset, catchUp: catchUp))
     }
 
     private func verdicts(_ plan: FailoverPlan) -> [FailoverCandidate.Verdict] {
@@ -53,6 +53,24 @@ import WireCodec
         #expect(plan.successor?.process.id == Self.node(3))
         #expect(plan.candidates.map(\.node) == [3, 2, 4].map(Self.node))
         #expect(plan.inSync.map(\.node) == [Self.node(2), Self.node(3)])
+    }
+
+    @Test func `a replica that has caught up takes over before it is listed`() {
+        let rule = CatchUpRule(ageLimit: .seconds(10), generationDigest: 7)
+        func verdicts(age: UInt64, digest: UInt64, by rule: CatchUpRule?) -> [FailoverCandidate
+            .Verdict]
+        {
+            let (process, known) = (answer(4, 125).process, answer(4, 125).report)
+            var report = known
+            report.freshness = Freshness(ageMilliseconds: age, generationDigest: digest)
+            return self.verdicts(plan([.init(process: process, report: report)], catchUp: rule))
+        }
+        #expect(verdicts(age: 10_000, digest: 7, by: rule).first == .fit)
+        #expect(verdicts(age: 10_001, digest: 7, by: rule).first == .notInSync)
+        // It lacks the keys of a migration.
+        #expect(verdicts(age: 0, digest: 8, by: rule).first == .notInSync)
+        #expect(verdicts(age: 0, digest: 7, by: nil).first == .notInSync)
+        #expect(plan([answer(4, 125)], catchUp: rule).successor == nil)
     }
 
     @Test func `a loss is known only if the old primary has told where its stream ended`() {

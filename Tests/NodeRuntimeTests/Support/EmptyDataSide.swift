@@ -34,7 +34,7 @@ final class EmptyDataSide: DataSide {
         state.withLock { state in
             switch task {
             case .follow(let duty, _): state.duties.append(duty)
-            case .pause(_, let id, _): state.control?.report(.paused(id, .empty))
+            case .pause(let pause): state.control?.report(.paused(pause.id, .empty))
             case .barrier(let number) where state.barriers != nil: state.barriers?.append(number)
             case .barrier(let number): state.control?.report(.barrier(number))
             default: break

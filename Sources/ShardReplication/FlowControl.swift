@@ -1,0 +1,74 @@
+// Back pressure on the writers of a primary. A burst that is faster than a link would push unsent
+// effects out of the backlog, and the link's receiver would need a whole new copy. So writers wait
+// while too much is unsent, for as long as the receiver keeps up.
+
+@_spi(Mutants) package import EmberCluster
+
+package struct FlowControl: Sendable {
+    /// A link that reads the stream: to a replica, or to the target of a migration.
+    package struct Reader: Sendable {
+        /// The link has sent the stream up to here.
+        let sent: UInt64
+        /// Whether the link carries a copy of the store, too.
+        let isCopying: Bool
+        /// Whether replies wait for its replica. Writers then wait for it without a limit.
+        let isAwaited: Bool
+
+        package init(sent: UInt64, isCopying: Bool = false, isAwaited: Bool = false) {
+            self.sent = sent
+            self.isCopying = isCopying
+            self.isAwaited = isAwaited
+        }
+    }
+
+    package struct Limits: Hashable, Sendable {
+        /// The backlog keeps the stream from here on, however large its units are.
+        package var retainedFrom = UInt64.max
+        /// Writers wait while the stream has reached this offset.
+        package var writeLimit = UInt64.max
+
+        /// Nobody waits, and the backlog keeps only its usual size.
+        package init() {}
+    }
+
+    /// A reader whose oldest unsent effect is older than this does not keep up. Lower: a short
+    /// stall of a replica costs it a new copy. Higher: a stopped one holds a burst up for longer.
+    package static let delayLimit = Duration.seconds(2)
+    private static let sampleInterval = Duration.milliseconds(100)
+
+    /// Writers wait while a reader has so many bytes unsent: half of the backlog.
+    package let windowByteCount: UInt64
+    private var clock = OffsetClock()
+    private var nextSample = Instant.zero
+
+    package init(backlogByteLimit: Int) { windowByteCount = UInt64(max(1, backlogByteLimit / 2)) }
+
+    /// Call this whenever a reader has sent more, and ten times a second while there is one.
+    ///
+    /// - Parameters:
+    ///   - end: Of the stream.
+    ///   - delayLimit: For readers that are not awaited.
+    package mutating func limits(
+        for readers: [Reader], end: UInt64, delayLimit: Duration = delayLimit, at now: Instant
+    ) -> Limits {
+        var limits = Limits()
+        guard !readers.isEmpty else {
+            (clock, nextSample) = (OffsetClock(), .zero)
+            return limits
+        }
+        if now >= nextSample {
+            clock.note(end, at: now)
+            nextSample = now.advanced(by: Self.sampleInterval)
+        }
+        for reader in readers
+        where reader.isAwaited || clock.lag(of: reader.sent, at: now) <= delayLimit {
+            // A copy goes on only when the effects before its next part are sent.
+            let window = reader.isCopying ? max(1, windowByteCount / 16) : windowByteCount
+            limits.retainedFrom = min(limits.retainedFrom, reader.sent)
+            limits.writeLimit = min(limits.writeLimit, reader.sent + window)
+        }
+        if Mutant.writersNeverWait.isPlanted { limits.writeLimit = .max }
+        if Mutant.unsentEffectsDropped.isPlanted { limits = Limits() }
+        return limits
+    }
+}
