@@ -43,6 +43,9 @@ package struct InSyncSettings: Hashable, Sendable {
     /// it for so long, so that a replica at the limit does not come and go with each report.
     package var joinDelay: Duration
     package var joinLagLimit = Duration.milliseconds(500)
+    /// A member that goes on acknowledging stays up to this lag. During a burst its lag is the
+    /// queue that the writers have made, and they wait for it.
+    package var burstLagLimit: Duration
 
     /// For `async`, where nothing waits and the set only says who may be promoted.
     package static let async = InSyncSettings(
@@ -50,9 +53,14 @@ package struct InSyncSettings: Hashable, Sendable {
     /// For `sync`. A stopped replica holds writes up for a second. Until a new one has joined, a
     /// write may be on one node only, or refused.
     package static let sync = InSyncSettings(
-        lagLimit: .seconds(1), absenceLimit: .milliseconds(150), joinDelay: .milliseconds(300))
+        lagLimit: .seconds(1), absenceLimit: .milliseconds(150), joinDelay: .milliseconds(300),
+        burstLagLimit: .seconds(10))
 
-    package init(lagLimit: Duration, absenceLimit: Duration, joinDelay: Duration) {
+    package init(
+        lagLimit: Duration, absenceLimit: Duration, joinDelay: Duration,
+        burstLagLimit: Duration = .zero
+    ) {
+        self.burstLagLimit = burstLagLimit
         self.lagLimit = lagLimit
         self.absenceLimit = absenceLimit
         self.joinDelay = joinDelay
@@ -89,6 +97,9 @@ package struct InSyncWatch: Sendable {
     private var candidates: [Candidate] = []
     /// Since when members of the committed set have had no link.
     private var absent: [InSyncMember: Instant] = [:]
+    /// The last acknowledgement of each linked replica, and when it was first seen. Nil: it has not
+    /// grown on this link.
+    private var advances: [InSyncMember: (offset: UInt64, at: Instant?)] = [:]
     /// When members were last found unfit. Entries older than ``flapWindow`` are removed.
     private var departures: [InSyncMember: Instant] = [:]
     /// Everybody who is in the set, or may be without this node's knowledge. Clients hear of no
@@ -168,6 +179,7 @@ package struct InSyncWatch: Sendable {
         self.pauseEnd = pauseEnd
         isPaused = now < pauseEnd
         noteAbsent(replicas, at: now)
+        noteAdvances(replicas, at: now)
         updateCandidates(replicas, end: end, at: now)
         listAwaited()
         if awaited.isEmpty { released = max(released, end) }
@@ -187,7 +199,8 @@ package struct InSyncWatch: Sendable {
             if let since = absent[member] { return since.duration(to: now) < absenceLimit }
             guard let replica = replicas.first(where: { $0.member == member }) else { return false }
             let allowance = Self.transferTime(replica)
-            return isClose(replica, settings.lagLimit, allowance: allowance)
+            let keepsUp = isClose(replica, settings.lagLimit, allowance: allowance)
+            return (keepsUp || isAdvancing(replica, at: now))
                 && (!isMoving || replica.silence <= Self.moveLimit + allowance)
         }
         target = (staying + joining).sorted()
@@ -212,6 +225,21 @@ package struct InSyncWatch: Sendable {
     private mutating func noteAbsent(_ replicas: [ReplicaProgress], at now: Instant) {
         let missing = committed.filter { member in !replicas.contains { $0.member == member } }
         absent = Dictionary(uniqueKeysWithValues: missing.map { ($0, absent[$0] ?? now) })
+    }
+
+    private mutating func noteAdvances(_ replicas: [ReplicaProgress], at now: Instant) {
+        advances = replicas.reduce(into: [:]) { next, replica in
+            let last = advances[replica.member] ?? (replica.acknowledged, nil)
+            next[replica.member] =
+                last.offset < replica.acknowledged ? (replica.acknowledged, now) : last
+        }
+    }
+
+    private func isAdvancing(_ replica: ReplicaProgress, at now: Instant) -> Bool {
+        guard replica.isComplete, replica.lag < settings.burstLagLimit,
+            replica.silence <= settings.lagLimit, let last = advances[replica.member]?.at
+        else { return false }
+        return last.duration(to: now) <= settings.lagLimit
     }
 
     private func isClose(

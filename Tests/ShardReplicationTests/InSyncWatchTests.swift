@@ -101,6 +101,17 @@ import Testing
         #expect(watch.takeRequest() == [])
     }
 
+    @Test func `a member that works through a burst stays until it stalls`() {
+        var watch = InSyncWatch(.sync)
+        watch.apply([Self.first])
+        let left = stride(from: 0, to: 9_000, by: 100).first { moment in
+            let replica = progress(Self.first, UInt64(min(moment, 5_000)), lag: moment)
+            watch.update([replica], end: 10_000, at: time(moment))
+            return watch.takeRequest() != nil
+        }
+        #expect(left == 6_100)
+    }
+
     @Test func `a stopped member leaves after a second, however much clients write meanwhile`() {
         var watch = InSyncWatch(.sync)
         watch.apply([Self.first])
