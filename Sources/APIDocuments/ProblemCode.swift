@@ -4,6 +4,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case malformedJSON = "malformed_json"
     case unauthenticated
     case forbidden
+    case hostNotAllowed = "host_not_allowed"
     case notFound = "not_found"
     case slotServedElsewhere = "slot_served_elsewhere"
     case methodNotAllowed = "method_not_allowed"
@@ -46,6 +47,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .malformedJSON: (400, "The body is not JSON")
         case .unauthenticated: (401, "Credentials are missing or not valid")
         case .forbidden: (403, "The credentials do not permit this")
+        case .hostNotAllowed: (403, "The host or the origin is not allowed")
         case .notFound: (404, "There is no such thing")
         case .slotServedElsewhere: (404, "Another node serves the slot")
         case .methodNotAllowed: (405, "The method is not allowed here")
@@ -88,7 +90,8 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .slotQuarantined, .paused, .notLeader, .rateLimited, .noQuorum, .notReady,
             .nodeJoining, .shuttingDown, .deadlineExceeded, .nodeUnreachable, .outcomeUnknown:
             true
-        case .invalidArgument, .malformedJSON, .unauthenticated, .forbidden, .notFound,
+        case .invalidArgument, .malformedJSON, .unauthenticated, .forbidden, .hostNotAllowed,
+            .notFound,
             .slotServedElsewhere, .methodNotAllowed, .notAcceptable, .conflictingOperation,
             .slotBusy, .slotUnassigned, .gone, .revisionCompacted, .preconditionFailed,
             .payloadTooLarge, .unsupportedMediaType, .blockedByGuard, .slotsOverlap,

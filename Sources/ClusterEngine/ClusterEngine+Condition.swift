@@ -99,6 +99,7 @@ extension ClusterEngine {
         if readmission != nil { return "the node waits to be readmitted" }
         if follower.dispute != nil { return "the node's topology was wrong" }
         if disk.holdsClients { return "the disk hangs" }
+        if let thread = watchdog.stuck { return "\(thread.rawValue) is stuck" }
         if leaseKey == nil { return "the node is not a primary any more" }
         if holder.hasBeenSilent(for: settings.leaseLength, at: now), leader != nil {
             return "the process did not run"
@@ -121,6 +122,7 @@ extension ClusterEngine {
         condition.isStorageFull = disk.isFull
         condition.writingSince = disk.writingSince
         condition.isDiskHanging = disk.hangsSince != nil
+        condition.stuckThread = watchdog.stuck
         if isWithoutLeader { condition.askedForLeader = guide.asked }
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
         condition.knowsPast = past == .known

@@ -61,6 +61,7 @@ package struct ClusterEngine: Sendable {
     var joiner = Joiner()
     var twins: TwinWatch
     var disk = DiskWatch()
+    var watchdog = ThreadWatchdog()
     var levels: LevelWatch
     var inquiries: [Inquiry] = []
     /// Set while this node is not what its disk says.
@@ -346,6 +347,7 @@ package struct ClusterEngine: Sendable {
     private mutating func keepHouse(at now: Instant) {
         lastHousekeeping = now
         watchDisk(at: now)
+        watchThreads(at: now)
         watchLease(until: leaseDeadline, at: now)
         retryCalls(at: now)
         snapshots.forget(isSending: raft.isSendingSnapshot, at: now)

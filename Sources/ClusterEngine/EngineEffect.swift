@@ -100,4 +100,8 @@ package enum EngineEvent: Equatable, Sendable {
     case diskHangs(for: Duration)
     /// The hanging write has ended.
     case diskWritesAgain(after: Duration)
+    /// A thread of the data path has not answered its probe for so long.
+    case threadStuck(WatchedThread, for: Duration)
+    /// No thread is stuck any more.
+    case threadsRun
 }

@@ -55,6 +55,11 @@ package struct EngineSettings: Sendable {
     /// Nodes that one job takes in at a time. Default 8: each join is two commits at the leader.
     package var concurrentJoinLimit = 8
 
+    /// How long a thread of the data path may be stuck before a primary leaves its shard to a
+    /// replica in sync. Default 5 s. Lower: a long command such as `KEYS` causes a failover.
+    /// Higher: the clients of a stuck primary wait longer.
+    package var threadTimeout: Duration = .seconds(5)
+
     /// How long a write of the log may take before the disk counts as hanging and the leader hands
     /// leadership over. Default 1.5 s: five election timeouts. Lower: leadership moves at every
     /// short delay of a slow disk. Higher: a leader that cannot apply entries stays longer.

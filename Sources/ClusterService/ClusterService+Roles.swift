@@ -35,12 +35,18 @@ extension ClusterService {
         guard count > 0 else { return .no("no slot belongs to this node") }
         let owned = "\(count) slots belong to this node, and it "
         if let seal = view.state.seal { return .no(owned + "is joining cluster \(seal.target)") }
+        if let stall = threadStall { return .no(owned + "cannot serve them, because \(stall)") }
         guard holdsLease else { return .no(owned + "has no lease to serve them") }
         guard !board.isHeldBack else {
             return .no(owned + "serves none, because the cluster requires full coverage")
         }
         guard let refusal = writeRefusal else { return .yes(owned + "serves them") }
         return .no(owned + "refuses writes, because \(refusal.reason)")
+    }
+
+    /// Which thread of the data path is stuck, as one clause; nil if all of them run.
+    package var threadStall: String? {
+        view.condition.stuckThread.map { "\($0.rawValue) is stuck" }
     }
 
     /// Why this node, if it is a primary, answers writes with an error.
@@ -62,6 +68,7 @@ extension ClusterService {
             shard.primary != view.selfID
         else { return .no("the node is no replica") }
         guard view.state.seal == nil else { return .no("the node is joining another cluster") }
+        if let stall = threadStall { return .no(stall) }
         // Just after a change of roles, the status is still about the former primary.
         guard let status = replicas.status, status.shard == shard.id,
             let primary = status.primary, primary.node == shard.primary, primary.link != .connecting

@@ -1,5 +1,7 @@
 import APIDocuments
+import ClusterEngine
 package import ClusterService
+import EmberCluster
 package import HTTPServer
 internal import Synchronization
 
@@ -28,6 +30,10 @@ package final class ControlAPI: Sendable {
         package var server: HTTPServerConfiguration
         /// Hears of every served request, behind the metrics.
         package var observer: HTTPServerObserver
+        /// Further names that requests may have in `Host`, and changes in `Origin`.
+        package var allowedHosts: [String] = []
+        /// The names that the node binds to and announces. Requests may have them in `Host`.
+        package var ownHosts: [String] = []
 
         package init(
             about: About, server: HTTPServerConfiguration = HTTPServerConfiguration(),
@@ -41,11 +47,12 @@ package final class ControlAPI: Sendable {
 
     private let settings: Settings
     private let metrics = MetricsCollector()
-    private let gate = ServiceGate()
+    private let gate: ServiceGate
     private let server = Mutex<MHDServer?>(nil)
 
     package init(_ settings: Settings) {
         self.settings = settings
+        gate = ServiceGate(HostPolicy(allowed: settings.allowedHosts, own: settings.ownHosts))
     }
 
     /// Listens.
@@ -75,7 +82,7 @@ package final class ControlAPI: Sendable {
         let router = Self.router(service, settings.about, metrics)
         metrics.http.expect(router.routes)
         metrics.add(sources)
-        gate.open(router)
+        gate.open(router, service)
     }
 
     /// Lets requests end for at most `grace`, then answers the rest with 503.
@@ -103,17 +110,26 @@ package final class ControlAPI: Sendable {
 private final class ServiceGate: HTTPApplication {
     private final class Opened: Sendable {
         let router: Router
-        init(_ router: Router) { self.router = router }
+        let service: ClusterService
+
+        init(_ router: Router, _ service: ClusterService) {
+            self.router = router
+            self.service = service
+        }
     }
+
+    private let hosts: HostPolicy
 
     /// Set once, and then owned by this object. Every request looks here. An `AtomicLazyReference`
     /// would cost 2 % of its time.
     private let opened = Atomic<Unmanaged<Opened>?>(nil)
 
+    init(_ hosts: HostPolicy) { self.hosts = hosts }
+
     deinit { opened.load(ordering: .acquiring)?.release() }
 
-    func open(_ router: Router) {
-        let new = Unmanaged.passRetained(Opened(router))
+    func open(_ router: Router, _ service: ClusterService) {
+        let new = Unmanaged.passRetained(Opened(router, service))
         let former = opened.exchange(new, ordering: .acquiringAndReleasing)
         precondition(former == nil, "the API was opened twice")
     }
@@ -127,6 +143,15 @@ private final class ServiceGate: HTTPApplication {
 
     func response(to refusal: HTTPRefusal, _ requestID: RequestID) -> HTTPResponse {
         Problem(refusal).response(requestID)
+    }
+
+    func refusal(
+        _ method: HTTPMethod, path: String, host: String?, origin: String?
+    ) -> HTTPRefusal? {
+        hosts.refusal(method, path: path, host: host, origin: origin) {
+            let service = opened.load(ordering: .acquiring)?.takeUnretainedValue().service
+            return service?.view.state.nodes.map(\.address.host) ?? []
+        }
     }
 
     private static let alive = HTTPEndpoint(

@@ -7,6 +7,16 @@ package protocol HTTPApplication: Sendable {
 
     /// The reply to a request that the server refuses by itself.
     func response(to refusal: HTTPRefusal, _ requestID: RequestID) -> HTTPResponse
+
+    /// Why a request with these fields `Host` and `Origin` must not reach its endpoint; nil if it
+    /// may. Called before the body is read.
+    func refusal(_ method: HTTPMethod, path: String, host: String?, origin: String?) -> HTTPRefusal?
+}
+
+extension HTTPApplication {
+    package func refusal(
+        _ method: HTTPMethod, path: String, host: String?, origin: String?
+    ) -> HTTPRefusal? { nil }
 }
 
 /// One thing that can be asked for. A class, so that matching a request costs one reference.
@@ -80,6 +90,10 @@ package enum HTTPRefusal: Hashable, Sendable {
     case ambiguousLength
     /// Bad percent-encoding in the query.
     case malformedTarget
+    /// The field `Host` has a name that is not this server's.
+    case foreignHost(String)
+    /// A web page of this origin asks for a change.
+    case foreignOrigin(String)
     case bodyNotAllowed
     /// The body is not `application/json`; `received` is its Content-Type.
     case unsupportedMediaType(received: String?)

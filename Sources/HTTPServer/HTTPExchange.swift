@@ -69,7 +69,9 @@ final class HTTPExchange {
     func begin() -> MHD_Result {
         guest?.headerArrived()
         let framing = header.framing
-        refusal = refusal(of: framing)
+        refusal =
+            server.application.refusal(method, path: path, host: header.host, origin: header.origin)
+            ?? refusal(of: framing)
         if isCrowdedOut { refusal = .tooManyConnections }
         if framing == .ambiguous { return finish() }
         let isRefused = refusal != nil || match.endpoint.body.isDiscarded

@@ -22,6 +22,9 @@ struct HeaderDigest {
     private(set) var contentType: String?
     private(set) var ifNoneMatch: String?
     private(set) var requestID: String?
+    /// A field that comes twice is joined by a comma, and so names no host.
+    private(set) var host: String?
+    private(set) var origin: String?
 
     /// - Parameter connection: one whose request header has arrived.
     init(_ connection: OpaquePointer) {
@@ -58,6 +61,10 @@ struct HeaderDigest {
         } else if isNamed("If-None-Match") {
             // A list may come in several fields (RFC 9110, section 5.3).
             ifNoneMatch = (ifNoneMatch.map { $0 + "," } ?? "") + text(value, valueSize)
+        } else if isNamed("Host") {
+            host = host.map { $0 + "," + text(value, valueSize) } ?? text(value, valueSize)
+        } else if isNamed("Origin") {
+            origin = (origin.map { $0 + "," } ?? "") + text(value, valueSize)
         } else if isNamed("Expect") {
             expectsContinue = true
         }

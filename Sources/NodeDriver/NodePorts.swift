@@ -49,6 +49,9 @@ package protocol NodePorts {
     /// a later turn.
     func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin)
 
+    /// Calls ``ClusterEngine/threadAnswered(_:)`` when the thread has got to this probe.
+    func probe(_ thread: WatchedThread)
+
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>)
     func note(_ event: EngineEvent)
 

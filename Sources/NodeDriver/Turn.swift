@@ -21,8 +21,10 @@ package struct Turn: Sendable {
     private let identity: PeerIdentity
     /// Nil when the view has not changed.
     private let view: ClusterView?
+    private let probes: [WatchedThread]
 
-    fileprivate init(of engine: inout ClusterEngine) {
+    fileprivate init(of engine: inout ClusterEngine, at now: Instant) {
+        probes = engine.takeThreadProbes(at: now)
         identity = engine.peerIdentity
         effects = engine.takeEffects()
         leaseDeadline = engine.leaseDeadline
@@ -60,6 +62,7 @@ package struct Turn: Sendable {
             for (id, result) in answers { ports.answer(id, result) }
         }
         if !answers.isEmpty { handOver(tasks, to: ports) }
+        for thread in probes { ports.probe(thread) }
         ports.wake(at: nextDeadline)
     }
 
@@ -120,7 +123,7 @@ extension ClusterEngine {
     ) -> Turn {
         threadsUse(version, at: now)
         streamCame(to: offset)
-        return Turn(of: &self)
+        return Turn(of: &self, at: now)
     }
 
     /// Tasks of a turn are durable, in order.

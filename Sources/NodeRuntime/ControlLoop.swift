@@ -333,6 +333,17 @@ extension ControlLoop: NodePorts {
         data.send(.query(question, of: slots, for: origin))
     }
 
+    func probe(_ thread: WatchedThread) {
+        let bound = NIOLoopBound(self, eventLoop: loop)
+        let answer: @Sendable () -> Void = {
+            bound.eventLoop.execute { bound.value.engine.threadAnswered(thread) }
+        }
+        switch thread {
+        case .io: board.readers.whenAllHaveLooked(answer)
+        case .data: data.probe(answer)
+        }
+    }
+
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
         answers.removeValue(forKey: id)?(result)
     }

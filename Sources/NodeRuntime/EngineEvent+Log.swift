@@ -77,7 +77,7 @@ struct EventLog {
         case .joined, .removed, .joinTakenBack, .hostsMixed, .replicaMigrates:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
-            .rivalFound, .rivalWasFirst:
+            .threadStuck, .threadsRun, .rivalFound, .rivalWasFirst:
             writeCondition(event)
         }
     }
@@ -198,6 +198,11 @@ struct EventLog {
             log.notice(
                 "the disk writes again",
                 metadata: ["after_ms": .number(duration.wholeMilliseconds)])
+        case .threadStuck(let thread, let duration):
+            log.error(
+                "\(thread.rawValue) is stuck; a primary leaves its shard to a replica in sync",
+                metadata: ["for_ms": .number(duration.wholeMilliseconds)])
+        case .threadsRun: log.notice("all threads run again")
         // The log writer reports a full disk, because it knows how much space is left.
         default: break
         }

@@ -241,6 +241,15 @@ package struct Scenario: Sendable {
             plan.hasWitness = random.chance(700)
             return plan
         },
+        Scenario(name: "stuck-threads", summary: "threads of the data path stop for seconds") {
+            random in
+            var plan = Plan(nodeCount: 3)
+            plan.vary(&random)
+            plan.drawReplicas(&random)
+            plan.addStalls(&random)
+            plan.addFaults([.pause, .network], count: random.below(3), &random)
+            return plan
+        },
         Scenario(name: "power-cuts", summary: "machines with keys on their disks lose power") {
             random in
             var plan = Plan(nodeCount: 3)

@@ -203,9 +203,12 @@ struct Node: Service {
                     "client": "\(record.clientAddress)",
                 ])
         }
-        return ControlAPI.Settings(
+        var api = ControlAPI.Settings(
             about: .init(version: Self.version, commit: BuildCommit.ofThisProgram), server: server,
             observer: observer)
+        api.allowedHosts = settings.httpHosts
+        api.ownHosts = [settings.bind, settings.announceHost]
+        return api
     }
 
     private func respSettings(_ descriptors: DescriptorBudget) -> RESPServerSettings {

@@ -2,6 +2,8 @@
 
 import json
 import re
+import socket
+import threading
 import time
 import urllib.request
 
@@ -21,6 +23,8 @@ HTTP_SECONDS = 3
 IDLE_SECONDS = 30
 SETTLE_SECONDS = 5
 STARTS = 7
+EXPIRING_WRITES = 3_000_000
+EXPIRY_SECONDS_MAX = 2.0
 
 
 # --- RESP -------------------------------------------------------------------------------------
@@ -175,13 +179,60 @@ def wrk(server, url, seconds):
     return float(re.search(r"Requests/sec:\s+([\d.]+)", output)[1]), used / count * 1e6
 
 
+# --- expiry -----------------------------------------------------------------------------------
+
+
+def measure_expiry(program, rounds, table, directory):
+    [port] = free_ports(1)
+    words = [program, "--data-dir", directory / "expiry-node", "--port", str(port)]
+    with Server("ember-node", words, directory) as node:
+        wait_until(lambda: ask(port, "CLUSTER", "ADDSLOTSRANGE", "0", "16383").startswith(b"+OK"),
+                   "the node takes all slots", server=node)
+        wait_until(lambda: ask(port, "EXISTS", "k") == b":0\r\n", "the node serves", server=node)
+        for where, key in (("one slot", "{t}:__rand_int__"), ("all slots", "__rand_int__")):
+            report(f"expiry: {where}")
+            gone, most, waits = zip(*(expire(node, port, key) for _ in range(rounds)))
+            table.limit(f"PX 10 in {where}: last write to no key", gone, " s", EXPIRY_SECONDS_MAX)
+            table.limit("  most keys in memory, thousands", most, "", None)
+            table.limit("  another client waits, 99th percentile", waits, " ms", None)
+
+
+def expire(node, port, key):
+    """Seconds until the keys are gone, their largest number in thousands, and a latency in ms."""
+    samples, done = [], threading.Event()
+
+    def count_keys():
+        with socket.create_connection(("127.0.0.1", port), timeout=30) as connection:
+            while not done.wait(0.005):
+                start = time.monotonic()
+                connection.sendall(b"DBSIZE\r\n")
+                count = int(connection.recv(64)[1:])
+                samples.append((time.monotonic() - start, count))
+
+    observer = threading.Thread(target=count_keys)
+    observer.start()
+    try:
+        run("redis-benchmark", "-h", "127.0.0.1", "-p", port, "-n", EXPIRING_WRITES, "-P", 64,
+            "-r", 2_000_000_000, "-q", "set", key, "v", "px", 10)
+        last_write = time.monotonic()
+        wait_until(lambda: ask(port, "DBSIZE") == b":0\r\n", "the keys are gone", 900, node)
+        gone = time.monotonic() - last_write
+    finally:
+        done.set()
+        observer.join()
+    waits = sorted(wait for wait, _ in samples)
+    return gone, max(count for _, count in samples) / 1_000, waits[len(waits) * 99 // 100] * 1_000
+
+
 # --- all of it --------------------------------------------------------------------------------
 
 
 def measure(arguments, table, directory):
-    parts = arguments.parts or ["resp", "http", "idle"]
+    parts = arguments.parts or ["resp", "http", "expiry", "idle"]
     if "resp" in parts:
         measure_resp(arguments.program, arguments.rounds, table, directory)
+    if "expiry" in parts:
+        measure_expiry(arguments.program, arguments.rounds, table, directory)
     if "idle" in parts:
         measure_start(arguments.program, table, directory)
     if "idle" in parts or "http" in parts:

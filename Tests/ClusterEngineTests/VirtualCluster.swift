@@ -388,6 +388,7 @@ final class VirtualCluster {
         }
 
         func resume() {}
+        func probe(_ thread: WatchedThread) { cluster.nodes[index].engine?.threadAnswered(thread) }
 
         /// Each slot weighs as much as its number says. No slots move.
         func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin) {

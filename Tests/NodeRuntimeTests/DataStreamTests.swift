@@ -26,6 +26,7 @@ import WireCodec
             if case .follow = task { return }
             service.send(task)
         }
+        func probe(_ answer: @escaping @Sendable () -> Void) { answer() }
         func whenLoaded(_ answer: @escaping @Sendable () -> Void) { answer() }
         func accept(_ stream: InboundDataStream) { service.accept(stream) }
         var writingSince: Instant? { nil }

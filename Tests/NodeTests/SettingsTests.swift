@@ -27,6 +27,17 @@ import Testing
         #expect(settings.bind == "127.0.0.1")
     }
 
+    @Test func `the names of the API are a list of hosts`() {
+        let (settings, problems) = read(
+            ["--data-dir", "/tmp/d", "--thread-timeout-ms", "900"],
+            environment: ["EMBER_HTTP_HOSTS=a.example, b"])
+        #expect(problems == [])
+        #expect(settings.httpHosts == ["a.example", "b"])
+        #expect(settings.engine.threadTimeout == .milliseconds(900))
+        let wrong = read(["--data-dir", "/tmp/d", "--http-hosts", "a:80,*.example,c"]).problems
+        #expect(wrong.count == 2)
+    }
+
     @Test func `a zone is one word`() {
         let (settings, problems) = read(
             ["--data-dir", "/tmp/d", "--stabilization-ms", "2000"],

@@ -197,7 +197,7 @@ import Testing
     }
 
     enum Wait: CaseIterable {
-        case lease, heldReply, change
+        case lease, heldReply, backPressure, change
     }
 
     @Test(arguments: Wait.allCases, [0, 20_000])
@@ -215,6 +215,7 @@ import Testing
             let leaver = try await node.client()
             try await leaver.expect("PING", is: "+PONG\r\n")
             if wait == .lease { board.publishLease(until: .zero, orWaitUntil: .distantFuture) }
+            if wait == .backPressure { board.effects.limitWrites(to: 0) }
             if wait == .heldReply {
                 board.effects.release(through: 0)
                 board.effects.write(through: 1)

@@ -54,6 +54,7 @@ extension ClusterEngine {
         else { return }
         // A replica answers clients sooner than the disk.
         if disk.holdsClients, shard.hasOtherInSync { return }
+        if mustYieldToReplica(in: shard) { return }
         let id = nextRequestNumber()
         holder.requested(key, as: id, at: now, wallClock: wallMilliseconds(at: now))
         let request = LeaseRequest(

@@ -8,6 +8,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var writingSince: Instant?
     /// The write has taken so long that this node should not lead.
     package var isDiskHanging = false
+    /// A thread of the data path that has not answered for ``EngineSettings/threadTimeout``.
+    package var stuckThread: WatchedThread?
     /// The addresses that this node asks for a leader, while it knows none.
     package var askedForLeader: [NodeAddress] = []
     /// This node has left another cluster, by removal or reset, and has been alone since then.

@@ -111,6 +111,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case repliesLeaveLate = "D5-replies-leave-late"
     case unfitServesOn = "D5-unfit-serves-on"
     case engineSpeaksForThreads = "D5-engine-speaks-for-threads"
+    case stuckThreadKeepsLease = "D5-stuck-thread-keeps-lease"
     case quarantineReleasedEarly = "D5-quarantine-released-early"
     case newLeaderForgetsLeases = "D5-new-leader-forgets-leases"
 

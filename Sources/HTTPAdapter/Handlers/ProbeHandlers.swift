@@ -8,10 +8,12 @@ import HostSystem
 import RaftConsensus
 
 extension ControlHandlers {
-    /// That it answers is the answer: a node that must be restarted would not.
+    /// A node that must be restarted has a stuck thread, or does not answer at all.
     func getLiveness(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query("verbose").flag("verbose")
-        return Self.liveness
+        let threads = ReadinessCheck.threads(service)
+        if threads.ok { return Self.liveness }
+        return Self.document(HealthReportDocument(status: .failing, checks: [threads]), status: 503)
     }
 
     static let liveness = document(HealthReportDocument(status: .ok, checks: []), status: 200)

@@ -11,6 +11,7 @@ struct ReadinessCheck {
         case leaderKnown = "leader_known"
         case caughtUp = "caught_up"
         case keysLoaded = "keys_loaded"
+        case threads
         case lease
         case inSync = "in_sync"
         case notSealed = "not_sealed"
@@ -53,7 +54,7 @@ struct ReadinessCheck {
         let view = service.view
         return [
             joined(view), leaderKnown(view), caughtUp(view),
-            keysLoaded(isLoading: service.board.effects.isLoading),
+            keysLoaded(isLoading: service.board.effects.isLoading), threads(service),
             lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),
             notSealed(view), takesWrites(service.writeRefusal),
             disk(view, at: service.now()),
@@ -103,6 +104,12 @@ struct ReadinessCheck {
         ReadinessCheck(
             .keysLoaded, !isLoading,
             isLoading ? "the keys are being read from the disk" : "the keys are in memory")
+    }
+
+    /// The only check that a restart mends, so `/livez` has it too.
+    static func threads(_ service: ClusterService) -> ReadinessCheck {
+        let stall = service.threadStall
+        return ReadinessCheck(.threads, stall == nil, stall ?? "all threads run")
     }
 
     private static func lease(_ view: ClusterView, isHeld: Bool) -> ReadinessCheck {

@@ -23,6 +23,16 @@ extension Problem {
                 "The body's length must be given once: by Content-Length or by chunks.")
         case .malformedTarget:
             self.init(.invalidArgument, "The percent-encoding of the URL is not valid.")
+        case .foreignHost(let host):
+            self.init(
+                .hostNotAllowed,
+                "This node does not answer to the name \(host.prefix(300)). Use its address, or "
+                    + "start it with that name in --http-hosts.")
+        case .foreignOrigin(let origin):
+            self.init(
+                .hostNotAllowed,
+                "A web page of \(origin.prefix(300)) may not change anything here. To allow it, "
+                    + "start the node with the name of its host in --http-hosts.")
         case .bodyNotAllowed:
             self.init(.invalidArgument, "This operation takes no body.")
         case .unsupportedMediaType(let received):

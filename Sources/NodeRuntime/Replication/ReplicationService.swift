@@ -18,6 +18,8 @@ package protocol DataSide: Sendable {
     func whenLoaded(_ answer: @escaping @Sendable () -> Void)
     /// Puts a task into the queue of the data thread. A node that stops drops it.
     func send(_ task: DataTask)
+    /// Answers on the data thread, or at once if that has stopped.
+    func probe(_ answer: @escaping @Sendable () -> Void)
     func accept(_ stream: InboundDataStream)
     /// When the write or flush began that clients wait for; nil if there is none.
     var writingSince: Instant? { get }
@@ -148,6 +150,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
 
     /// The disk has more of what this node may acknowledge.
     func hasFlushed() { if isReplica.load(ordering: .relaxed) { send(.disk(.keptMore)) } }
+
+    package func probe(_ answer: @escaping @Sendable () -> Void) { onLoop { _ in answer() } }
 
     package func accept(_ stream: InboundDataStream) {
         onLoop { core in

@@ -60,6 +60,7 @@ final class EventLoopLane: @unchecked Sendable {
         /// Replies whose effects are not safe yet.
         fileprivate var held = HeldReplies<HeldOutput>()
         fileprivate var isHeldLookDue = false
+        fileprivate var expiry = ActiveExpiry()
 
         init(_ board: ViewBoard) {
             gate = ServingGate(board)
@@ -133,6 +134,17 @@ final class EventLoopLane: @unchecked Sendable {
         eventLoop.execute {
             self.state.pointee.gate.report(as: reader)
             self.look()
+        }
+    }
+
+    /// Has this thread remove expired keys from now on, until its loop ends.
+    func expireKeys(after delay: Duration = ActiveExpiry.interval) {
+        eventLoop.scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { [self] in
+            state.pointee.refresh(server, at: 0)
+            let (gate, now) = (state.pointee.gate, state.pointee.wallMilliseconds)
+            let delay = state.pointee.expiry.runCycle(
+                on: server.keyspace, gate: gate, now: now, clock: NodeClock.now)
+            expireKeys(after: delay)
         }
     }
 

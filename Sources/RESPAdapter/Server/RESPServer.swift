@@ -50,7 +50,10 @@ package final class RESPServer: Sendable {
             settings, service: service, keyspace: keyspace, logger: logger)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)
         let lanes = group.makeIterator().map { EventLoopLane(context, on: $0) }
-        for lane in lanes { lane.followTopology() }
+        for lane in lanes {
+            lane.followTopology()
+            lane.expireKeys()
+        }
         do {
             let listener = try await bootstrap(context, group, lanes)
                 .bind(host: settings.host, port: Int(settings.port)).get()

@@ -6,19 +6,14 @@ import Keyspace
 import Logging
 import NIOCore
 
-/// Removes expired keys, and keys of slots that another shard has now.
+/// Removes keys of slots that another shard has now, and watches memory and traffic.
 ///
 /// Only `loop` uses `next`.
 final class StoreUpkeep: @unchecked Sendable {
-    /// Interval of the steps: ten per second, as in Redis. Each step visits `keyLimit` keys per
-    /// partition at a time.
+    /// Interval of the steps: ten per second, as in Redis.
     private static let interval = TimeAmount.milliseconds(100)
     /// Interval while there is nothing to remove, so that an idle node uses almost no CPU time.
     private static let idleInterval = TimeAmount.seconds(1)
-    private static let keyLimit = 32
-    /// Maximum number of rounds per step, so that a million keys that expire together do not block
-    /// the loop.
-    private static let roundLimit = 16
     /// Number of outdated keys that are freed under one lock of a partition: about ten
     /// microseconds.
     private static let outdatedKeyLimit = 128
@@ -47,22 +42,13 @@ final class StoreUpkeep: @unchecked Sendable {
     }
 
     private func schedule() {
-        let isIdle = server.keyspace.nextExpiry() == nil && !server.keyspace.hasOutdated()
+        let isIdle = !server.keyspace.hasOutdated()
         next = loop.scheduleTask(in: isIdle ? Self.idleInterval : Self.interval) {
             self.followTopology()
-            self.expire()
             self.dropOutdated()
             self.watchMemory()
             self.server.keyspace.watchTraffic(at: NodeClock.now())
             self.schedule()
-        }
-    }
-
-    private func expire() {
-        for _ in 0..<Self.roundLimit {
-            let now = NodeClock.wallMilliseconds()
-            let removed = server.keyspace.expireSome(now: now, limit: Self.keyLimit)
-            guard removed >= Self.keyLimit else { return }
         }
     }
 

@@ -103,7 +103,7 @@ package func standardCheckers() -> [any Checker] {
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
-        StandstillChecker(), MoveChecker(), DataDriverChecker(),
+        StandstillChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
     ]
 }
 

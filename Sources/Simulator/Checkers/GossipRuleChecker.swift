@@ -197,7 +197,7 @@ final class GossipRuleChecker: Checker {
         switch action {
         case .split, .cut, .loss, .lag, .reset: networkTrouble = time
         case .voting, .transfer, .meet, .gather, .handOver, .takeOver, .migrate,
-            .cancel, .steer, .ambush:
+            .cancel, .steer, .ambush, .stall, .stallData:
             break
         case .kill(let node), .crash(let node), .restart(let node), .pause(let node),
             .drift(let node, _), .jump(let node, _), .slow(let node, _), .failFlush(let node),

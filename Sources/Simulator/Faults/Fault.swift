@@ -11,6 +11,10 @@ package struct Fault: Hashable, Sendable {
         case restart(Int)
         /// `SIGSTOP`, or a hypervisor that does something else, for the duration.
         case pause(Int)
+        /// The node's I/O thread is stuck for the duration, while its control thread runs.
+        case stall(Int)
+        /// The same for its data thread.
+        case stallData(Int)
         /// No way between the groups for the duration. Bit masks of node numbers.
         case split(UInt64, UInt64)
         /// One way is cut for the duration.
@@ -130,6 +134,8 @@ extension Fault.Action: CustomStringConvertible {
         case .crash(let node): "crash n\(node)"
         case .restart(let node): "restart n\(node)"
         case .pause(let node): "pause n\(node)"
+        case .stall(let node): "stall n\(node)"
+        case .stallData(let node): "stalldata n\(node)"
         case .split(let left, let right): "split \(names(left)) \(names(right))"
         case .cut(let from, let to): "cut n\(from) n\(to)"
         case .loss(let permille): "loss \(permille)"
@@ -202,6 +208,8 @@ extension Fault.Action: CustomStringConvertible {
         case "crash": self = .crash(node)
         case "restart": self = .restart(node)
         case "pause": self = .pause(node)
+        case "stall": self = .stall(node)
+        case "stalldata": self = .stallData(node)
         case "failflush": self = .failFlush(node)
         case "full": self = .full(node)
         case "rot": self = .rot(node)

@@ -68,6 +68,20 @@ extension Plan {
         schedule = Schedule(faults)
     }
 
+    /// Some stalls end before the watchdog's timeout, most after a failover.
+    mutating func addStalls(_ random: inout SplitMix64) {
+        settings.threadTimeout = .seconds(2)
+        faultDuration = 20_000_000_000
+        let faults = (0..<4).map { _ in
+            let node = random.below(allNodes)
+            return Fault(
+                at: Int64(random.below(11_000)) * 1_000_000,
+                random.chance(600) ? .stall(node) : .stallData(node),
+                for: Int64(1_000 + random.below(8_000)) * 1_000_000)
+        }
+        schedule = Schedule(schedule.faults + faults)
+    }
+
     mutating func drawSwarm(_ random: inout SplitMix64) {
         let families = FaultFamily.allCases.filter { _ in random.chance(500) }
         if !families.isEmpty {

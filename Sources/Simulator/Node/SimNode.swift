@@ -136,6 +136,9 @@ package final class SimProcess {
     var busyUntil: Int64 = 0
     /// The same, if that command holds the lock of its partition.
     var lockedUntil: Int64 = 0
+    var expiry = ActiveExpiry()
+    /// Until when the data thread is stuck.
+    var dataBusyUntil: Int64 = 0
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()
     var nextHeldLook: Int64?

@@ -75,6 +75,10 @@ struct SimPorts: NodePorts {
         doors.send(.query(question, of: slots, for: origin))
     }
 
+    func probe(_ thread: WatchedThread) {
+        world.schedule(ThreadTask.probe(thread), of: node, at: world.time + 10_000)
+    }
+
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
         guard let position = process.answers.firstIndex(where: { $0.id == id }) else {
             return world.fail(

@@ -50,6 +50,7 @@ extension World {
             node.process = process
             observeBacklog(of: node, process)
             beginLoading(node, process)
+            schedule(ThreadTask.expire, of: node, at: time)
             node.identity = stored.identity
             trace(.started, node, stored.boot.epoch) {
                 "started, boot \(stored.boot), \(opened.recovered.repairs)"

@@ -14,6 +14,8 @@ extension World {
         case .crash(let index): end(nodes[index], .powerLost)
         case .restart(let index): leave(nodes[index], for: fault.duration)
         case .pause(let index): nodes[index].isPaused = nodes[index].isUp
+        case .stall(let index): stall(.io, of: nodes[index], for: fault.duration)
+        case .stallData(let index): stall(.data, of: nodes[index], for: fault.duration)
         case .split(let left, let right): forEachPair(left, right) { network.block($0, $1) }
         case .cut(let from, let to): network.block(from, to)
         case .loss(let permille): network.extraLoss += permille
@@ -82,7 +84,8 @@ extension World {
             nodes[index].highestLevel = FeatureLevel.all.last { $0.number <= level } ?? .first
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
-            .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush:
+            .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
+            .stallData:
             break
         }
     }

@@ -56,6 +56,7 @@ package final class World: @unchecked Sendable {
         /// Replicas have all effects up to this offset.
         case released(node: Int, life: Int, offset: UInt64)
         case heldLook(node: Int, life: Int)
+        case thread(ThreadTask, node: Int, life: Int)
         /// The thread has been woken, because the topology has changed.
         case look(node: Int, life: Int)
         /// The data thread answers the control thread.
@@ -239,6 +240,7 @@ package final class World: @unchecked Sendable {
 
     private func dispatch(_ event: Event) {
         if let node = target(of: event), node.isPaused { return defer_(event, node) }
+        if let end = endOfDataStall(before: event) { return schedule(event, at: end + 1) }
         switch event {
         case .timer(let index, let life, let number):
             let node = nodes[index]
@@ -273,6 +275,8 @@ package final class World: @unchecked Sendable {
             }
             nodes[index].process?.nextHeldLook = nil
             lookAtHeld(nodes[index])
+        case .thread(let task, let index, let life):
+            if nodes[index].life == life { carryOut(task, at: nodes[index]) }
         case .look(let index, let life):
             if nodes[index].life == life { lookAgain(nodes[index]) }
         case .dataReport(let report, let index, let life):
@@ -307,6 +311,7 @@ package final class World: @unchecked Sendable {
         case .timer(let index, _, _), .datagram(let index, _), .connected(_, _, let index, _),
             .disk(let index, _), .call(_, _, let index, _, _), .request(_, let index),
             .stop(let index, _), .turnOf(let index, _), .released(let index, _, _),
+            .thread(_, let index, _),
             .heldLook(let index, _), .look(let index, _), .command(_, let index, _),
             .flush(_, let index, _), .dataReport(_, let index, _),
             .dataWork(_, let index, _), .dataAccept(_, let index), .keys(_, let index, _):
@@ -314,6 +319,15 @@ package final class World: @unchecked Sendable {
         case .dataRefused(let end), .dataWritable(let end): nodes[end.node]
         case .data(let link, let side): nodes[link[side].node]
         case .link, .linkEnded, .reply, .turn, .wake, .start, .ambushed, .fault, .faultEnd: nil
+        }
+    }
+
+    /// Nil unless the event is for a data thread that is stuck.
+    private func endOfDataStall(before event: Event) -> Int64? {
+        switch event {
+        case .dataWork, .dataAccept, .dataRefused, .data:
+            target(of: event)?.process.flatMap { time <= $0.dataBusyUntil ? $0.dataBusyUntil : nil }
+        default: nil
         }
     }
 

@@ -37,6 +37,8 @@ struct NodeSettings {
     /// memory, but only on a node that has replicas or is one.
     var replicationBacklog = 32
     var httpConnections = 1_024
+    /// Further names for the fields `Host` and `Origin` of HTTP requests.
+    var httpHosts: [String] = []
     var requiresFullCoverage = false
     var allowsReadsWhenDown = false
     var outdatedKeyLifetime = Duration.seconds(60)
@@ -75,6 +77,7 @@ struct SettingsReader {
         }
         settings.replicationBacklog = number(.replicationBacklog, in: 1...65_536) ?? 32
         settings.httpConnections = number(.httpConnections, in: 8...100_000) ?? 1_024
+        settings.httpHosts = hosts(.httpHosts)
         settings.requiresFullCoverage = flag(.requireFullCoverage)
         settings.allowsReadsWhenDown = flag(.allowReadsWhenDown)
         settings.hasWitness = flag(.witness, else: true)
@@ -207,6 +210,7 @@ struct SettingsReader {
         engine.raft.heartbeatInterval = .milliseconds(heartbeat)
         engine.raft.electionTimeout = .milliseconds(election)
         engine.leaseLength = .milliseconds(lease)
+        engine.threadTimeout = .milliseconds(number(.threadTimeout, in: 500...3_600_000) ?? 5_000)
     }
 
     private mutating func readGossip(into settings: inout GossipSettings) {
@@ -290,6 +294,17 @@ struct SettingsReader {
             return nil
         }
         return host
+    }
+
+    private mutating func hosts(_ key: SettingKey) -> [String] {
+        guard let value = sources.values[key] else { return [] }
+        return value.text.split { $0 == "," || $0 == " " }.compactMap { name in
+            if let host = NodeAddress.host(String(name)) { return host }
+            problems.append(
+                "\(value.origin): '\(name)' is not a host; write whole names without scheme and "
+                    + "port, separated by commas")
+            return nil
+        }
     }
 
     private mutating func zone() -> String? {

@@ -20,6 +20,7 @@ enum SettingKey: String, CaseIterable {
     case clientBuffers = "client-buffers-mb"
     case replicationBacklog = "replication-backlog-mb"
     case httpConnections = "http-connections"
+    case httpHosts = "http-hosts"
     case requireFullCoverage = "require-full-coverage"
     case allowReadsWhenDown = "allow-reads-when-down"
     case outdatedKeys = "outdated-keys-ms"
@@ -27,6 +28,7 @@ enum SettingKey: String, CaseIterable {
     case heartbeatInterval = "heartbeat-interval-ms"
     case electionTimeout = "election-timeout-ms"
     case leaseLength = "lease-ms"
+    case threadTimeout = "thread-timeout-ms"
     case gossipProfile = "gossip-profile"
     case zone
     case stabilizationTime = "stabilization-ms"
@@ -63,9 +65,10 @@ enum SettingKey: String, CaseIterable {
         case .clientBuffer, .clientBuffers, .replicationBacklog: "MEBIBYTES"
         case .persistence: "none|everysec|always"
         case .maxMemory: "BYTES"
+        case .httpHosts: "NAME,NAME"
         case .zone: "LABEL"
         case .outdatedKeys, .heartbeatInterval, .electionTimeout, .leaseLength, .probeInterval,
-            .probeTimeout,
+            .probeTimeout, .threadTimeout,
             .stabilizationTime, .deadVoterTimeout, .restartWait:
             "MILLISECONDS"
         case .gossipProfile: "lan|wan|local"
@@ -95,6 +98,7 @@ enum SettingKey: String, CaseIterable {
         case .clientBuffers: "1024"
         case .replicationBacklog: "32"
         case .httpConnections: "1024"
+        case .httpHosts: "none"
         case .requireFullCoverage, .allowReadsWhenDown: "no"
         case .outdatedKeys: "60000"
         case .witness: "yes"
@@ -104,7 +108,7 @@ enum SettingKey: String, CaseIterable {
         case .gossipProfile: "lan"
         case .zone: "no label"
         case .stabilizationTime, .restartWait: "10000"
-        case .deadVoterTimeout: "5000"
+        case .deadVoterTimeout, .threadTimeout: "5000"
         case .probeInterval: "200, 1000 for wan"
         case .probeTimeout: "80, 600 for wan, 40 for local"
         case .logLevel: "info"
@@ -144,6 +148,12 @@ enum SettingKey: String, CaseIterable {
         case .replicationBacklog:
             "what clients wrote last, kept for replicas that are slow or were away"
         case .httpConnections: "HTTP connections at a time"
+        case .httpHosts:
+            "names under which the API answers, beside addresses, localhost and announced names; "
+                + "web pages of these hosts may make changes"
+        case .threadTimeout:
+            "how long a thread of the data path may be stuck before the probes fail and a replica "
+                + "takes over"
         case .requireFullCoverage:
             "serve only while every slot of the cluster is served; CONFIG SET "
                 + "cluster-require-full-coverage changes it until the next start"

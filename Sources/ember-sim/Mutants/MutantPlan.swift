@@ -57,6 +57,7 @@ enum MutantPlan {
         case .leaseFromReceipt: ["lease-drift", "stale-reads"]
         case .leaseUnconfirmed, .quarantineReleasedEarly: ["stale-reads", "lease-drift"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
+        case .stuckThreadKeepsLease: ["stuck-threads"]
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]

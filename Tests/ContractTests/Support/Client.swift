@@ -20,6 +20,7 @@ struct Request: Sendable {
     var target: String
     var fields: [String: String] = [:]
     var body: String?
+    var host: String? = "127.0.0.1"
 
     static func get(_ target: String, _ fields: [String: String] = [:]) -> Request {
         Request(method: "GET", target: target, fields: fields)
@@ -46,7 +47,8 @@ struct Request: Sendable {
     }
 
     fileprivate var text: String {
-        var text = "\(method) \(target) HTTP/1.1\r\nHost: test\r\nConnection: close\r\n"
+        var text = "\(method) \(target) HTTP/1.\(host == nil ? 0 : 1)\r\nConnection: close\r\n"
+        if let host { text += "Host: \(host)\r\n" }
         for (name, value) in fields.sorted(by: { $0.key < $1.key }) {
             text += "\(name): \(value)\r\n"
         }

@@ -23,7 +23,9 @@ struct RunningAPI: Sendable {
         let cluster = StubCluster()
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas())
-        let api = ControlAPI(ControlAPI.Settings(about: about))
+        var settings = ControlAPI.Settings(about: about)
+        (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
+        let api = ControlAPI(settings)
         let port = try api.start()
         api.open(service)
         let ticking = Task {

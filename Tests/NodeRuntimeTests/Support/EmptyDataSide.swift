@@ -43,6 +43,7 @@ final class EmptyDataSide: DataSide {
     }
 
     func whenLoaded(_ answer: @escaping @Sendable () -> Void) { answer() }
+    func probe(_ answer: @escaping @Sendable () -> Void) { answer() }
     func accept(_ stream: InboundDataStream) { closeSocket(stream.socket) }
     var writingSince: Instant? { nil }
     var foundKeys: FoundKeys? { FoundKeys() }

@@ -1,0 +1,72 @@
+// Removes expired keys that nobody asks for, as Redis' `activeExpireCycle` does. Each I/O thread
+// does this between its clients' commands, so more threads for writes are also more for expiry.
+
+package import EmberCluster
+package import Keyspace
+
+/// Decides how long an I/O thread removes expired keys, and when it does so again.
+///
+/// A cycle usually has a millisecond. If keys are left over, the next cycle follows as soon as the
+/// clients have had a turn. The longer the oldest key is overdue, the more time a cycle gets in
+/// proportion to that turn. So no rate of writes outruns expiry, and clients that leave the thread
+/// idle never wait for more than a millisecond, however many keys expire at once.
+package struct ActiveExpiry {
+    /// Between two cycles while keys have expiry times: ten a second, as in Redis.
+    package static let interval = Duration.milliseconds(100)
+    /// The same while none has, so that an idle node uses almost no processor time.
+    package static let idleInterval = Duration.seconds(1)
+    /// Between two cycles while keys are overdue: enough for the thread to read its sockets.
+    package static let pause = Duration.microseconds(100)
+    package static let budgetMin = Duration.milliseconds(1)
+    /// Well below the time after which a thread counts as stuck.
+    package static let budgetMax = Duration.milliseconds(250)
+    /// Keys that are overdue by so many milliseconds give expiry as much time as the clients had.
+    /// Lower: clients wait longer in a burst. Higher: more dead keys in memory.
+    private static let parityLag: Int64 = 250
+    /// Expiry gets at most this multiple of the clients' time.
+    private static let shareMax: Int64 = 4
+    /// Keys that are removed under one lock of a partition: some ten microseconds.
+    private static let keysPerLock = 32
+
+    /// When the last cycle ended, if it left keys over.
+    private var interruptedAt: Instant?
+
+    package init() {}
+
+    /// Removes expired keys for a limited time.
+    ///
+    /// A removal is a write, so it needs the lease: the data of a primary must not change after it
+    /// has told the leader how far the data goes.
+    ///
+    /// - Parameters:
+    ///   - gate: The thread's own, just brought up to date.
+    ///   - now: Wall clock in Unix milliseconds.
+    /// - Returns: The time until the next cycle.
+    package mutating func runCycle(
+        on keyspace: EmbeddedKeyspace<some PartitionAccess>, gate: ServingGate, now: Int64,
+        clock: () -> Instant
+    ) -> Duration {
+        let since = interruptedAt.take() ?? gate.lookedAt
+        guard let oldest = keyspace.nextExpiry() else { return Self.idleInterval }
+        guard oldest < now else { return Self.interval }
+        // Removals wait for the links as writes do. They poll more often, so they go on first.
+        if gate.isThrottled {
+            interruptedAt = since
+            return Self.pause
+        }
+        let lag = now - max(oldest, now - Self.shareMax * Self.parityLag)
+        let share = since.duration(to: gate.lookedAt) * lag / Self.parityLag
+        let end = gate.lookedAt.advanced(by: min(max(share, Self.budgetMin), Self.budgetMax))
+        var time = gate.lookedAt
+        while gate.holdsLease(at: time),
+            keyspace.expireSome(now: now, limit: Self.keysPerLock) >= Self.keysPerLock
+        {
+            time = clock()
+            guard time < end else {
+                interruptedAt = time
+                return Self.pause
+            }
+        }
+        return Self.interval
+    }
+}

@@ -1,0 +1,47 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+
+/// D5: a primary with a stuck thread and a replica in sync loses its lease.
+final class WatchdogChecker: Checker {
+    private struct Stall {
+        let since: Int64
+        /// When the work ends that the thread is stuck in.
+        let until: Int64
+        var seenAt: Int64
+    }
+
+    /// For the interval of the probes, the ticks, and drift; in nanoseconds.
+    private static let allowance: Int64 = 2_000_000_000
+    /// A process that takes no turn for so long was paused, and cannot have noticed anything.
+    private static let pauseMin: Int64 = 600_000_000
+
+    /// By the number of the node.
+    private var stalls: [Int: Stall] = [:]
+
+    func ended(_ node: SimNode, in world: World) { stalls[node.index] = nil }
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard let process = node.process else { return }
+        let last = stalls.removeValue(forKey: node.index)
+        let until = max(process.endOfWork(of: .io), process.endOfWork(of: .data))
+        guard world.time < until else { return }
+        let view = process.board.view
+        guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
+            shard.primary == view.selfID, shard.hasOtherInSync
+        else { return }
+        var stall = Stall(since: world.time, until: until, seenAt: world.time)
+        if let last, last.until == until, world.time - last.seenAt < Self.pauseMin { stall = last }
+        stall.seenAt = world.time
+        stalls[node.index] = stall
+        let settings = world.plan.settings
+        let limit = (settings.threadTimeout + settings.leaseLength).wholeNanoseconds
+        guard world.time - stall.since > limit + Self.allowance,
+            process.board.leaseDeadline > node.clock.now(at: world.time)
+        else { return }
+        world.fail(
+            "D5",
+            "\(world.describe(node)) holds its lease with a thread that is stuck since "
+                + seconds(stall.since))
+    }
+}

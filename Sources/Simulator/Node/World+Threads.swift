@@ -1,0 +1,77 @@
+// What the threads of a node do beside commands and links: they answer the watchdog's probes,
+// remove expired keys, and sometimes get stuck.
+
+import ClusterEngine
+import DataPath
+import EmberCluster
+import Keyspace
+import ShardReplication
+
+enum ThreadTask {
+    case probe(WatchedThread)
+    case expire
+}
+
+extension World {
+    /// Time that one round of expiry over all partitions takes, in nanoseconds. It is long, so that
+    /// few keys use up a budget.
+    private static let expiryRoundTime: Int64 = 400_000
+
+    func schedule(_ task: ThreadTask, of node: SimNode, at time: Int64) {
+        schedule(.thread(task, node: node.index, life: node.life), at: time)
+    }
+
+    func carryOut(_ task: ThreadTask, at node: SimNode) {
+        guard let process = node.process else { return }
+        var thread = WatchedThread.io
+        if case .probe(let probed) = task { thread = probed }
+        let end = process.endOfWork(of: thread)
+        guard time > end else { return schedule(task, of: node, at: end + 1_000) }
+        switch task {
+        case .probe: process.engine.threadAnswered(thread)
+        case .expire: schedule(task, of: node, at: time + expireKeys(at: node, process))
+        }
+    }
+
+    /// The thread does nothing until the duration is over.
+    func stall(_ thread: WatchedThread, of node: SimNode, for duration: Int64) {
+        guard let process = node.process else { return }
+        let end = max(process.endOfWork(of: thread), time + duration)
+        switch thread {
+        case .io: process.busyUntil = end
+        case .data: process.dataBusyUntil = end
+        }
+    }
+
+    /// - Returns: Nanoseconds until the next cycle.
+    private func expireKeys(at node: SimNode, _ process: SimProcess) -> Int64 {
+        guard process.keyspace.nextExpiry() != nil else {
+            return ActiveExpiry.idleInterval.wholeNanoseconds
+        }
+        lookAgain(node)
+        let offset = process.replicator.store.offset
+        var end = time
+        let delay = process.expiry.runCycle(
+            on: process.keyspace, gate: process.gate, now: node.clock.wallMilliseconds(at: time)
+        ) {
+            end += Self.expiryRoundTime
+            return node.clock.now(at: end)
+        }
+        if process.replicator.store.offset > offset {
+            trace(.client, node, process.replicator.store.offset) { "expired keys removed" }
+            for checker in checkers { checker.moved(node, in: self) }
+            keep(node, process)
+        }
+        return end - time + delay.wholeNanoseconds
+    }
+}
+
+extension SimProcess {
+    /// When the thread is free again, in true time.
+    func endOfWork(of thread: WatchedThread) -> Int64 {
+        switch thread {
+        case .io: busyUntil
+        case .data: dataBusyUntil
+        }
+    }
+}

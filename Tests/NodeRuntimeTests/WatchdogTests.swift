@@ -1,0 +1,45 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Glibc
+import Keyspace
+import NIOCore
+import RESPAdapter
+import Synchronization
+import Testing
+
+@testable import NodeRuntime
+
+/// The watchdog with real threads.
+@Suite struct WatchdogTests {
+    private final class Latch: Sendable {
+        let isOpen = Atomic<Bool>(false)
+
+        /// Blocks the thread.
+        func wait() { while !isOpen.load(ordering: .relaxed) { usleep(1_000) } }
+    }
+
+    @Test(arguments: WatchedThread.allCases)
+    func `a thread that is stuck is named until it runs again`(thread: WatchedThread) async throws {
+        let directory = try TemporaryDirectory()
+        let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
+        let data = ReplicationService(keyspace, backlogByteLimit: 1 << 20, log: quietLog)
+        var settings = EngineSettings()
+        settings.threadTimeout = .milliseconds(500)
+        let node = try await TestNode.start(directory("a"), settings: settings, data: data)
+        await node.isReady()
+        let latch = Latch()
+        let readers = node.runtime.board.readers
+        switch thread {
+        case .io: _ = readers.add {}
+        case .data: data.loop.execute { latch.wait() }
+        }
+        await node.sees("it is stuck") { $0.condition.stuckThread == thread }
+        #expect(node.service.threadStall == "\(thread.rawValue) is stuck")
+        latch.isOpen.store(true, ordering: .relaxed)
+        readers.removeAll()
+        await node.sees("it runs") { $0.condition.stuckThread == nil }
+        await data.stop()
+        await node.stop()
+    }
+}
