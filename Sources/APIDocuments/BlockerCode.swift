@@ -27,4 +27,6 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case joinWithdrawn = "join_withdrawn"
     case noQuorum = "no_quorum"
     case nodeUnreachable = "node_unreachable"
+    case sourceUnreadable = "source_unreadable"
+    case unsupportedData = "unsupported_data"
 }

@@ -80,6 +80,8 @@ extension ClusterEngine {
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .settle(let settle): settleAsked(settle, as: id, by: peer, at: now)
         case .resume(let shard): resumeAsked(shard, at: now)
+        case .shareImport(let access): keep(access)
+        case .findImport(let job): accessAsked(of: job, by: peer)
         case .inquire(let question):
             askOwnData(question, for: .peer(request: id, peer.address))
         }

@@ -64,6 +64,8 @@ package struct ClusterEngine: Sendable {
     var watchdog = ThreadWatchdog()
     var levels: LevelWatch
     var inquiries: [Inquiry] = []
+    /// Of the running import; in memory only.
+    var importAccess: ImportAccess?
     /// Set while this node is not what its disk says.
     var readmission: Readmission?
     /// The last process of an earlier life that spoke.
@@ -363,6 +365,7 @@ package struct ClusterEngine: Sendable {
         followLevel()
         endLateSurvey(at: now)
         endLateInquiries(at: now)
+        forgetEndedImport()
         endLateStandstill(at: now)
         if readmission != nil { requestReadmission(at: now) }
         nextHousekeeping = .distantFuture

@@ -42,14 +42,12 @@ extension ClusterService {
         if let slot = view.state.slots.unassigned.ranges.first?.start {
             plan.blockers.append(.slotUnassigned(slot))
         }
-        do throws(ImportError) {
-            let survey = try await imports.survey(source, credentials)
-            plan.steps = survey.sources.map { .importKeys(from: $0) }
-            plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: isPartial) }
-            if survey.isIncomplete { plan.warnings.append(.looksAtSomeKeys) }
-        } catch {
-            throw error.clusterError
-        }
+        let survey = await imports.survey(order, credentials, ImportRoutes(view.state))
+        plan.steps = survey.sources.map { .importKeys(from: $0) }
+        plan.importBlockers = survey.blockers.map { .init(source: source, reason: $0) }
+        plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: isPartial) }
+        if survey.isIncomplete { plan.warnings.append(.looksAtSomeKeys) }
+        if survey.hasModules, !isPartial { plan.warnings.append(.sourceHasModules) }
         return plan
     }
 
@@ -84,7 +82,8 @@ extension ClusterService {
             let job = view.state.jobs[id]
             return job?.status == .running && job?.phase == ImportOrder.cancelPhase
         }
-        let end = deadline(.seconds(5))
+        // A node that hears nothing of this has lost its lease for writing keys by then.
+        let end = deadline(.seconds(10))
         // The node may note a phase of its own at the same time.
         while view.state.jobs[id]?.status == .running, control.now() < end {
             try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
@@ -94,8 +93,44 @@ extension ClusterService {
 
     // MARK: For the node that runs the job
 
+    /// Runs the imports that the leader gives to this process, until the task is cancelled.
+    package func resumeImports() async {
+        while !Task.isCancelled {
+            let view = view
+            for job in view.state.jobs where job.status == .running && job.hasBegun {
+                guard case .keyImport(let order) = job.kind, order.node == view.selfID,
+                    order.boot == view.boot
+                else { continue }
+                imports.resume(job.id, order, reportingTo: self)
+            }
+            try? await Task.sleep(for: .milliseconds(500))
+        }
+    }
+
+    /// Gives some other members what they need to go on with the import. It may get lost.
+    package func share(_ access: ImportAccess) async {
+        _ = try? await control.call(.shareImport(access))
+    }
+
+    /// What a former process has shared; nil if it has not arrived. The call asks others for it.
+    package func importAccess(of job: JobID) async -> ImportAccess? {
+        guard case .importAccess(let access)? = try? await control.call(.findImport(job)) else {
+            return nil
+        }
+        return access
+    }
+
     package func note(_ phase: ImportProgress.Phase, of job: JobID) async throws(ClusterError) {
-        try await commit(.advanceJob(job, phase: phase.rawValue))
+        let phase = phase.rawValue
+        try await commit(own(.advance(phase), of: job) ?? .advanceJob(job, phase: phase))
+    }
+
+    /// An entry that does nothing once another process runs the job. Nil at the levels where jobs
+    /// do not move.
+    private func own(_ step: ImportStep, of job: JobID) -> ClusterCommand? {
+        let view = view
+        guard view.state.featureLevel >= .third else { return nil }
+        return .steerImport(job, runner: view.selfID, view.boot, step)
     }
 
     package func noteKeys(_ count: Int, of job: JobID) async throws(ClusterError) {
@@ -112,7 +147,8 @@ extension ClusterService {
     package func endImport(
         _ job: JobID, _ status: Job.Status
     ) async throws(ClusterError) -> Bool {
-        try await commit(.endJob(job, status, at: control.wallMilliseconds()))
+        let time = control.wallMilliseconds()
+        try await commit(own(.end(status, at: time), of: job) ?? .endJob(job, status, at: time))
         return view.state.jobs[job]?.status == status
     }
 }
@@ -137,7 +173,7 @@ extension ImportError {
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .protocolBroken, .refused,
-            .unknownRecord, .tooLarge, .leavesOut, .notEmpty, .noFile:
+            .unknownRecord, .tooLarge, .leavesOut, .noMemory, .notEmpty, .noFile:
             .unsupported("\(self)")
         }
     }

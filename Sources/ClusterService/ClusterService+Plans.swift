@@ -65,11 +65,19 @@ package struct ChangePlan: Hashable, Sendable {
         /// things out.
         case leavesOut(LeftOut, isPartial: Bool)
         case looksAtSomeKeys
+        case sourceHasModules
+    }
+
+    /// What would stop an import after it has begun.
+    package struct ImportBlocker: Hashable, Sendable {
+        package let source: ImportOrder.Source
+        package let reason: ImportError
     }
 
     package var steps: [Step] = []
     /// With what the change would be refused.
     package var blockers: [ClusterError] = []
+    package var importBlockers: [ImportBlocker] = []
     package var warnings: [Warning] = []
     package let revision: Revision
 }

@@ -12,12 +12,13 @@ package protocol KeyImports: Sendable {
     /// Nil unless this process runs the job, or has run it last.
     func progress(of job: JobID) -> ImportProgress?
 
-    /// Looks at the source without taking anything.
-    ///
-    /// - Returns: What an import would leave out, as far as it can be known quickly.
+    /// Runs a job that another process has begun, and that names this one now.
+    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService)
+
+    /// Tries the source and the primaries of this cluster, for some seconds, and changes nothing.
     func survey(
-        _ source: ImportOrder.Source, _ credentials: SourceCredentials?
-    ) async throws(ImportError) -> ImportSurvey
+        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+    ) async -> ImportSurvey
 
     /// Opens a connection to a server that is to get keys.
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget
@@ -30,23 +31,6 @@ package protocol KeyTarget: Sendable {
     func close()
 }
 
-/// The result of a dry run: the sources, and the keys that an import would leave out.
-package struct ImportSurvey: Hashable, Sendable {
-    /// The primaries of the source, or the file.
-    package var sources: [String]
-    package var leftOut: [LeftOut]
-    /// Not all keys were looked at.
-    package var isIncomplete: Bool
-
-    package init(
-        sources: [String], leftOut: [LeftOut] = [], isIncomplete: Bool = false
-    ) {
-        self.sources = sources
-        self.leftOut = leftOut
-        self.isIncomplete = isIncomplete
-    }
-}
-
 /// For nodes and tests without a network.
 package struct NoImports: KeyImports {
     package init() {}
@@ -55,10 +39,11 @@ package struct NoImports: KeyImports {
         reportingTo service: ClusterService
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
+    package func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
     package func survey(
-        _ source: ImportOrder.Source, _ credentials: SourceCredentials?
-    ) async throws(ImportError) -> ImportSurvey {
-        ImportSurvey(sources: ["\(source)"])
+        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+    ) async -> ImportSurvey {
+        ImportSurvey(sources: ["\(order.source)"])
     }
     package func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         throw .notReached(delivery.address, "there is no network")

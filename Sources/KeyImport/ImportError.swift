@@ -34,6 +34,8 @@ package enum ImportError: Error, Hashable, Sendable {
     case notEmpty(Int)
     /// The cluster refuses a key, with this error.
     case notTaken(String)
+    /// A primary of this cluster has too little memory for its part of the keys. In bytes.
+    case noMemory(ImportAddress, needed: Int, free: Int)
 }
 
 extension ImportError: CustomStringConvertible {
@@ -64,6 +66,9 @@ extension ImportError: CustomStringConvertible {
             "the cluster has \(count) keys already; remove them, or add others to them with "
                 + "\"merge\": true"
         case .notTaken(let reason): "the cluster does not take the keys: \(reason)"
+        case .noMemory(let address, let needed, let free):
+            "\(address) would get about \(needed) bytes of keys, and has room for \(free); raise "
+                + "its --max-memory, or add shards"
         }
     }
 }
@@ -82,7 +87,11 @@ extension ImportError {
         let word = String(text.prefix { $0 != " " }.prefix(Self.textLimit))
         let answer = word == "ERR" ? "the password with ERR; it may have none" : word
         let short = isOfLogin ? answer : String(text.prefix(Self.textLimit))
-        self = Self.passingErrors.contains(word) ? .busy(short) : .refused(short)
+        if text.hasPrefix("ERR max number of clients") {
+            self = .busy("it takes no more clients")
+        } else {
+            self = Self.passingErrors.contains(word) ? .busy(short) : .refused(short)
+        }
     }
 
     /// Whether the same request may succeed a little later.
@@ -98,6 +107,10 @@ extension ImportError {
 package struct LeftOut: Hashable, Sendable {
     package enum Kind: Hashable, Sendable {
         case type(ValueType)
+        /// A type of a module or of a later server, as the source names it.
+        case otherType(String)
+        /// What a command does that this release does not know.
+        case command(String)
         /// Clusters have database 0 only.
         case database(Int)
         case functions
@@ -124,6 +137,8 @@ extension LeftOut: CustomStringConvertible {
         let things =
             switch kind {
             case .type(let type): "keys of type \(type.name)"
+            case .otherType(let name): "keys of type \(name)"
+            case .command(let name): "changes by the unknown command \(name)"
             case .database(let number): "keys in database \(number)"
             case .functions: "functions"
             case .moduleData: "data of modules"
@@ -138,8 +153,8 @@ extension LeftOut: CustomStringConvertible {
 
 extension LeftOut {
     /// The types that this cluster does not store, but for those of modules.
-    package static let types: [ValueType] =
-        [.list, .set, .sortedSet, .hash, .stream].filter { !$0.isStored }
+    static let types: [ValueType] =
+        [.list, .set, .sortedSet, .hash, .stream, .array].filter { !$0.isStored }
 }
 
 extension [LeftOut] {

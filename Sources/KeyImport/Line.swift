@@ -6,6 +6,8 @@ struct Line<Element: Sendable>: Sendable {
     var isEmpty: Bool { count == 0 }
     var count: Int { elements.count - start }
 
+    var first: Element? { isEmpty ? nil : elements[start] }
+
     mutating func append(_ element: Element) { elements.append(element) }
 
     mutating func popFirst() -> Element? {

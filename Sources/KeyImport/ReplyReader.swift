@@ -16,6 +16,16 @@ package enum Reply: Hashable, Sendable {
         case .error, .integer, .bulk(nil), .list: nil
         }
     }
+
+    /// The elements of a list of strings; nil for any other reply.
+    package var strings: [[UInt8]]? {
+        guard case .list(let elements) = self else { return nil }
+        var strings: [[UInt8]] = []
+        for case .bulk(let bytes?) in elements { strings.append(bytes) }
+        return strings.count == elements.count ? strings : nil
+    }
+
+    var error: ImportError? { if case .error(let text) = self { ImportError(text) } else { nil } }
 }
 
 /// Cuts what a server answers into replies. Each byte is read once, however the bytes arrive.

@@ -116,6 +116,12 @@ extension BusRequest: WireCodable {
         case .resume(let shard):
             writer.uint8(10)
             writer.value(shard)
+        case .shareImport(let access):
+            writer.uint8(20)
+            writer.value(access)
+        case .findImport(let job):
+            writer.uint8(21)
+            writer.value(job)
         case .inquire(.weights(let measure)):
             writer.uint8(11)
             writer.value(measure)
@@ -140,6 +146,8 @@ extension BusRequest: WireCodable {
         case 11: self = .inquire(.weights(try reader.value()))
         case 12: self = .inquire(.moves)
         case 13: self = .inquire(.room)
+        case 20: self = .shareImport(try reader.value())
+        case 21: self = .findImport(try reader.value())
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
         }
     }

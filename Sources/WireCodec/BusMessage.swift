@@ -70,6 +70,10 @@ package enum BusRequest: Equatable, Sendable {
     case resume(ShardID)
     /// To the primary of a shard.
     case inquire(PrimaryQuestion)
+    /// The process that runs an import repeats this every second. It gets no answer.
+    case shareImport(ImportAccess)
+    /// The sender has taken this import over. A member that has its access shares it.
+    case findImport(JobID)
 }
 
 package enum BusReply: Equatable, Sendable {

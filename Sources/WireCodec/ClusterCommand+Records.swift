@@ -16,6 +16,7 @@ import EmberCluster
 //   43 resume slots  varint pause
 //   44 steer         job id, options change
 //   45 count keys    job id, varint count
+//   50 steer import  job id, node, varint boot, import step
 
 extension ClusterCommand {
     /// The kinds that are followed by a record.
@@ -78,7 +79,7 @@ extension ClusterCommand {
         case .resumeSlots(let pause):
             writer.uint8(43)
             writer.record { $0.varint(pause) }
-        case .steerMigration, .countKeys: encodeJobRecord(into: &writer)
+        case .steerMigration, .countKeys, .steerImport: encodeJobRecord(into: &writer)
         default: preconditionFailure("\(name) has no record")
         }
     }
@@ -97,6 +98,14 @@ extension ClusterCommand {
             writer.record { writer in
                 writer.value(job)
                 writer.varint(UInt64(count))
+            }
+        case .steerImport(let job, let runner, let boot, let step):
+            writer.uint8(50)
+            writer.record { writer in
+                writer.value(job)
+                writer.value(runner)
+                writer.varint(boot.rawValue)
+                writer.value(step)
             }
         default: preconditionFailure("\(name) concerns no job")
         }
@@ -135,6 +144,10 @@ extension ClusterCommand {
         case 45:
             let job: JobID = try reader.value()
             self = .countKeys(job, try reader.keyCount())
+        case 50:
+            self = .steerImport(
+                try reader.value(), runner: try reader.value(),
+                Boot(rawValue: try reader.counter("boot")), try reader.value())
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
         }
     }

@@ -68,7 +68,8 @@ extension ClusterCommand: WireCodable {
             encodeRecord(into: &writer)
         case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
-            .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys:
+            .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
+            .steerImport:
             encodeRecord(into: &writer)
         case .guarded(let condition, let change):
             writer.uint8(31)

@@ -57,7 +57,9 @@ struct Node: Service {
         try directory.writePorts(address)
         api.open(service, metrics: metrics(runtime, resp, service, keyspace, replication))
 
+        let imports = Task { await service.resumeImports() }
         try await waitForShutdown(reloading: runtime)
+        imports.cancel()
         log.info("stopping")
         await handOver(service, resp)
         await resp.stop(draining: .seconds(2))

@@ -4,11 +4,13 @@ import Testing
 
 @Suite struct ImportJobTests {
     /// Node 2 of three runs an import.
-    private func importing() throws -> (cluster: VirtualCluster, job: JobID) {
+    private func importing(
+        from source: ImportOrder.Source = .file("dump.rdb"), merges: Bool = false
+    ) throws -> (cluster: VirtualCluster, job: JobID) {
         let cluster = VirtualCluster(nodes: 3, seed: 5)
         for other in 1...2 { #expect(cluster.meet(0, other) != nil) }
         let boot = try #require(cluster.nodes[2].engine?.boot)
-        let order = ImportOrder(from: .file("dump.rdb"), by: cluster.node(2), boot: boot)
+        let order = ImportOrder(from: source, by: cluster.node(2), boot: boot, merges: merges)
         let job = Job(
             id: JobID(high: 1, low: 1), kind: .keyImport(order), createdAt: 0, createdBy: "test")
         guard case .success(.applied(.job, _)) = cluster.answer(0, .propose(.createJob(job)))
@@ -32,5 +34,71 @@ import Testing
             #expect(reason.contains(comesBack ? "has restarted" : "has died"))
             #expect(reason.contains("start the import again"))
         }
+    }
+
+    private let server = ImportOrder.Source.server(host: "redis", port: 6_379)
+
+    private func order(of job: JobID, _ cluster: VirtualCluster) -> ImportOrder? {
+        if case .keyImport(let order)? = cluster.state(0)?.jobs[job]?.kind { order } else { nil }
+    }
+
+    @Test func `the leader takes an import over, and the former process changes it no more`()
+        throws
+    {
+        let (cluster, job) = try importing(from: server)
+        let former = try #require(order(of: job, cluster))
+        #expect(cluster.answer(0, .propose(.advanceJob(job, phase: "cutting over"))) != nil)
+        cluster.kill(2)
+        #expect(cluster.run(for: .seconds(60)) { order(of: job, cluster)?.node != former.node })
+        for step in [ImportStep.advance("following"), .end(.succeeded, at: 1)] {
+            let late = ClusterCommand.steerImport(job, runner: former.node, former.boot, step)
+            #expect(cluster.answer(0, .propose(late)) != nil)
+        }
+        #expect(cluster.state(0)?.jobs[job]?.status == .running)
+        #expect(cluster.state(0)?.jobs[job]?.phase == ImportOrder.resumeAfterCutOverPhase)
+    }
+
+    /// The next process would remove keys that are not the import's.
+    @Test(arguments: [true, false])
+    func `a merge is not taken over, nor an import that has not checked the cluster`(merges: Bool)
+        throws
+    {
+        let (cluster, job) = try importing(from: server, merges: merges)
+        if merges {
+            #expect(cluster.answer(0, .propose(.advanceJob(job, phase: "copying"))) != nil)
+        }
+        cluster.kill(2)
+        #expect(cluster.run(for: .seconds(60)) { cluster.state(0)?.jobs[job]?.status != .running })
+        #expect(order(of: job, cluster)?.node == cluster.node(2))
+    }
+
+    @Test func `the password goes only to the process that runs the job, and ends with it`() throws
+    {
+        let (cluster, job) = try importing(from: server)
+        let access = ImportAccess(of: job, username: nil, password: "secret", nodes: [server])
+        func isKnown(to node: Int) -> Bool {
+            _ = cluster.answer(node, .findImport(job))
+            cluster.run(for: .seconds(1))
+            return cluster.answer(node, .findImport(job)) == .success(.importAccess(access))
+        }
+        cluster.run(for: .seconds(1))
+        _ = cluster.answer(2, .shareImport(access))
+        #expect(isKnown(to: 0) && isKnown(to: 1))
+        #expect(!"\(EngineCall.shareImport(access))".contains("secret"))
+        cluster.kill(1)
+        cluster.start(1)
+        cluster.run(for: .seconds(10))
+        #expect(!isKnown(to: 1))
+
+        let former = try #require(order(of: job, cluster))
+        let next = ImportStep.move(to: cluster.node(1), try #require(cluster.nodes[1].engine?.boot))
+        for step in [.advance("copying"), next] {
+            _ = cluster.answer(
+                0, .propose(.steerImport(job, runner: former.node, former.boot, step)))
+        }
+        #expect(isKnown(to: 1))
+        _ = cluster.answer(0, .propose(.endJob(job, .cancelled, at: 1)))
+        cluster.run(for: .seconds(2))
+        #expect(!isKnown(to: 0) && !isKnown(to: 1) && !isKnown(to: 2))
     }
 }

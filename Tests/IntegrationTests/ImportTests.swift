@@ -33,19 +33,7 @@ extension RealProcesses {
         @Test func `all primaries of a Redis Cluster are sources`() async throws {
             let servers = try (0..<2).map { _ in try RedisServer() }
             let ports = servers.map { Int($0.port) }
-            func ask(_ node: Int, _ words: String...) async throws -> String {
-                try await run(["redis-cli", "-p", "\(ports[node])", "cluster"] + words).line
-            }
-            #expect(try await ask(0, "addslotsrange", "0", "5000") == "OK")
-            #expect(try await ask(1, "addslotsrange", "5001", "16383") == "OK")
-            let own = try await ask(1, "nodes")
-            let bus = own.split(separator: "@")[1].prefix { $0.isNumber }
-            #expect(try await ask(0, "meet", "127.0.0.1", "\(ports[1])", "\(bus)") == "OK")
-            for node in 0..<2 {
-                try await eventually(
-                    "the Redis Cluster serves",
-                    holds: { try await ask(node, "info").contains("cluster_state:ok") })
-            }
+            try await formCluster(ports)
             try await fill(through: ports, count: 500)
             try await withNodes(1) { nodes in
                 let door = nodes[0].door
@@ -110,7 +98,34 @@ extension RealProcesses {
             }
         }
 
-        private func begin(
+        /// The first server gets the slots up to 5000, and the second one the others.
+        func formCluster(_ ports: [Int]) async throws {
+            #expect(try await ask(ports[0], "cluster addslotsrange 0 5000") == "OK")
+            #expect(try await ask(ports[1], "cluster addslotsrange 5001 16383") == "OK")
+            for port in ports.dropFirst() {
+                let own = try await ask(port, "cluster nodes")
+                let bus = own.split(separator: "@")[1].prefix { $0.isNumber }
+                #expect(try await ask(ports[0], "cluster meet 127.0.0.1 \(port) \(bus)") == "OK")
+            }
+            for port in ports {
+                try await eventually(
+                    "the Redis Cluster serves",
+                    holds: {
+                        let info = try await ask(port, "cluster info")
+                        return info.contains("cluster_state:ok")
+                            && info.contains("cluster_known_nodes:\(ports.count)")
+                    })
+            }
+        }
+
+        @discardableResult
+        func ask(_ port: Int, _ command: String) async throws -> String {
+            try await run(
+                ["redis-cli", "-p", "\(port)"] + command.split(separator: " ").map(String.init)
+            ).line
+        }
+
+        func begin(
             _ body: String, _ door: NodeDoor, _ query: String = ""
         ) async throws -> String {
             let reply = try await door.send("POST", "/v1/cluster/import" + query, body)
@@ -118,7 +133,7 @@ extension RealProcesses {
             return try reply.json["id"].string ?? ""
         }
 
-        private func wait(for phase: String, _ id: String, _ door: NodeDoor) async throws {
+        func wait(for phase: String, _ id: String, _ door: NodeDoor) async throws {
             try await eventually(
                 "the import is \(phase)",
                 holds: {
@@ -130,12 +145,12 @@ extension RealProcesses {
                 })
         }
 
-        private func cutOver(_ id: String, _ door: NodeDoor) async throws {
+        func cutOver(_ id: String, _ door: NodeDoor) async throws {
             let reply = try await door.send("POST", "/v1/imports/\(id)/cutover?wait=30s")
             #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
         }
 
-        private func fill(through ports: [Int], count: Int) async throws {
+        func fill(through ports: [Int], count: Int) async throws {
             let connections = ClusterConnections(ports)
             for number in 0..<count {
                 let expiry = number % 3 == 0 ? ["PXAT", "\(4_000_000_000_000 + number)"] : []
@@ -145,7 +160,7 @@ extension RealProcesses {
             }
         }
 
-        private func expectSameKeys(in ports: [Int], and doors: [NodeDoor]) async throws {
+        func expectSameKeys(in ports: [Int], and doors: [NodeDoor]) async throws {
             var keys: [Substring] = []
             for port in ports {
                 let scan = try await run(["redis-cli", "-p", "\(port)", "--scan"])

@@ -62,13 +62,15 @@ import Testing
     }
 
     @Test func `the longest time to live does not overflow`() throws {
+        let now = ImportTime(.zero, unixMilliseconds: 5)
         var reader = ValueReader()
         reader.add([1])
-        _ = reader.takeRequests()
-        reader.receive(Array("$1\r\nv\r\n-ERR unknown command\r\n".utf8))
-        #expect(try reader.next(at: 5) == nil)
-        _ = reader.takeRequests()
+        _ = reader.takeRequests(at: .zero)
+        reader.receive(Array("$1\r\nv\r\n-ERR unknown command PEXPIRETIME\r\n".utf8))
+        #expect(try reader.next(at: now) == nil)
+        _ = reader.takeRequests(at: .zero)
         reader.receive(Array("$1\r\nv\r\n:\(Int64.max)\r\n".utf8))
-        #expect(try reader.next(at: 5) == .key(ImportedKey([1], payload: [0x76], expiry: .max)))
+        let key = ImportedKey([1], payload: [0x76], expiry: .max)
+        #expect(try reader.next(at: now) == .key(key, isAsking: false, sentAt: .zero))
     }
 }

@@ -8,29 +8,20 @@ import Testing
     func `whatever breaks, the cluster has what the source has`(seed: UInt64) throws {
         let world = ImportWorld(seed: seed)
         for _ in 0..<3_000 where world.end == nil { world.step(isWriting: true) }
-        world.faults = 0
-        try run(world, until: { world.progress.phase == .following })
-        world.finish()
-        try run(world, until: { world.end != nil })
-        #expect(world.end == .finished)
+        try world.cutOver()
         #expect(world.cluster == world.source, "seed \(seed)")
-    }
-
-    private func run(_ world: ImportWorld, until isDone: () -> Bool) throws {
-        for _ in 0..<100_000 where !isDone() { world.step(isWriting: false) }
-        try #require(isDone(), "\(world.progress), \(world.end as Any)")
     }
 
     @Test func `a cut-over that was given up can be repeated`() throws {
         let world = ImportWorld(seed: 9)
         world.faults = 0
-        try run(world, until: { world.progress.phase == .following })
-        world.finish()
+        try world.run(until: { world.progress.phase == .following })
+        #expect(world.finish())
         #expect(world.goOn())
         for _ in 0..<2_000 { world.step(isWriting: true) }
         #expect(world.end == nil)
-        world.finish()
-        try run(world, until: { world.end != nil })
+        #expect(world.finish())
+        try world.run(until: { world.end != nil })
         #expect(world.end == .finished)
         #expect(world.cluster == world.source)
         #expect(!world.goOn())
@@ -39,13 +30,13 @@ import Testing
     @Test func `a source that breaks off in a cut-over has to be cut over again`() throws {
         let world = ImportWorld(seed: 10)
         world.faults = 0
-        try run(world, until: { world.progress.phase == .following })
-        world.finish()
+        try world.run(until: { world.progress.phase == .following })
+        #expect(world.finish())
         world.cutStream()
         for _ in 0..<2_000 { world.step(isWriting: true) }
         #expect(world.end == nil && world.progress.phase == .following)
-        world.finish()
-        try run(world, until: { world.end != nil })
+        #expect(world.finish())
+        try world.run(until: { world.end != nil })
         #expect(world.end == .finished)
         #expect(world.cluster == world.source)
     }
@@ -96,21 +87,23 @@ import Testing
 
     @Test func `a busy source is asked again, and large values come one by one`() throws {
         func requests(_ reader: inout ValueReader) -> Int {
-            reader.takeRequests().count { $0 == UInt8(ascii: "*") } / 2
+            reader.takeRequests(at: .zero).count { $0 == UInt8(ascii: "*") } / 2
         }
+        let now = ImportTime(.zero, unixMilliseconds: 0)
         var reader = ValueReader()
         for number in 0..<100 { reader.add(Array("\(number)".utf8)) }
         let first = requests(&reader)
         #expect((1...20).contains(first))
         reader.receive(Array("-LOADING wait\r\n-LOADING wait\r\n".utf8))
-        #expect(try reader.next(at: 0) == .later(Array("0".utf8)))
+        #expect(
+            try reader.next(at: now) == .later([0x30], reason: "the source is busy: LOADING wait"))
         let value = [UInt8](repeating: 7, count: 20 << 20)
         reader.receive(Array("$\(value.count)\r\n".utf8) + value + Array("\r\n:-1\r\n".utf8))
-        #expect(try reader.next(at: 0) != nil)
+        #expect(try reader.next(at: now) != nil)
         #expect(requests(&reader) == 0)
         for _ in 2..<first {
             reader.receive(Array("$-1\r\n:-2\r\n".utf8))
-            #expect(try reader.next(at: 0) != nil)
+            #expect(try reader.next(at: now) != nil)
         }
         #expect((1..<first).contains(requests(&reader)))
     }

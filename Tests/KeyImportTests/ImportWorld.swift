@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPCodec
+import Testing
 
 @testable import KeyImport
 
@@ -15,20 +16,24 @@ final class ImportWorld {
         /// What the import has not received yet.
         var output: [UInt8] = []
         var isOpen = false
-        var isReplica = false
+        /// How many bytes of the source's commands it has sent; nil unless it serves a replica.
+        var sent: Int?
+        var isAsking = false
 
         init(port: UInt16) { self.port = port }
     }
 
-    private static let sourcePort: UInt16 = 6_379
-    private static let baseOffset = 1_000
-
     private var random: SplitMix64
-    private(set) var source: [String: String] = [:]
+    let model: ModelSource
     private(set) var cluster: [String: String] = [:]
-    /// Everything that the source has told replicas.
-    private var commands: [UInt8] = []
-    private var session: ImportSession
+    private var session: ImportSession!
+    /// A round of reports that is on its way.
+    private var round: (reports: [SourceReport], start: Instant)?
+    private let merges: Bool
+    /// How often the copy has begun anew.
+    private(set) var restarts = 0
+    /// Snapshots of this node of the source do not arrive.
+    var stalledPort: UInt16?
     /// In the order in which they were opened.
     private var links: [ImportLink] = []
     private var peers: [ImportLink: Peer] = [:]
@@ -44,10 +49,11 @@ final class ImportWorld {
         NodeID(high: UInt64(number), middle: 0, low: 0)
     }
 
-    init(seed: UInt64) {
+    init(seed: UInt64, shards: Int = 1, merges: Bool = false) {
+        model = ModelSource(shardCount: shards)
+        self.merges = merges
         random = SplitMix64(seed: seed)
         state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
-        session = Self.newSession
         let address = { (port: UInt16) in
             NodeAddress(host: "h", respPort: port, httpPort: 1, busPort: 2)
         }
@@ -57,15 +63,22 @@ final class ImportWorld {
         _ = state.apply(.addNode(second), at: 2)
         let all = SlotAssignment(shard: Self.shards[0], slots: SlotSet([.all]))
         _ = state.apply(.assignSlots([all]), at: 3)
-        for number in 0..<50 { source["key \(number)"] = "\(number)" }
+        if merges { cluster["{0}other"] = "kept" }
+        beginSession()
+    }
+
+    private func beginSession() {
+        var topology = SourceTopology(seeds: [ImportAddress(host: "s", port: model.shards[0].port)])
+        for _ in 0..<2 { topology.update(reports(of: topology)) }
+        session = ImportSession(from: topology, nil, isPartial: false, merges: merges)
         session.follow(ImportRoutes(state))
     }
 
-    private static var newSession: ImportSession {
-        ImportSession(
-            from: [ImportAddress(host: "s", port: sourcePort)], nil, isPartial: false)
+    private func reports(of topology: SourceTopology?) -> [SourceReport] {
+        (topology?.addresses ?? []).compactMap { try? model.report(at: $0) }
     }
 
+    var source: [String: String] { model.keys }
     var progress: ImportProgress { session.progress }
 
     // MARK: Steps
@@ -78,7 +91,18 @@ final class ImportWorld {
             isWriting && random.next() % 3 == 0 ? move() : cut()
         }
         if time % 20 == 0 { carryOut(session.tick(at: now)) }
+        if time % 100 == 0 { round = (reports(of: session.topology), now.instant) }
+        if time % 100 == 30, let (reports, start) = round.take() {
+            carryOut(session.observe(reports, since: start, at: now))
+        }
         guard let link = links.randomElement(using: &random), let peer = peers[link] else { return }
+        let shard = model.shard(at: peer.port)
+        guard link.leadsToTarget || shard != nil else { return cut(link) }
+        if let shard, let sent = peer.sent, sent < shard.sentByteCount {
+            peer.output += shard.commands[sent..<shard.sentByteCount]
+            peer.sent = shard.sentByteCount
+        }
+        if peer.sent != nil, peer.port == stalledPort { return }
         guard peer.isOpen else {
             peer.isOpen = true
             return carryOut(session.opened(link, at: now))
@@ -92,33 +116,40 @@ final class ImportWorld {
 
     func goOn() -> Bool { session.goOn() }
 
-    func finish() { session.finish(at: [Int64(Self.baseOffset + commands.count)]) }
+    /// - Returns: Whether the cut-over has begun.
+    @discardableResult
+    func finish() -> Bool {
+        carryOut(session.observe(reports(of: session.topology), since: now.instant, at: now))
+        return session.finish(paused: session.sourceAddresses, since: now.instant) == nil
+    }
+
+    func write(until deadline: Instant) { session.write(until: deadline) }
+
+    func wait(seconds: Int64) { time += seconds * 200 }
 
     private var now: ImportTime {
         ImportTime(Instant(nanoseconds: time * 5_000_000), unixMilliseconds: 1_000 + time)
     }
 
     private func write() {
-        let key = "key \(Int.random(in: 0..<60, using: &random))"
-        let old = source[key]
-        switch random.next() % 4 {
-        case 0:
-            source[key] = nil
-            if old != nil { tell("DEL", key) }
-        case 1:
-            source[key] = (old ?? "") + "+"
-            tell("APPEND", key, "+")
-        default:
-            source[key] = "\(time)"
-            tell("SET", key, "\(time)")
-        }
+        let key = ModelSource.tags.randomElement(using: &random)! + "\(random.next() % 10)"
+        model.set(key, to: random.next() % 4 == 0 ? nil : "\(time)")
     }
 
-    private func tell(_ words: String...) {
-        var bytes: [UInt8] = []
-        appendRequest(words.map { Array($0.utf8) }, to: &bytes)
-        commands += bytes
-        for peer in peers.values where peer.isReplica { peer.output += bytes }
+    /// The source reshards in one of its ways, grows, shrinks or fails over.
+    func changeSource() {
+        let tag = ModelSource.tags.randomElement(using: &random)!
+        let shard = model.shards.randomElement(using: &random)!
+        if let dying = model.shards.first(where: { $0.replicated != nil }) {
+            return model.promoteReplica(of: dying)
+        }
+        switch random.next() % 12 {
+        case 0: shard.replicated = (shard.keys, shard.commands.count)
+        case 1 where model.shards.count < 5: model.move(tag, to: model.addShard())
+        case 2: _ = model.removeIdleShards()
+        case 3...6: model.move(tag, to: shard)
+        default: for _ in 0...random.next() % 6 { model.migrate(tag, to: shard) }
+        }
     }
 
     /// Breaks a connection. What was on its way to the import is lost.
@@ -129,6 +160,11 @@ final class ImportWorld {
     /// The replication stream of the source breaks.
     func cutStream() {
         if let link = links.last(where: { $0.purpose == .stream(0) }) { cut(link) }
+    }
+
+    /// The source closes the connection that reads its values.
+    func cutReads() {
+        if let link = links.last(where: { $0.purpose == .values(0) }) { cut(link) }
     }
 
     private func cut(_ link: ImportLink) {
@@ -162,10 +198,13 @@ final class ImportWorld {
                 peers[link] = Peer(port: address.port)
             case .send(let link, let bytes):
                 if let peer = peers[link] { answer(bytes, peer) }
-            case .end(.anew):
-                (session, peers, cluster) = (Self.newSession, [:], [:])
-                links = []
-                session.follow(ImportRoutes(state))
+            case .close(let link):
+                peers[link] = nil
+                links.removeAll { $0 == link }
+            case .end(.anew) where !merges:
+                (peers, cluster, links, round) = ([:], [:], [], nil)
+                restarts += 1
+                beginSession()
             case .end(let end): self.end = end
             case .read, .openFile: break
             }
@@ -186,15 +225,24 @@ final class ImportWorld {
             }
             guard let (words, count) = step else { return }
             peer.input.removeFirst(count)
-            if peer.port == Self.sourcePort { serveSource(words, peer) } else { take(words, peer) }
+            if let shard = model.shard(at: peer.port) { serve(words, peer, shard) }
+            if peer.port <= 2 { take(words, peer) }
         }
     }
 
-    private func serveSource(_ words: [String], _ peer: Peer) {
+    private func serve(_ words: [String], _ peer: Peer, _ shard: ModelSource.Shard) {
+        defer { peer.isAsking = words[0] == "ASKING" }
+        if words[0] == "DUMP" || words[0] == "PTTL",
+            let error = model.redirection(of: words[1], at: shard, isAsking: peer.isAsking)
+        {
+            peer.output += error.utf8
+            return
+        }
         switch words[0] {
+        case "ASKING": peer.output += "+OK\r\n".utf8
         case "REPLCONF": if words[1] != "ACK" { peer.output += "+OK\r\n".utf8 }
         case "DUMP":
-            guard let value = source[words[1]] else {
+            guard let value = shard.keys[words[1]] else {
                 peer.output += "$-1\r\n".utf8
                 return
             }
@@ -202,39 +250,53 @@ final class ImportWorld {
             peer.output += "$\(payload.count)\r\n".utf8 + payload + [13, 10]
         case "PEXPIRETIME":
             // An old server, which is asked once more for the time to live.
-            peer.output += "-ERR unknown command\r\n".utf8
-        case "PTTL": peer.output += (source[words[1]] == nil ? ":-2\r\n" : ":-1\r\n").utf8
-        case "PSYNC": synchronize(words, peer)
+            peer.output += "-ERR unknown command `PEXPIRETIME`\r\n".utf8
+        case "PTTL": peer.output += (shard.keys[words[1]] == nil ? ":-2\r\n" : ":-1\r\n").utf8
+        case "CLUSTER": list(shard.keys, in: words[2], peer)
+        case "PSYNC": synchronize(words, peer, shard)
         default: peer.output += "-ERR \(words[0])\r\n".utf8
         }
     }
 
-    private func synchronize(_ words: [String], _ peer: Peer) {
-        peer.isReplica = true
-        guard words[1] == "?" else {
-            let start = Int(words[2])! - 1 - Self.baseOffset
-            peer.output += "+CONTINUE\r\n".utf8 + commands[start...]
+    private func list(_ keys: [String: String], in slot: String, _ peer: Peer) {
+        let names = keys.keys.sorted().filter { "\(keySlot($0))" == slot }
+        appendRequest(names.map { Array($0.utf8) }, to: &peer.output)
+    }
+
+    private func synchronize(_ words: [String], _ peer: Peer, _ shard: ModelSource.Shard) {
+        if [shard.history, shard.formerHistory].contains(words[1]) {
+            peer.sent = Int(words[2])! - 1 - ModelSource.baseOffset
+            peer.output += "+CONTINUE \(shard.history)\r\n".utf8
             return
         }
+        peer.sent = shard.sentByteCount
         let mark = String(repeating: "f", count: 40)
         var sample = RDBSample()
-        for (key, value) in source.sorted(by: { $0.key < $1.key }) {
+        for (key, value) in (shard.replicated?.keys ?? shard.keys).sorted(by: { $0.key < $1.key }) {
             sample.addKey(key, sample.string(value))
         }
-        let offset = Self.baseOffset + commands.count
-        peer.output += "+FULLRESYNC history \(offset)\r\n\n\n$EOF:\(mark)\r\n".utf8
+        let offset = ModelSource.baseOffset + shard.sentByteCount
+        peer.output += "+FULLRESYNC \(shard.history) \(offset)\r\n\n\n$EOF:\(mark)\r\n".utf8
         peer.output += sample.file + mark.utf8
     }
 
     /// A primary of this cluster. Both keep their keys in one table, so moved keys are there.
     private func take(_ words: [String], _ peer: Peer) {
+        if words[0] == "CLUSTER" {
+            let owner = state.slots.owner(of: HashSlot(Int(words[2])!)!)
+            return list(
+                owner == Self.shards[Int(peer.port) - 1] ? cluster : [:], in: words[2], peer)
+        }
         let key = words[1]
-        let owner = state.slots.owner(of: keySlot(key)).flatMap { state.shards[$0]?.primary }
+        let slot = keySlot(key.unicodeScalars.map { UInt8($0.value) })
+        let owner = state.slots.owner(of: slot).flatMap { state.shards[$0]?.primary }
         guard owner == Self.node(Int(peer.port)) else {
             peer.output += "-MOVED 1 h:1\r\n".utf8
             return
         }
-        if words[0] == "DEL" {
+        if words[0] == "EXISTS" {
+            peer.output += ":0\r\n".utf8
+        } else if words[0] == "DEL" {
             cluster[key] = nil
             peer.output += ":1\r\n".utf8
         } else {
@@ -242,6 +304,28 @@ final class ImportWorld {
             cluster[key] = ImportedKey([], payload: payload).text
             peer.output += "+OK\r\n".utf8
         }
+    }
+}
+
+extension ImportWorld {
+    /// Steps without writers until the condition holds.
+    func run(until isDone: () -> Bool) throws {
+        for _ in 0..<100_000 where !isDone() { step(isWriting: false) }
+        try #require(isDone(), "\(progress), \(end as Any)")
+    }
+
+    func run(steps: Int, isWriting: Bool = false) {
+        for _ in 0..<steps { step(isWriting: isWriting) }
+    }
+
+    /// Cuts over as soon as that is possible, and expects success.
+    func cutOver() throws {
+        faults = 0
+        for _ in 0..<1_000 where end == nil {
+            if progress.phase == .following { finish() }
+            run(steps: 100)
+        }
+        try #require(end == .finished, "\(progress)")
     }
 }
 

@@ -1,3 +1,4 @@
+import EmberCluster
 import RESPCodec
 import Testing
 
@@ -7,9 +8,9 @@ import Testing
     @Test(arguments: [
         ("SET a 1 PXAT 5", ["a"]), ("INCR a", ["a"]), ("DEL a b c", ["a", "b", "c"]),
         ("MSET a 1 b 2", ["a", "b"]), ("RENAME a b", ["a", "b"]), ("PFADD a x", ["a"]),
-        ("BITOP AND a b", ["AND", "a", "b"]), ("EVAL return 2 a b x", ["a", "b"]),
+        ("BITOP AND a b", ["a"]), ("COPY a b REPLACE", ["b"]), ("XGROUP CREATE a g $", ["a"]),
         ("SORT a STORE b", ["a", "b"]), ("MSETEX 2 a 1 b 2 EX 5", ["a", "b"]),
-        ("EVAL return 99 a", ["a"]), ("someday a b", ["a"]),
+        ("MSETEX 9223372036854775807 a 1", ["a"]),
     ])
     func `a command names every key that it may change`(text: String, keys: [String]) {
         #expect(command(text) == .changes(keys.map { Array($0.utf8) }))
@@ -23,7 +24,25 @@ import Testing
         #expect(command("FLUSHALL") == .changesAll)
         #expect(command("swapdb 0 1") == .changesAll)
         #expect(command("FLUSHDB ASYNC") == .emptiesDatabase)
-        #expect(command("MOVE a 0") == .movesBetweenDatabases([Array("a".utf8)]))
+        #expect(command("MOVE a 0") == .movesBetweenDatabases([[0x61]], to: 0))
+        #expect(command("COPY b a DB 2") == .movesBetweenDatabases([[0x61]], to: 2))
+    }
+
+    @Test func `the commands of moving slots name slots, and no key`() {
+        let slots = SlotSet([SlotRange(start: 5, end: 5)!, SlotRange(start: 7, end: 9)!])
+        #expect(command("TRIMSLOTS RANGES 2 5 5 7 9") == .trims(slots))
+        #expect(command("SFLUSH 5 5 7 9 ASYNC") == .empties(slots))
+        #expect(command("cluster flushslot 5") == .empties(SlotSet(HashSlot(5)!)))
+        #expect(command("TRIMSLOTS RANGES 1 9 99999") == .trims(.all))
+        #expect(command("CLUSTER SYNCSLOTS CONF ASM-TASK x") == .nothing)
+        #expect(command("FUNCTION RESTORE 0123456789 REPLACE") == .nothing)
+        #expect(command("FUNCTION RESTORE a-real-library") == .leavesOut(LeftOut(.functions)))
+    }
+
+    @Test func `what is not understood is named`() {
+        #expect(command("someday a b") == .unknown("SOMEDAY", [[0x61]]))
+        #expect(command("someday") == .unknown("SOMEDAY", []))
+        #expect(command("EVAL return 1 a") == .script)
     }
 
     private func command(_ text: String) -> ReplicatedCommand {

@@ -1,24 +1,97 @@
-import KeyImport
+import EmberCluster
 import Testing
 
+@testable import KeyImport
+
 @Suite struct SourceReportTests {
-    @Test func `the primaries with slots are the sources`() throws {
-        let nodes = """
-            aa 10.0.0.1:7001@17001,host-1 master - 0 1 2 connected 0-5460
-            bb :7002@17002 myself,master - 0 1 3 connected 5461-16383 [93-<-aa]
-            cc 10.0.0.3:7003@17003 slave aa 0 1 2 connected
-            dd 10.0.0.4:7004@17004 master - 0 1 4 connected
-            """
-        let asked = ImportAddress(host: "me", port: 7002)
-        #expect(
-            try SourceReport.primaries(in: nodes, from: asked)
-                == [ImportAddress(host: "10.0.0.1", port: 7001), asked])
+    private func address(_ port: UInt16) -> ImportAddress { ImportAddress(host: "h", port: port) }
+
+    private func report(_ port: UInt16, _ fields: String, nodes: String? = nil) throws
+        -> SourceReport
+    {
+        let info =
+            "redis_version:7.0.1 run_id:\(port) cluster_enabled:\(nodes == nil ? 0 : 1) \(fields)"
+        var report = try SourceReport(of: address(port), info: info.replacing(" ", with: "\r\n"))
+        if let nodes { try report.add(nodes: nodes) }
+        return report
     }
 
-    @Test func `fields and databases are found in INFO`() {
-        let info = "# Keyspace\r\ndb0:keys=1,expires=0\r\ndb7:keys=2,expires=0\r\nrole:master\r\n"
-        #expect(SourceReport.otherDatabases(in: info) == [7])
-        #expect(SourceReport.field("role", in: info) == "master")
-        #expect(SourceReport.field("rol", in: info) == nil)
+    @Test func `the nodes that own or import slots are the sources`() throws {
+        let nodes = """
+            aa h:1@17001,host-1 master - 0 1 2 connected 0-5460
+            bb :2@17002 myself,master - 0 1 3 connected 5460-16383 [93-<-aa] [6000->-aa]
+            cc h:3@17003 slave aa 0 1 2 connected
+            dd h:4@17004 master - 0 1 4 connected
+            ee :0@0 master,fail,noaddr - 0 1 1 disconnected
+            """
+        var topology = SourceTopology(seeds: [address(2)])
+        topology.update([try report(2, "role:master", nodes: nodes)])
+        #expect(topology.primaries.map(\.address) == [address(2), address(1)])
+        #expect(
+            topology.primaries.map { "\($0.slots)/\($0.importing)" } == [
+                "5460-16383/93", "0-5459/",
+            ])
+        #expect(topology.addresses.map(\.port) == [2, 1, 3, 4])
+        #expect(topology.primaryReports == nil && topology.missingAddress == address(1))
+
+        // A server of another cluster has got the address.
+        let stranger = "ff h:1@1 myself,master - 0 1 9 connected 0-16383"
+        topology.update([try report(1, "role:master", nodes: stranger)])
+        #expect(topology.primaries.count == 2 && topology.report(of: address(1)) == nil)
+    }
+
+    @Test func `a stand-alone source is followed to the replica that takes its place`() throws {
+        let first = try report(
+            1, "role:master master_replid:a slave0:ip=h,port=2 slave1:ip=h,port=0")
+        let promoted = try report(2, "role:master master_replid:b master_replid2:a")
+        var topology = SourceTopology(seeds: [address(1)])
+        topology.update([first])
+        #expect(topology.addresses.map(\.port) == [1, 2])
+        var detached = topology
+        detached.update([first, promoted])
+        #expect(detached.isPrimary(address(1)))
+
+        var resumed = SourceTopology(seeds: topology.addresses, history: topology.history)
+        resumed.update([promoted])
+        #expect(resumed.isPrimary(address(2)))
+
+        topology.update([promoted])
+        #expect(topology.isPrimary(address(2)) && topology.secondPrimary == nil)
+        topology.update([promoted, try report(1, "role:master master_replid:c")])
+        #expect(topology.isPrimary(address(2)) && topology.secondPrimary == address(1))
+        topology.update([try report(2, "role:slave master_host:h master_port:5")])
+        #expect(topology.isPrimary(address(5)))
+    }
+
+    @Test func `fields and databases are found in INFO`() throws {
+        let found = try report(1, "db0:keys=3,expires=0 db7:keys=2,expires=0 role:master")
+        #expect(found.otherDatabases == [7] && found.keyCount == 3 && found.isPrimary)
+        #expect(try report(1, "db0:keys=\(Int.max)").keyCount == RDBStream.keyCountLimit)
+        #expect(throws: ImportError.busy("h:1 loads its keys")) { try report(1, "loading:1") }
+        #expect(throws: ImportError.self) { try report(1, "redis_version:6.0.9") }
+    }
+
+    @Test func `a dry run compares the keys with the order and with the room`() throws {
+        let routes = ImportRoutes(try oneNode())
+        func blockers(_ survey: ImportSurvey, lenient: Bool) -> [ImportError] {
+            var survey = survey
+            let order = ImportOrder(
+                from: .file("f"), by: routes.nodes[0].id, boot: 1, merges: lenient,
+                isPartial: lenient)
+            let info = "maxmemory:5000\r\nused_memory:1000\r\n"
+            survey.check(order, routes, [.init(address(1), keyCount: 7, info: info)])
+            return survey.blockers
+        }
+        var survey = ImportSurvey(sources: [])
+        survey.count([1, 2], valueByteCount: 950)
+        survey.note([3], ofType: "vectorset")
+        let vectors = LeftOut(.otherType("vectorset"), example: [3])
+        #expect(blockers(survey, lenient: false) == [.leavesOut(vectors), .notEmpty(7)])
+        #expect(blockers(survey, lenient: true).isEmpty)
+        survey.extrapolate(from: 2, to: 10)
+        survey.checkVersion(of: [99, 0, 0, 0, 0, 0, 0, 0, 0, 0])
+        #expect(
+            blockers(survey, lenient: true)
+                == [.unknownVersion(99), .noMemory(address(1), needed: 5_000, free: 4_000)])
     }
 }

@@ -18,8 +18,13 @@ package final class RedisServer {
     /// - Parameters:
     ///   - isCluster: In cluster mode it has no slots, so it takes no keys.
     ///   - snapshot: An RDB file that it loads.
-    package init(isCluster: Bool = true, snapshot: [UInt8]? = nil) throws {
-        guard let program = Self.program else {
+    ///   - options: More arguments of the server.
+    ///   - other: The path of another server than the `redis-server` in `PATH`.
+    package init(
+        isCluster: Bool = true, snapshot: [UInt8]? = nil, options: [String] = [],
+        program other: String? = nil
+    ) throws {
+        guard let program = other.map({ URL(fileURLWithPath: $0) }) ?? Self.program else {
             throw Failure(
                 description: "redis-server is not installed: this test compares with it. "
                     + "Run deploy/test, which installs it, or apt-get install redis-server")
@@ -41,6 +46,7 @@ package final class RedisServer {
         if isCluster {
             process.arguments! += ["--cluster-enabled", "yes", "--cluster-port", "\(busPort)"]
         }
+        process.arguments! += options
         process.standardOutput = output
         process.standardError = output
         do {
@@ -56,6 +62,15 @@ package final class RedisServer {
     deinit {
         _ = close(socket)
         Self.end(process, directory)
+    }
+
+    /// Ends the server as a crash does.
+    package func crash() { Self.end(process, directory) }
+
+    /// The servers that `EMBER_TEST_SERVERS` names, separated by colons.
+    package static var otherPrograms: [String] {
+        ProcessInfo.processInfo.environment["EMBER_TEST_SERVERS"]?.split(separator: ":")
+            .map(String.init) ?? []
     }
 
     /// `CLUSTER KEYSLOT` for each key, all in one pipeline.

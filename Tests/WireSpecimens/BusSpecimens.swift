@@ -29,6 +29,7 @@ extension Draw {
             ("propose", .propose(command())), ("read index", .readIndex), ("lease", .lease(lease)),
             ("standing", .standing), ("transfer", .transfer(to: optional { $0.node() })),
             ("topology", .topology(topologyRequest())), ("twin", .findTwin(of: node(), boot())),
+            ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .settle(settleRequest())), ("resume", .resume(shardID())),
             ("inquire moves", .inquire(.moves)), ("inquire room", .inquire(.room)),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .inquire(.weights($0))) }

@@ -161,6 +161,20 @@ extension Draw {
             : .bootstrap(BootstrapManifest(nodes: list(0...3) { $0.joinTarget() }))
     }
 
+    private mutating func importStep() -> ImportStep {
+        switch int(0...2) {
+        case 0: .advance("copying")
+        case 1: .end(.succeeded, at: time())
+        default: .move(to: node(), Boot(rawValue: counter()))
+        }
+    }
+
+    mutating func importAccess() -> ImportAccess {
+        ImportAccess(
+            of: jobID(), username: bool() ? "user" : nil, password: bool() ? "secret" : nil,
+            nodes: list(0...2) { $0.importOrder().source }, history: bool() ? "history" : nil)
+    }
+
     private mutating func importOrder() -> ImportOrder {
         let port = UInt16.random(in: .min ... .max, using: &generator)
         return ImportOrder(
@@ -251,6 +265,7 @@ extension Draw {
                     isPaused: optional { $0.bool() }, cutOver: optional { $0.cutOver() },
                     dueTime: optional { $0.time() })),
             .countKeys(jobID(), Int(counter() >> 2)),
+            .steerImport(jobID(), runner: node(), Boot(rawValue: counter()), importStep()),
         ]
     }
 

@@ -17,6 +17,8 @@ extension ClusterEngine {
         case .transferLeadership(let node): transfer(to: node, for: .service(caller), at: now)
         case .withdrawJoin: withdrawJoin(for: caller, at: now)
         case .surveyLevels: surveyLevels(for: caller, at: now)
+        case .shareImport(let access): shareImport(access, for: caller)
+        case .findImport(let job): findImport(job, for: caller)
         case .inquire(let question, let shards):
             inquire(question, of: shards, for: caller, at: now)
         }
@@ -236,7 +238,7 @@ extension ClusterEngine {
         case (_, .success(.applied(let outcome, let revision))): .proposed(outcome, at: revision)
         case (_, .success(.readable(let revision))): .readIndex(revision)
         case (_, .success(.met)), (_, .success(.leads)), (_, .success(.levels)),
-            (_, .success(.primaries)):
+            (_, .success(.primaries)), (_, .success(.importAccess)):
             preconditionFailure("\(result) is no answer to a change or a read")
         }
     }

@@ -27,6 +27,10 @@ package enum EngineCall: Equatable, Sendable {
     case withdrawJoin
     /// Ask every member for the highest feature level that its binary knows.
     case surveyLevels
+    /// Give some members the access of the import that this process runs.
+    case shareImport(ImportAccess)
+    /// Get the access of an import that this process has taken over.
+    case findImport(JobID)
     /// Ask the primaries of these shards, or of all that have slots.
     case inquire(PrimaryQuestion, of: Set<ShardID>? = nil)
 }
@@ -42,6 +46,8 @@ package enum EngineAnswer: Equatable, Sendable {
     /// The node leads now.
     case leads(NodeID, term: Term)
     case levels(LevelSurvey)
+    /// Nil if this node does not have it yet.
+    case importAccess(ImportAccess?)
     /// All that primaries have answered in time.
     case primaries(PrimaryAnswer)
 }

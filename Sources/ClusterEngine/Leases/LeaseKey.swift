@@ -42,7 +42,7 @@ extension ClusterState {
             .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
-            .moveSlots, .resumeSlots, .steerMigration, .countKeys:
+            .moveSlots, .resumeSlots, .steerMigration, .countKeys, .steerImport:
             return nil
         }
     }

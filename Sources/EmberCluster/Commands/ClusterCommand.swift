@@ -74,6 +74,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case steerMigration(JobID, MigrationOptionsChange)
     /// So many keys has an import brought so far.
     case countKeys(JobID, Int)
+    /// Changes an import, if this process still runs it.
+    case steerImport(JobID, runner: NodeID, Boot, ImportStep)
 }
 
 /// A node that asks to be taken in, with the slots it brings along.

@@ -71,6 +71,8 @@ extension ClusterState {
         case .resumeSlots(let pause): return resumeSlots(pause, index)
         case .steerMigration(let id, let change): return steer(id, change, index)
         case .countKeys(let id, let count): return countKeys(count, of: id)
+        case .steerImport(let id, let runner, let boot, let step):
+            return steerImport(id, runner: runner, boot, step, index)
         }
     }
 
@@ -311,7 +313,7 @@ extension ClusterState {
         }
     }
 
-    private mutating func advance(
+    mutating func advance(
         _ id: JobID, _ phase: String, _ index: Revision
     ) -> ApplyOutcome {
         guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
@@ -333,7 +335,7 @@ extension ClusterState {
         return .changed
     }
 
-    private mutating func end(
+    mutating func end(
         _ id: JobID, _ status: Job.Status, _ time: Int64, _ index: Revision
     ) -> ApplyOutcome {
         guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
@@ -383,7 +385,7 @@ extension ClusterCommand {
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
             .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
-            .countKeys:
+            .countKeys, .steerImport:
             false
         case .once(_, let change), .guarded(_, let change): change.isAllowedWhileSealed
         }

@@ -40,6 +40,7 @@ extension ClusterCommand {
         case .resumeSlots: "resume_slots"
         case .steerMigration: "steer_migration"
         case .countKeys: "count_keys"
+        case .steerImport: "steer_import"
         }
     }
 }

@@ -1,6 +1,6 @@
 /// The keys of a Redis or Valkey server, or of an RDB file, that a job takes over.
 ///
-/// The password of the server is not part of it: only the node that runs the job has it.
+/// The password of the server is not part of it: see ``ImportAccess``.
 public struct ImportOrder: Hashable, Sendable {
     public enum Source: Hashable, Sendable {
         /// A server, or any node of a cluster. All primaries of the cluster are sources then.
@@ -12,7 +12,7 @@ public struct ImportOrder: Hashable, Sendable {
     public let source: Source
     /// Runs the job.
     public let node: NodeID
-    /// The job ends with this process of the node.
+    /// The process of the node. When it stops, the job goes to another one, or fails.
     public let boot: Boot
     /// The cluster may have keys already. Otherwise it must be empty, and is emptied again if the
     /// copy has to begin anew.
@@ -25,6 +25,10 @@ public struct ImportOrder: Hashable, Sendable {
     public static let cutOverPhase = "cutting over"
     /// An operator has cancelled the job. It ends when the last key has been written.
     public static let cancelPhase = "cancelling"
+    /// The phase in which the job comes to another process.
+    public static let resumePhase = "resuming"
+    /// The same, when the former process may have held the writers of the source back.
+    public static let resumeAfterCutOverPhase = "resuming after a cut-over"
 
     public init(
         from source: Source, by node: NodeID, boot: Boot, merges: Bool = false,
@@ -36,6 +40,50 @@ public struct ImportOrder: Hashable, Sendable {
         self.merges = merges
         self.isPartial = isPartial
     }
+}
+
+/// A change of an import that holds only while a certain process runs it.
+public enum ImportStep: Hashable, Sendable {
+    /// The job enters this phase.
+    case advance(String)
+    /// The job ends, at these Unix milliseconds.
+    case end(Job.Status, at: Int64)
+    /// The process has stopped, and this one goes on.
+    case move(to: NodeID, Boot)
+}
+
+/// What a process needs to go on with an import. Some members keep it in memory until the job
+/// ends. It is never part of the log, and its description has no password.
+package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
+    package let job: JobID
+    package let username: String?
+    package let password: String?
+    /// Nodes of the source, primaries first. The one that the order names may be gone.
+    package let nodes: [ImportOrder.Source]
+    /// The replication ID of a stand-alone source. It shows which replica has taken its place.
+    package let history: String?
+
+    /// One node that answers is enough to find the others.
+    package static let nodeLimit = 16
+
+    package init(
+        of job: JobID, username: String?, password: String?, nodes: [ImportOrder.Source],
+        history: String? = nil
+    ) {
+        self.job = job
+        self.username = username
+        self.password = password
+        self.nodes = nodes
+        self.history = history
+    }
+
+    package var description: String { "access for import \(job)" }
+}
+
+extension Job {
+    /// Whether the job has left its first phase. An import has checked by then that the cluster has
+    /// no other keys.
+    package var hasBegun: Bool { phase != "queued" }
 }
 
 extension ImportOrder.Source: CustomStringConvertible {
@@ -52,6 +100,39 @@ extension ClusterState {
     func refusal(of order: ImportOrder) -> ClusterError? {
         guard hasInSyncSets else { return .needs(.second) }
         return nodes[order.node] == nil ? .unknownNode(order.node) : nil
+    }
+
+    /// Does nothing unless this process runs the import.
+    mutating func steerImport(
+        _ id: JobID, runner: NodeID, _ boot: Boot, _ step: ImportStep, _ index: Revision
+    ) -> ApplyOutcome {
+        guard featureLevel >= .third else { return .refused(.needs(.third)) }
+        guard let job = jobs[id] else { return .refused(.unknownJob(id.description)) }
+        guard case .keyImport(let order) = job.kind, !job.status.isEnded, order.node == runner,
+            order.boot == boot
+        else { return .unchanged }
+        // A cancellation is not taken back.
+        let isCancelling = job.phase == ImportOrder.cancelPhase
+        switch step {
+        case .advance(let phase): return isCancelling ? .unchanged : advance(id, phase, index)
+        case .end(let status, let time): return end(id, status, time, index)
+        case .move(let node, let newBoot):
+            guard nodes[node] != nil else { return .refused(.unknownNode(node)) }
+            guard !isCancelling, job.hasBegun, node != runner || newBoot != boot else {
+                return .unchanged
+            }
+            let moved = ImportOrder(
+                from: order.source, by: node, boot: newBoot, merges: order.merges,
+                isPartial: order.isPartial)
+            let isHolding = [ImportOrder.cutOverPhase, ImportOrder.resumeAfterCutOverPhase]
+                .contains(job.phase)
+            jobs[id] = Job(
+                id: id, kind: .keyImport(moved),
+                phase: isHolding ? ImportOrder.resumeAfterCutOverPhase : ImportOrder.resumePhase,
+                createdAt: job.createdAt, createdBy: job.createdBy,
+                idempotencyKey: job.idempotencyKey, revision: index)
+            return .changed
+        }
     }
 
     /// The node that runs an import says how many keys it has brought so far.

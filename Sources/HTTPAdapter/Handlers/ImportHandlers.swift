@@ -85,8 +85,32 @@ extension ImportRequestDocument {
                 }
                 return nil
             }
+            for (text, place) in [(username ?? "", "/username"), (password, "/password")]
+            where text.unicodeScalars.count > 1_024 {
+                throw Problem(fault: "must have at most 1024 characters", at: place)
+            }
             return SourceCredentials(username: username, password: password)
         }
+    }
+}
+
+extension BlockerDocument {
+    init(_ blocker: ChangePlan.ImportBlocker) {
+        var subject = "address:\(blocker.source)"
+        var override: String?
+        let code: BlockerCode
+        switch blocker.reason {
+        case .notReached(let address, _): (code, subject) = (.nodeUnreachable, "address:\(address)")
+        case .noMemory(let address, _, _): (code, subject) = (.noMemory, "address:\(address)")
+        case .notEmpty: (code, subject, override) = (.holdsKeys, "cluster:-", "merge")
+        case .leavesOut: (code, override) = (.unsupportedData, "partial")
+        case .notRDB, .unknownVersion, .damaged, .unknownRecord, .tooLarge, .wrongChecksum,
+            .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
+            .notTaken:
+            code = .sourceUnreadable
+        }
+        self.init(
+            code: code.rawValue, subject: subject, message: "\(blocker.reason)", override: override)
     }
 }
 

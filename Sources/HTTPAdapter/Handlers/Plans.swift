@@ -8,7 +8,8 @@ extension PlanDocument {
     init(_ change: ChangePlan) {
         self.init(
             plan: change.steps.map(PlanStepDocument.init),
-            blockers: change.blockers.flatMap { Problem($0).blockers },
+            blockers: change.blockers.flatMap { Problem($0).blockers }
+                + change.importBlockers.map(BlockerDocument.init),
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
     }
 }
@@ -65,6 +66,9 @@ extension ChangePlan.Warning {
                 : "the source has \(thing), which this cluster does not store: the import fails, "
                     + "unless it may leave them out (partial)"
         case .looksAtSomeKeys: "the source has many keys; only some were looked at"
+        case .sourceHasModules:
+            "the source has modules; if they keep data beside the keys, the import fails unless "
+                + "it may leave that out (partial)"
         case .losesLatestWrites: "writes that the new primary has not received are lost"
         case .takesIncompleteData:
             "no replica has complete data; all that the new primary lacks is lost"

@@ -22,6 +22,8 @@ package enum ImportEffect: Hashable, Sendable {
     case open(ImportLink, ImportAddress)
     case openFile(ImportLink)
     case send(ImportLink, [UInt8])
+    /// Closes the connection. Nothing more is reported of it.
+    case close(ImportLink)
     /// Whether to read from the connection.
     case read(ImportLink, Bool)
     case end(ImportEnd)

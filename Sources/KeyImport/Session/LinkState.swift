@@ -7,12 +7,8 @@ struct LinkState: Sendable {
     private(set) var isOpen = false
     /// When to open the next one; nil while there is one.
     private var retryAt: Instant? = .zero
-    /// Nothing has arrived since then; nil while something does.
-    private var silentSince: Instant?
 
     private static let retryInterval = Duration.milliseconds(500)
-    /// A failover of the other side takes some seconds.
-    private static let patience = Duration.seconds(60)
 
     init(_ purpose: ImportLink.Purpose) {
         self.purpose = purpose
@@ -29,14 +25,18 @@ struct LinkState: Sendable {
 
     mutating func opened() { isOpen = true }
 
-    mutating func received() { silentSince = nil }
-
-    /// - Returns: Whether to go on trying.
-    mutating func closed(at now: Instant) -> Bool {
+    mutating func closed(at now: Instant) {
         isOpen = false
         retryAt = now.advanced(by: Self.retryInterval)
-        let since = silentSince ?? now
-        silentSince = since
-        return since.duration(to: now) < Self.patience
+    }
+
+    /// Gives the connection up. What it still reports is stale.
+    ///
+    /// - Returns: The connection to close, if there is one.
+    mutating func abandon(at now: Instant) -> ImportLink? {
+        guard retryAt == nil else { return nil }
+        defer { link = ImportLink(purpose: purpose, number: link.number + 1) }
+        closed(at: now)
+        return link
     }
 }

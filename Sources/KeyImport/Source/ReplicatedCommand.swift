@@ -1,3 +1,4 @@
+import EmberCluster
 import Keyspace
 import RESPCodec
 
@@ -7,73 +8,118 @@ import RESPCodec
 enum ReplicatedCommand: Hashable, Sendable {
     /// These keys may have changed.
     case changes([[UInt8]])
-    /// The same, whatever database is selected.
-    case movesBetweenDatabases([[UInt8]])
+    /// The same in the selected database, and in this other one.
+    case movesBetweenDatabases([[UInt8]], to: Int)
     /// The following commands are for this database.
     case selects(Int)
     case emptiesDatabase
     /// Any key may have changed.
     case changesAll
+    /// The source removes keys of slots that it does not own, or not any more.
+    case trims(SlotSet)
+    /// The source removes all keys of these slots.
+    case empties(SlotSet)
     case leavesOut(LeftOut)
+    /// A command of a module or of a later server, with its first argument if it has one.
+    case unknown(String, [[UInt8]])
+    /// A script in place of its effects. It may change keys that it does not name.
+    case script
     case nothing
 
     private enum Keys {
         case first
+        case second
         case firstTwo
         /// Every argument, or every second one.
         case every(Int)
-        /// The first one, and those behind a number of keys.
-        case counted(at: Int)
+        /// A number, and so many pairs of a key and a value.
+        case countedPairs
         /// The first one, and one behind the word `STORE` or `STOREDIST`.
         case stored
     }
 
-    /// Keys that are named although they do not change cost a look at the source, and are right.
-    /// Commands that are not listed change the key in their first argument.
-    private static let keys: [String: Keys] = [
-        "del": .every(1), "unlink": .every(1), "touch": .every(1), "pfmerge": .every(1),
-        "mset": .every(2), "msetnx": .every(2), "bitop": .every(1),
-        "rename": .firstTwo, "renamenx": .firstTwo, "copy": .firstTwo, "smove": .firstTwo,
-        "rpoplpush": .firstTwo, "brpoplpush": .firstTwo, "lmove": .firstTwo, "blmove": .firstTwo,
-        "sort": .stored, "georadius": .stored, "georadiusbymember": .stored,
-        "eval": .counted(at: 2), "evalsha": .counted(at: 2), "fcall": .counted(at: 2),
-        "msetex": .counted(at: 1),
-    ]
+    /// The commands of Redis 6.2 to 8.8 and Valkey 7.2 to 9.1 that replicas get. Servers send
+    /// others, such as `BLPOP`, as one of these.
+    private static let keys: [String: Keys] = {
+        var keys: [String: Keys] = [
+            "del": .every(1), "unlink": .every(1), "mset": .every(2), "msetnx": .every(2),
+            "bitop": .second, "xgroup": .second, "pfdebug": .second, "msetex": .countedPairs,
+            "rename": .firstTwo, "renamenx": .firstTwo, "smove": .firstTwo, "lmove": .firstTwo,
+            "rpoplpush": .firstTwo, "brpoplpush": .firstTwo, "blmove": .firstTwo,
+            "sort": .stored, "georadius": .stored, "georadiusbymember": .stored,
+        ]
+        let others = """
+            append ardel ardelrange arinsert armset arring arseek arset bitfield decr decrby delex
+            delifeq expire expireat geoadd geosearchstore getdel getex getset hdel hexpire hexpireat
+            hgetdel hgetex hincrby hincrbyfloat hmset hpersist hpexpire hpexpireat hset hsetex
+            hsetnx incr incrby incrbyfloat increx linsert lpop lpush lpushx lrem lset ltrim persist
+            pexpire pexpireat pfadd pfcount pfmerge psetex restore restore-asking rpop rpush rpushx
+            sadd sdiffstore set setbit setex setnx setrange sinterstore spop srem sunionstore vadd
+            vrem vsetattr xack xackdel xadd xautoclaim xcfgset xclaim xdel xdelex xidmprecord xnack
+            xsetid xtrim zadd zdiffstore zincrby zinterstore zpopmax zpopmin zrangestore zrem
+            zremrangebylex zremrangebyrank zremrangebyscore zunionstore
+            """
+        for name in others.split(whereSeparator: \.isWhitespace) { keys[String(name)] = .first }
+        return keys
+    }()
 
-    private static let silent: Set<String> = [
-        "ping", "replconf", "multi", "exec", "publish", "spublish", "script",
-    ]
+    /// The payload of no functions is only a version and a checksum.
+    private static let emptyPayloadByteCount = 10
 
     init(_ frame: CommandFrame) {
-        let name = String(decoding: frame[0], as: UTF8.self).lowercased()
-        switch name {
-        case "select": self = Self.number(in: frame).map { .selects($0) } ?? .nothing
-        case "flushall", "swapdb": self = .changesAll
-        case "flushdb": self = .emptiesDatabase
-        case "function": self = .leavesOut(LeftOut(.functions))
-        default:
-            guard frame.count > 1, !Self.silent.contains(name) else {
-                self = .nothing
-                return
+        let name = Self.word(0, in: frame)
+        if let keys = Self.keys[name] {
+            self = .changes(Self.arguments(Self.places(keys, in: frame), in: frame))
+        } else {
+            self =
+                Self.special(name, frame)
+                ?? .unknown(name.uppercased(), Self.arguments([1], in: frame))
+        }
+    }
+
+    /// Nil for a command, or a form of one, that is not known.
+    private static func special(_ name: String, _ frame: CommandFrame) -> Self? {
+        switch (name, word(1, in: frame)) {
+        case ("ping", _), ("replconf", _), ("multi", _), ("exec", _), ("publish", _),
+            ("spublish", _), ("script", _), ("cluster", "syncslots"), ("function", "flush"),
+            ("function", "delete"):
+            return .nothing
+        case ("function", "restore") where frame.count > 2:
+            // Redis sends its functions with every slot that it moves, also if it has none.
+            return frame[2].count <= emptyPayloadByteCount
+                ? .nothing : .leavesOut(LeftOut(.functions))
+        case ("function", _): return .leavesOut(LeftOut(.functions))
+        case ("eval", _), ("evalsha", _), ("fcall", _): return .script
+        case ("select", _): return number(1, in: frame).map { .selects($0) }
+        case ("flushall", _), ("swapdb", _): return .changesAll
+        case ("flushdb", _): return .emptiesDatabase
+        case ("trimslots", _): return .trims(slots(from: 3, in: frame) ?? .all)
+        case ("sflush", _): return .empties(slots(from: 1, in: frame) ?? .all)
+        case ("cluster", "flushslot"):
+            return .empties(
+                number(2, in: frame).flatMap { HashSlot($0) }.map { SlotSet($0) } ?? .all)
+        case ("move", _):
+            return number(2, in: frame).map {
+                .movesBetweenDatabases(arguments([1], in: frame), to: $0)
             }
-            let places = Self.places(Self.keys[name] ?? .first, in: frame)
-            let keys = places.filter { $0 < frame.count }.map { Array(frame[$0]) }
-            let isMove = name == "move" || name == "copy"
-            self = isMove ? .movesBetweenDatabases(keys) : .changes(keys)
+        case ("copy", _):
+            let keys = arguments([2], in: frame)
+            let option = (0..<frame.count).dropFirst(3).last { word($0, in: frame) == "db" }
+            guard let option else { return .changes(keys) }
+            return number(option + 1, in: frame).map { .movesBetweenDatabases(keys, to: $0) }
+        default: return nil
         }
     }
 
     private static func places(_ keys: Keys, in frame: CommandFrame) -> [Int] {
         switch keys {
         case .first: return [1]
+        case .second: return [2]
         case .firstTwo: return [1, 2]
         case .every(let step): return Array(stride(from: 1, to: frame.count, by: step))
-        case .counted(let place):
-            guard let count = number(in: frame, at: place), count > 0 else { return [] }
-            // `MSETEX` has values between its keys.
-            let step = place == 1 ? 2 : 1
-            let end = min(frame.count, place + 1 + min(count, frame.count) * step)
-            return Array(stride(from: place + 1, to: end, by: step))
+        case .countedPairs:
+            let count = min(max(0, number(1, in: frame) ?? 0), frame.count)
+            return Array(stride(from: 2, to: 2 + 2 * count, by: 2))
         case .stored:
             let words = (1..<frame.count).filter {
                 equalsIgnoringCase(frame[$0], "store") || equalsIgnoringCase(frame[$0], "storedist")
@@ -82,7 +128,29 @@ enum ReplicatedCommand: Hashable, Sendable {
         }
     }
 
-    private static func number(in frame: CommandFrame, at place: Int = 1) -> Int? {
+    /// The slots in pairs of a first and a last one; nil if the arguments are something else.
+    private static func slots(from start: Int, in frame: CommandFrame) -> SlotSet? {
+        var slots = SlotSet()
+        for place in stride(from: start, to: frame.count - 1, by: 2) {
+            guard let first = number(place, in: frame), let last = number(place + 1, in: frame),
+                let range = SlotRange(start: first, end: last)
+            else { return nil }
+            slots.insert(range)
+        }
+        return slots.isEmpty ? nil : slots
+    }
+
+    private static func arguments(_ places: [Int], in frame: CommandFrame) -> [[UInt8]] {
+        places.filter { $0 < frame.count }.map { Array(frame[$0]) }
+    }
+
+    /// In lower case, and cut to the length of a name; empty behind the last argument.
+    private static func word(_ place: Int, in frame: CommandFrame) -> String {
+        place < frame.count
+            ? String(decoding: frame[place].prefix(32), as: UTF8.self).lowercased() : ""
+    }
+
+    private static func number(_ place: Int, in frame: CommandFrame) -> Int? {
         guard place < frame.count else { return nil }
         return parseDecimal(frame[place]).flatMap { Int(exactly: $0) }
     }

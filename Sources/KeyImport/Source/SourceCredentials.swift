@@ -1,7 +1,7 @@
-/// The user and password for a source. Only ``request`` writes them, so they stand in no log.
+/// The user and password for a source. Their description hides them, so they stand in no log.
 package struct SourceCredentials: Sendable, CustomStringConvertible {
-    private let username: String?
-    private let password: String
+    package let username: String?
+    package let password: String
 
     package init(username: String?, password: String) {
         self.username = username

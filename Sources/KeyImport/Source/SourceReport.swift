@@ -1,41 +1,138 @@
-/// Reads the replies of a source to `INFO` and `CLUSTER NODES`.
-package enum SourceReport {
-    /// A field of `INFO`.
-    package static func field(_ name: String, in info: String) -> Substring? {
-        info.split(whereSeparator: \.isNewline).first { $0.hasPrefix(name + ":") }?
-            .dropFirst(name.count + 1)
+import EmberCluster
+
+/// What one node of a source says in `INFO` and `CLUSTER NODES`.
+package struct SourceReport: Sendable {
+    /// A line of `CLUSTER NODES`.
+    struct Node: Sendable {
+        let id: Substring
+        /// Nil if the reporter does not know it.
+        let address: ImportAddress?
+        let isSelf: Bool
+        let isPrimary: Bool
+        let epoch: UInt64
+        var slots = SlotSet()
+        /// Open slots whose keys arrive at this node. Only the node itself reports them.
+        var importing = SlotSet()
     }
 
+    package let address: ImportAddress
+    package let isCluster: Bool
+    package let isPrimary: Bool
+    /// Of database 0.
+    package let keyCount: Int
     /// Databases above 0 that have keys.
-    package static func otherDatabases(in info: String) -> [Int] {
-        info.split(whereSeparator: \.isNewline).compactMap { line in
-            guard line.hasPrefix("db"), let colon = line.firstIndex(of: ":") else { return nil }
-            return Int(line[line.index(line.startIndex, offsetBy: 2)..<colon])
-        }.filter { $0 > 0 }
+    package let otherDatabases: [Int]
+    /// Major and minor number of the Redis that the server is, or is compatible with.
+    let version: (Int, Int)
+    /// Whether it can drop the keys of a slot without naming them to replicas.
+    var hasAtomicMoves: Bool { version >= (8, 4) || valkeyVersion >= 9 }
+    /// Major number of a Valkey; 0 for Redis.
+    let valkeyVersion: Int
+    let runID: String
+    /// The replication ID, and the one before the last promotion.
+    let history: String
+    let formerHistory: String
+    let offset: Int64
+    /// The primary of a replica.
+    let primary: ImportAddress?
+    let replicas: [ImportAddress]
+    private(set) var nodes: [Node] = []
+
+    /// The practical size of a Redis Cluster by its specification.
+    static let nodeLimit = 1_000
+
+    /// - Throws: ``ImportError/busy(_:)`` while the node loads its keys, and
+    ///   ``ImportError/refused(_:)`` before Redis 6.2, which cannot hold writers back.
+    package init(of address: ImportAddress, info: String) throws(ImportError) {
+        let fields = Self.fields(in: info)
+        let numbers = fields["redis_version"]?.split(separator: ".").compactMap { Int($0) } ?? []
+        guard numbers.count >= 2 else { throw .protocolBroken }
+        version = (numbers[0], numbers[1])
+        guard version >= (6, 2) else {
+            throw .refused(
+                "version \(numbers[0]).\(numbers[1]) is older than 6.2; import an RDB file of it")
+        }
+        guard fields["loading"] != "1" else { throw .busy("\(address) loads its keys") }
+        valkeyVersion = fields["valkey_version"].flatMap { Int($0.prefix { $0 != "." }) } ?? 0
+        self.address = address
+        isCluster = fields["cluster_enabled"] == "1"
+        isPrimary = fields["role"] == "master"
+        runID = String(fields["run_id"] ?? "")
+        history = String(fields["master_replid"]?.prefix(64) ?? "")
+        formerHistory = String(fields["master_replid2"] ?? "")
+        offset = fields["master_repl_offset"].flatMap { Int64($0) } ?? .max
+        let keys = Self.parts(of: fields["db0"])["keys"].flatMap { Int($0) } ?? 0
+        keyCount = min(max(0, keys), RDBStream.keyCountLimit)
+        otherDatabases = fields.keys.compactMap { $0.hasPrefix("db") ? Int($0.dropFirst(2)) : nil }
+            .filter { $0 > 0 }.sorted()
+        primary = ImportAddress(fields["master_host"], fields["master_port"])
+        replicas = (0..<min(fields.count, Self.nodeLimit)).compactMap { number in
+            let parts = Self.parts(of: fields["slave\(number)"])
+            return ImportAddress(parts["ip"], parts["port"])
+        }
     }
 
-    /// The primaries with slots, by `CLUSTER NODES`.
-    ///
-    /// - Parameter asked: Where the reply comes from. That node may not know its own host.
-    package static func primaries(
-        in nodes: String, from asked: ImportAddress
-    ) throws(ImportError) -> [ImportAddress] {
-        var primaries: [ImportAddress] = []
-        for line in nodes.split(whereSeparator: \.isNewline) {
-            // id host:port@bus flags primary ping pong epoch link slots…
-            let words = line.split(separator: " ")
-            guard words.count > 8, words[2].split(separator: ",").contains("master") else {
-                continue
-            }
-            let authority = words[1].prefix { $0 != "@" }
-            guard let colon = authority.lastIndex(of: ":"),
-                let port = UInt16(authority[authority.index(after: colon)...])
-            else { throw .protocolBroken }
-            let host = authority[..<colon]
-            primaries.append(
-                ImportAddress(host: host.isEmpty ? asked.host : String(host), port: port))
+    /// The fields of a reply to `INFO`.
+    package static func fields(in info: String) -> [Substring: Substring] {
+        pairs(info.split(whereSeparator: \.isNewline), separator: ":")
+    }
+
+    private static func parts(of field: Substring?) -> [Substring: Substring] {
+        pairs(field?.split(separator: ",") ?? [], separator: "=")
+    }
+
+    private static func pairs(_ items: [Substring], separator: Character) -> [Substring: Substring]
+    {
+        var pairs: [Substring: Substring] = [:]
+        for item in items {
+            let sides = item.split(separator: separator, maxSplits: 1)
+            if sides.count == 2 { pairs[sides[0]] = sides[1] }
         }
-        guard !primaries.isEmpty else { throw .refused("no node of the cluster has slots") }
-        return primaries
+        return pairs
+    }
+
+    /// Whether a replica of this history may go on at the node.
+    func continues(_ other: String?) -> Bool { history == other || formerHistory == other }
+
+    // MARK: Cluster
+
+    /// Adds the reply to `CLUSTER NODES`.
+    package mutating func add(nodes text: String) throws(ImportError) {
+        let lines = text.split(whereSeparator: \.isNewline)
+        guard lines.count <= Self.nodeLimit else { throw .protocolBroken }
+        for line in lines { nodes.append(try node(line.split(separator: " "))) }
+    }
+
+    /// - Parameter words: id, host:port@bus, flags, primary, ping, pong, epoch, link, slots.
+    private func node(_ words: [Substring]) throws(ImportError) -> Node {
+        guard words.count >= 8, let epoch = UInt64(words[6]) else { throw .protocolBroken }
+        let authority = words[1].prefix { $0 != "@" }
+        guard let colon = authority.lastIndex(of: ":") else { throw .protocolBroken }
+        let flags = words[2].split(separator: ",")
+        // A node that has met no other does not know its own host.
+        let host = colon == authority.startIndex ? address.host[...] : authority[..<colon]
+        var node = Node(
+            id: words[0], address: ImportAddress(host, authority[colon...].dropFirst()),
+            isSelf: flags.contains("myself"), isPrimary: flags.contains("master"), epoch: epoch)
+        for word in words[8...] {
+            if let range = SlotRange(word) {
+                node.slots.insert(range)
+            } else if word.contains("<"),
+                let slot = Int(word.dropFirst().prefix { $0 != "-" }).flatMap({ HashSlot($0) })
+            {
+                node.importing.insert(slot)
+            }
+        }
+        return node
+    }
+}
+
+extension ImportAddress {
+    /// Nil unless both are valid.
+    fileprivate init?(_ host: Substring?, _ port: Substring?) {
+        guard let host = host.flatMap({ NodeAddress.host(String($0)) }),
+            let port = port.flatMap({ UInt16($0) }), port > 0
+        else { return nil }
+        self.init(host: host, port: port)
     }
 }

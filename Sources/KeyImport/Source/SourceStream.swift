@@ -6,6 +6,7 @@
 //
 // Commands follow. The source sends single line ends while it has nothing else to say.
 
+package import EmberCluster
 import RESPCodec
 
 /// One replication stream. An RDB file from a disk is the same without an end that is live.
@@ -20,6 +21,10 @@ package final class SourceStream {
         case copied
         case changed([[UInt8]])
         case changedAll
+        /// The source has removed keys of slots that it does not own.
+        case trimmed(SlotSet)
+        /// The source has removed all keys of these slots.
+        case emptied(SlotSet)
     }
 
     /// A place in the commands of a source.
@@ -52,6 +57,8 @@ package final class SourceStream {
     private var snapshot = RDBStream()
     private var parser = RequestParser()
     private var database = 0
+    /// The second event of the last command.
+    private var pending: Event?
     /// The end of the commands that were read; nil before the source has told where it begins.
     package private(set) var position: Position?
     /// Every key of the snapshot was read. From then on a new connection goes on with the commands.
@@ -77,13 +84,25 @@ package final class SourceStream {
     // MARK: Requests
 
     /// Returns the first bytes for a new connection. A stream that was live goes on where it was.
-    package func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
+    ///
+    /// - Parameter namesVersion: Valkey 9 sends the old format to a replica without a version, and
+    ///   breaks off at the first key that does not fit into it.
+    package func greeting(_ credentials: SourceCredentials?, namesVersion: Bool = false) -> [UInt8]
+    {
         var bytes = credentials?.request ?? []
-        bytes += request("REPLCONF", "capa", "eof", "capa", "psync2")
+        let options =
+            ["capa", "eof", "capa", "psync2"] + (namesVersion ? ["version", "9.1.0"] : [])
+        appendRequest((["REPLCONF"] + options).map { Array($0.utf8) }, to: &bytes)
         input = InputBytes()
         parser = RequestParser()
         phase = .greeting(credentials == nil ? 1 : 2)
         return bytes
+    }
+
+    /// The connection has ended.
+    package func disconnect() {
+        input = InputBytes()
+        phase = .ended
     }
 
     /// Redis takes it only when it has nothing else to answer.
@@ -107,6 +126,7 @@ package final class SourceStream {
 
     /// Nil when more bytes are needed.
     package func next() throws(ImportError) -> Event? {
+        if let event = pending.take() { return event }
         while true {
             switch phase {
             case .greeting(let count):
@@ -227,18 +247,35 @@ package final class SourceStream {
         guard let (command, count) = step else { return nil }
         input.remove(count)
         position?.offset += Int64(count)
+        return Command(event: try event(of: command))
+    }
+
+    private func event(of command: ReplicatedCommand) throws(ImportError) -> Event? {
         switch command {
-        case .changes(let keys):
-            if database == 0 { return Command(event: .changed(keys)) }
-            let thing = LeftOut(.database(database), example: keys.first)
-            return Command(event: .leftOut(thing))
-        case .movesBetweenDatabases(let keys): return Command(event: .changed(keys))
-        case .selects(let number): database = number
-        case .emptiesDatabase: if database == 0 { return Command(event: .changedAll) }
-        case .changesAll: return Command(event: .changedAll)
-        case .leavesOut(let thing): return Command(event: .leftOut(thing))
-        case .nothing: break
+        case .changes(let keys): return change(of: keys, in: database)
+        case .movesBetweenDatabases(let keys, let other):
+            pending = change(of: keys, in: other)
+            return change(of: keys, in: database)
+        case .selects(let number):
+            database = number
+            return nil
+        case .emptiesDatabase: return database == 0 ? .changedAll : nil
+        case .changesAll: return .changedAll
+        case .trims(let slots): return .trimmed(slots)
+        case .empties(let slots): return .emptied(slots)
+        case .leavesOut(let thing): return .leftOut(thing)
+        case .unknown(let name, let keys):
+            pending = change(of: keys, in: database)
+            return .leftOut(LeftOut(.command(name), example: keys.first))
+        case .script:
+            throw .interrupted(
+                "the source sends scripts to its replicas, and not their effects; set its "
+                    + "lua-replicate-commands to yes, and start the import again")
+        case .nothing: return nil
         }
-        return Command(event: nil)
+    }
+
+    private func change(of keys: [[UInt8]], in database: Int) -> Event {
+        database == 0 ? .changed(keys) : .leftOut(LeftOut(.database(database), example: keys.first))
     }
 }

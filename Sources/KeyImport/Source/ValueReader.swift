@@ -1,25 +1,47 @@
+import EmberCluster
 import Keyspace
 
 /// Reads the present values of keys that have changed at the source, each as `DUMP` and the time at
-/// which it expires.
+/// which it expires. It also lists the keys of slots.
 ///
-/// A value may be newer than the command that named its key. The stream then names the key again.
-package struct ValueReader: Sendable {
-    package enum Answer: Hashable, Sendable {
-        case key(ImportedKey)
-        /// The source at this address, `host:port`, has the key now.
-        case moved([UInt8], to: String)
-        /// The key is on its way to another node of the source, or the source is busy.
-        case later([UInt8])
+/// A value may be newer than the command that named its key. The stream then names the key again,
+/// unless the source dies first. So a value counts as unconfirmed until the stream has passed it.
+struct ValueReader: Sendable {
+    struct Read: Hashable, Sendable {
+        let name: [UInt8]
+        /// The owner of the slot has answered `ASK`, and this node imports the slot.
+        var isAsking = false
     }
 
-    /// Names in the order in which they were told; ``waiting`` has those of them that still count.
-    private var names = Line<[UInt8]>()
-    private var waiting: Set<[UInt8]> = []
-    private var asked = Line<[UInt8]>()
+    enum Answer: Hashable, Sendable {
+        case key(ImportedKey, isAsking: Bool, sentAt: Instant)
+        /// The slot is open, and the node that imports it may have the key.
+        case ask([UInt8])
+        /// The slot has another owner, or the source is busy.
+        case later([UInt8], reason: String)
+        /// The keys of a slot.
+        case names([[UInt8]])
+    }
+
+    private enum Request: Sendable {
+        case read(Read, sentAt: Instant)
+        case listing(HashSlot)
+
+        var replyCount: Int {
+            if case .read(let read, _) = self { read.isAsking ? 4 : 2 } else { 1 }
+        }
+    }
+
+    /// Reads in the order in which they were added; ``waiting`` has the same ones.
+    private var reads = Line<Read>()
+    private var waiting: Set<Read> = []
+    private var unlisted = SlotSet()
+    private var listingCount = 0
+    private var asked = Line<Request>()
+    private var unconfirmed = Line<(name: [UInt8], answeredAt: Instant)>()
     private var replies = ReplyReader()
-    /// The first reply of a pair.
-    private var payload: Reply?
+    /// The replies to the first request so far.
+    private var parts: [Reply] = []
     private var loginReplies = 0
     /// Servers before Redis 7 tell only how long a key lives from now on.
     private var knowsExpiryTime = true
@@ -30,96 +52,174 @@ package struct ValueReader: Sendable {
     /// Maximum number of requests that are under way at a time, and of the bytes that they ask for.
     private static let requestLimit = 1_024
     private static let requestedByteLimit = 8 << 20
+    /// A server does nothing else while it lists a slot.
+    private static let listingLimit = 8
 
-    package init() {}
+    var isIdle: Bool { backlog == 0 }
+    /// Keys whose present value was not read yet, and slots that were not listed yet.
+    var backlog: Int { waiting.count + asked.count + unlisted.count }
 
-    package var isIdle: Bool { waiting.isEmpty && asked.isEmpty }
-    /// Keys whose present value was not read yet.
-    package var backlog: Int { waiting.count + asked.count }
-
-    package mutating func add(_ name: [UInt8]) {
-        if waiting.insert(name).inserted { names.append(name) }
+    mutating func add(_ name: [UInt8], isAsking: Bool = false) {
+        let read = Read(name: name, isAsking: isAsking)
+        if waiting.insert(read).inserted { reads.append(read) }
     }
 
-    /// Returns the first bytes for a new connection. They repeat questions without an answer.
-    package mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
-        while let name = asked.popFirst() { add(name) }
-        replies = ReplyReader()
-        payload = nil
+    mutating func list(_ slot: HashSlot) { unlisted.insert(slot) }
+
+    /// The stream has passed everything that was read before this time.
+    mutating func confirm(before time: Instant) {
+        while let first = unconfirmed.first, first.answeredAt < time { _ = unconfirmed.popFirst() }
+    }
+
+    /// The stream has ended. The node that continues it may never have had the latest values.
+    ///
+    /// - Returns: The keys that are not read, or not confirmed. The reader forgets them.
+    mutating func takeUnconfirmed() -> [[UInt8]] {
+        repeatRequests()
+        var names: [[UInt8]] = []
+        while let read = unconfirmed.popFirst() { names.append(read.name) }
+        while let read = reads.popFirst() { names.append(read.name) }
+        waiting = []
+        return names
+    }
+
+    /// Returns the first bytes for a new connection. Requests without an answer are repeated.
+    mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
+        repeatRequests()
         loginReplies = credentials == nil ? 0 : 1
         return credentials?.request ?? []
     }
 
-    package mutating func takeRequests() -> [UInt8] {
+    private mutating func repeatRequests() {
+        while let request = asked.popFirst() {
+            switch request {
+            case .read(let read, _): add(read.name, isAsking: read.isAsking)
+            case .listing(let slot): list(slot)
+            }
+        }
+        (replies, parts, listingCount) = (ReplyReader(), [], 0)
+    }
+
+    mutating func takeRequests(at now: Instant) -> [UInt8] {
         var bytes: [UInt8] = []
+        while listingCount < Self.listingLimit, let slot = unlisted.removeFirst() {
+            listingCount += 1
+            asked.append(.listing(slot))
+            bytes += listingRequest(for: slot)
+        }
         let limit = min(Self.requestLimit, max(1, Self.requestedByteLimit / usualByteCount))
-        while asked.count < limit, let name = names.popFirst() {
-            waiting.remove(name)
-            asked.append(name)
-            appendRequest([Array("DUMP".utf8), name], to: &bytes)
-            let command = knowsExpiryTime ? "PEXPIRETIME" : "PTTL"
-            appendRequest([Array(command.utf8), name], to: &bytes)
+        while asked.count < limit, let read = reads.popFirst() {
+            waiting.remove(read)
+            asked.append(.read(read, sentAt: now))
+            for command in ["DUMP", knowsExpiryTime ? "PEXPIRETIME" : "PTTL"] {
+                if read.isAsking { bytes += request("ASKING") }
+                appendRequest([Array(command.utf8), read.name], to: &bytes)
+            }
         }
         return bytes
     }
 
-    package mutating func receive(_ bytes: [UInt8]) { replies.append(bytes) }
+    mutating func receive(_ bytes: [UInt8]) { replies.append(bytes) }
 
     /// Returns the next answer, or nil when more bytes are needed.
-    ///
-    /// - Parameter now: Unix milliseconds.
-    package mutating func next(at now: Int64) throws(ImportError) -> Answer? {
+    mutating func next(at now: ImportTime) throws(ImportError) -> Answer? {
         while let reply = try replies.next() {
             if loginReplies > 0 {
                 loginReplies -= 1
                 if case .error(let reason) = reply { throw ImportError(reason, isOfLogin: true) }
                 continue
             }
-            guard let payload else {
-                payload = reply
-                continue
-            }
-            self.payload = nil
-            guard let name = asked.popFirst() else { throw .protocolBroken }
-            if let answer = try answer(name, payload, expiry: reply, at: now) { return answer }
+            guard let request = asked.first else { throw reply.error ?? .protocolBroken }
+            parts.append(reply)
+            guard parts.count == request.replyCount else { continue }
+            defer { parts.removeAll(keepingCapacity: true) }
+            // A request that throws stays first, and the next connection repeats it.
+            let answer = try answer(to: request, at: now)
+            _ = asked.popFirst()
+            if let answer { return answer }
         }
         return nil
     }
 
     /// Nil when the key must be read again.
     private mutating func answer(
-        _ name: [UInt8], _ payload: Reply, expiry: Reply, at now: Int64
+        to request: Request, at now: ImportTime
     ) throws(ImportError) -> Answer? {
-        switch (payload, expiry) {
-        case (.error(let reason), _):
-            let error = ImportError(reason)
-            if reason.hasPrefix("ASK ") || error.mayPass { return .later(name) }
-            guard reason.hasPrefix("MOVED "), let address = reason.split(separator: " ").last else {
-                throw error
-            }
-            return .moved(name, to: String(address))
-        case (.bulk(nil), _), (.bulk, .integer(-2)):
-            usualByteCount = max(usualByteCount * 7 / 8, 1)
-            return .key(ImportedKey(name, payload: nil))
+        guard case .read(let read, let sentAt) = request else {
+            guard let names = parts[0].strings else { throw parts[0].error ?? .protocolBroken }
+            listingCount -= 1
+            return .names(names)
+        }
+        for case .error(let reason) in parts { return try answer(to: read, refused: reason) }
+        let key: ImportedKey
+        switch (parts[read.isAsking ? 1 : 0], parts[parts.count - 1]) {
+        case (.bulk(nil), _), (.bulk, .integer(-2)): key = ImportedKey(read.name, payload: nil)
         case (.bulk(let value?), .integer(let time)):
-            usualByteCount = max(value.count, usualByteCount * 7 / 8, 1)
-            let expiry = time < 0 ? 0 : knowsExpiryTime ? max(1, time) : now + min(time, .max - now)
-            return .key(ImportedKey(name, payload: value, expiry: expiry))
-        case (.bulk, .error(let reason)):
-            guard reason.hasPrefix("ERR unknown command") else { throw ImportError(reason) }
-            knowsExpiryTime = false
-            add(name)
-            return nil
+            let base = knowsExpiryTime ? 0 : now.unixMilliseconds
+            let expiry = time < 0 ? 0 : max(1, base + min(time, .max - base))
+            key = ImportedKey(read.name, payload: value, expiry: expiry)
         default: throw .protocolBroken
         }
+        usualByteCount = max(key.payload?.count ?? 0, usualByteCount * 7 / 8, 1)
+        unconfirmed.append((read.name, now.instant))
+        return .key(key, isAsking: read.isAsking, sentAt: sentAt)
+    }
+
+    private mutating func answer(
+        to read: Read, refused reason: String
+    ) throws(ImportError) -> Answer? {
+        if reason.hasPrefix("ASK "), !read.isAsking { return .ask(read.name) }
+        if reason.hasPrefix("ERR unknown command"), reason.contains("PEXPIRETIME") {
+            knowsExpiryTime = false
+            add(read.name, isAsking: read.isAsking)
+            return nil
+        }
+        let error = ImportError(reason)
+        if reason.hasPrefix("MOVED ") || reason.hasPrefix("ASK ") {
+            return .later(read.name, reason: "the source moves slot \(keySlot(read.name))")
+        }
+        guard error.mayPass else { throw error }
+        return .later(read.name, reason: "\(error)")
+    }
+}
+
+/// Asks for all keys that a node has in the slot.
+func listingRequest(for slot: HashSlot) -> [UInt8] {
+    request("CLUSTER", "GETKEYSINSLOT", "\(slot)", "\(Int32.max)")
+}
+
+extension SlotSet {
+    mutating func removeFirst() -> HashSlot? {
+        guard !isEmpty, let slot = slots.first(where: { _ in true }) else { return nil }
+        remove(slot)
+        return slot
     }
 }
 
 extension ImportedKey {
     /// Nil for a key that is not there, or that is of a type which this cluster stores.
     var leftOut: LeftOut? {
-        guard let code = payload?.first else { return nil }
-        let type = RDBType(rawValue: code)?.valueType ?? .module
-        return type.isStored ? nil : LeftOut(.type(type), example: name)
+        guard let payload, let code = payload.first else { return nil }
+        guard let type = RDBType(code, version: ValuePayload.version(of: payload) ?? 0) else {
+            return LeftOut(.otherType("number \(code)"), example: name)
+        }
+        return type.valueType.isStored ? nil : LeftOut(.type(type.valueType), example: name)
+    }
+
+    /// The same key without what modules have attached to it; nil if they have attached nothing.
+    var withoutMetadata: ImportedKey? {
+        guard let payload, payload.first == 0xF3, let version = ValuePayload.version(of: payload)
+        else { return nil }
+        return payload.withUnsafeBytes { bytes in
+            let body = UnsafeRawBufferPointer(rebasing: bytes.dropLast(10).dropFirst())
+            var (cursor, walk) = (RDBCursor(body, offset: 0), RDBWalk(RDBPart.keyMetadata))
+            guard (try? walk.advance(&cursor)) == true,
+                let type = cursor.byte().flatMap({ RDBType($0, version: version) })
+            else { return nil }
+            let value = cursor[cursor.position..<body.count]
+            return ImportedKey(
+                name, payload: ValuePayload.payload(of: type, value, version: version),
+                expiry: expiry)
+        }
     }
 }

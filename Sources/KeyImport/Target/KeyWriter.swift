@@ -7,18 +7,40 @@ struct KeyWriter: Sendable {
     enum Answer {
         case taken
         /// The primary did not take the key now. It may do so later, or another one may.
-        case returned(SourcedKey, reason: String)
+        case returned(ImportedKey, reason: String)
+        /// The keys of a slot; nil if the primary does not serve it now.
+        case listed(HashSlot, [[UInt8]]?)
+    }
+
+    private enum Request: Sendable {
+        case write(ImportedKey)
+        case listing(HashSlot)
     }
 
     let node: NodeID
-    private var asked = Line<SourcedKey>()
+    private var asked = Line<Request>()
     private var requests: [UInt8] = []
     private var replies = ReplyReader()
+    /// The replies to the first listing so far.
+    private var parts: [Reply] = []
+    /// Slots whose keys are being listed.
+    private(set) var listingCount = 0
     /// Bytes of keys that are not answered.
     private(set) var pendingByteCount = 0
 
     /// Errors of Redis without a word of their own say that the request itself is wrong.
     private static let permanentError = "ERR "
+
+    /// A key of two bytes for each slot.
+    private static let probes: [UInt16] = {
+        var probes = [UInt16](repeating: 0, count: HashSlot.count)
+        for probe in 0...UInt16.max { probes[keySlot(name(of: probe)).index] = probe }
+        return probes
+    }()
+
+    private static func name(of probe: UInt16) -> [UInt8] {
+        [UInt8(probe >> 8), UInt8(probe & 0xFF)]
+    }
 
     init(to node: NodeID) { self.node = node }
 
@@ -26,19 +48,29 @@ struct KeyWriter: Sendable {
     /// Keys that are not answered.
     var backlog: Int { asked.count }
 
-    mutating func write(_ key: SourcedKey) {
-        if let payload = key.key.payload {
+    mutating func write(_ key: ImportedKey) {
+        if let payload = key.payload {
             requests += "*6\r\n$7\r\nRESTORE\r\n".utf8
-            appendWord(key.key.name, to: &requests)
-            appendNumberWord(key.key.expiry)
+            appendWord(key.name, to: &requests)
+            appendNumberWord(key.expiry)
             appendWord(payload, to: &requests)
             requests += "$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n".utf8
         } else {
             requests += "*2\r\n$3\r\nDEL\r\n".utf8
-            appendWord(key.key.name, to: &requests)
+            appendWord(key.name, to: &requests)
         }
         pendingByteCount += key.byteCount
-        asked.append(key)
+        asked.append(.write(key))
+    }
+
+    /// A node lists any slot, also one that it has given away. So a read before the listing and one
+    /// after it show that the node serves the slot.
+    mutating func list(_ slot: HashSlot) {
+        var probe: [UInt8] = []
+        appendRequest([Array("EXISTS".utf8), Self.name(of: Self.probes[slot.index])], to: &probe)
+        requests += probe + listingRequest(for: slot) + probe
+        listingCount += 1
+        asked.append(.listing(slot))
     }
 
     private mutating func appendNumberWord(_ number: Int64) {
@@ -56,31 +88,47 @@ struct KeyWriter: Sendable {
 
     /// Nil when more bytes are needed.
     mutating func next() throws(ImportError) -> Answer? {
-        guard let reply = try replies.next() else { return nil }
-        guard let key = asked.popFirst() else { throw .protocolBroken }
-        pendingByteCount -= key.byteCount
-        guard case .error(let reason) = reply else { return .taken }
-        if reason.hasPrefix(Self.permanentError) { throw .notTaken(reason) }
-        return .returned(key, reason: reason)
+        while let reply = try replies.next() {
+            switch asked.first {
+            case nil: throw .protocolBroken
+            case .write(let key)?:
+                _ = asked.popFirst()
+                pendingByteCount -= key.byteCount
+                guard case .error(let reason) = reply else { return .taken }
+                if reason.hasPrefix(Self.permanentError) { throw .notTaken(reason) }
+                return .returned(key, reason: reason)
+            case .listing(let slot)?:
+                parts.append(reply)
+                guard parts.count == 3 else { continue }
+                defer { parts = [] }
+                _ = asked.popFirst()
+                listingCount -= 1
+                if case .error(let reason) = parts[1], reason.hasPrefix(Self.permanentError) {
+                    throw .notTaken(reason)
+                }
+                return .listed(slot, parts.allSatisfy { $0.error == nil } ? parts[1].strings : nil)
+            }
+        }
+        return nil
     }
 
     /// The connection has ended.
     ///
-    /// - Returns: The keys that may not have been written.
-    mutating func reset() -> [SourcedKey] {
-        var keys: [SourcedKey] = []
-        while let key = asked.popFirst() { keys.append(key) }
+    /// - Returns: The answers to the requests that it has left open.
+    mutating func reset(_ reason: String) -> [Answer] {
+        var answers: [Answer] = []
+        while let request = asked.popFirst() {
+            switch request {
+            case .write(let key): answers.append(.returned(key, reason: reason))
+            case .listing(let slot): answers.append(.listed(slot, nil))
+            }
+        }
         self = KeyWriter(to: node)
-        return keys
+        return answers
     }
 }
 
-/// A key, and the source that tells of it.
-struct SourcedKey: Sendable {
-    let key: ImportedKey
-    /// Position among the sources.
-    let source: Int
-
+extension ImportedKey {
     /// About what it takes until it is written.
-    var byteCount: Int { key.name.count + (key.payload?.count ?? 0) + 100 }
+    fileprivate var byteCount: Int { name.count + (payload?.count ?? 0) + 100 }
 }

@@ -1,33 +1,39 @@
-import ClusterEngine
-import ClusterService
-import EmberCluster
 import KeyImport
 import NIOCore
 
 /// The primaries of this cluster, for requests that concern all keys.
 struct ClusterDoors: Sendable {
-    let run: ImportRun
     let loop: any EventLoop
-
-    private var addresses: [ImportAddress] { ImportRoutes(run.service.view.state).addresses }
+    let routes: @Sendable () -> ImportRoutes
 
     func keyCount() async throws(ImportError) -> Int {
         var count = 0
-        for address in addresses {
-            if case .integer(let number) = try await ask("DBSIZE", address) { count += Int(number) }
-        }
+        for address in routes().addresses { count += try await keyCount(of: address) }
         return count
+    }
+
+    func surveyTargets() async throws(ImportError) -> [ImportSurvey.Target] {
+        var targets: [ImportSurvey.Target] = []
+        for address in routes().addresses {
+            let info = try await ask("INFO", address).text ?? ""
+            targets.append(.init(address, keyCount: try await keyCount(of: address), info: info))
+        }
+        return targets
     }
 
     /// The log is asked before each primary: if the import has ended, clients may write by now.
     ///
     /// - Returns: Whether the job goes on.
-    func empty() async throws(ImportError) -> Bool {
-        for address in addresses {
+    func empty(for run: ImportRun) async throws(ImportError) -> Bool {
+        for address in routes().addresses {
             guard await run.confirm(.copying) else { return false }
             _ = try await ask("FLUSHALL", address)
         }
         return run.isRunning
+    }
+
+    private func keyCount(of address: ImportAddress) async throws(ImportError) -> Int {
+        if case .integer(let count) = try await ask("DBSIZE", address) { Int(count) } else { 0 }
     }
 
     private func ask(

@@ -7,7 +7,8 @@ import NIOPosix
 struct Conversation: Sendable {
     private struct Question: Sendable {
         let bytes: [UInt8]
-        let answer: EventLoopPromise<Reply>
+        let replyCount: Int
+        let answer: EventLoopPromise<[Reply]>
     }
 
     private let address: ImportAddress
@@ -55,20 +56,29 @@ struct Conversation: Sendable {
 
     @discardableResult
     func ask(_ bytes: [UInt8], isLogin: Bool = false) async throws(ImportError) -> Reply {
-        let promise = channel.eventLoop.makePromise(of: Reply.self)
+        let reply = try await replies(to: [bytes])[0]
+        if case .error(let reason) = reply { throw ImportError(reason, isOfLogin: isLogin) }
+        return reply
+    }
+
+    /// Sends the requests at once. Errors of the server are replies.
+    func replies(to requests: [[UInt8]]) async throws(ImportError) -> [Reply] {
+        guard !requests.isEmpty else { return [] }
+        let promise = channel.eventLoop.makePromise(of: [Reply].self)
         let late = channel.eventLoop.scheduleTask(in: TimeAmount(patience)) {
             let time = patience.wholeMilliseconds
             promise.fail(ImportError.notReached(address, "no answer within \(time) ms"))
         }
         defer { late.cancel() }
-        channel.writeAndFlush(Question(bytes: bytes, answer: promise), promise: nil)
-        let reply: Reply
-        do { reply = try await promise.futureResult.get() } catch {
+        let bytes = requests.count == 1 ? requests[0] : Array(requests.joined())
+        let question = Question(bytes: bytes, replyCount: requests.count, answer: promise)
+        channel.writeAndFlush(question, promise: nil)
+        do { return try await promise.futureResult.get() } catch {
             throw error as? ImportError ?? .notReached(address, importReason(of: error))
         }
-        if case .error(let reason) = reply { throw ImportError(reason, isOfLogin: isLogin) }
-        return reply
     }
+
+    var isOpen: Bool { channel.isActive }
 
     func close() { channel.close(promise: nil) }
 
@@ -78,7 +88,9 @@ struct Conversation: Sendable {
         typealias OutboundOut = ByteBuffer
 
         private var replies = ReplyReader()
-        private var waiting: [EventLoopPromise<Reply>] = []
+        private var waiting: [(replyCount: Int, answer: EventLoopPromise<[Reply]>)] = []
+        /// The replies to the first question so far.
+        private var received: [Reply] = []
 
         func write(
             context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?
@@ -87,7 +99,7 @@ struct Conversation: Sendable {
             guard context.channel.isActive else {
                 return question.answer.fail(ChannelError.ioOnClosedChannel)
             }
-            waiting.append(question.answer)
+            waiting.append((question.replyCount, question.answer))
             context.write(
                 wrapOutboundOut(ByteBuffer(bytes: question.bytes)), promise: promise)
         }
@@ -95,8 +107,12 @@ struct Conversation: Sendable {
         func channelRead(context: ChannelHandlerContext, data: NIOAny) {
             replies.append(Array(unwrapInboundIn(data).readableBytesView))
             do throws(ImportError) {
-                while let reply = try replies.next(), !waiting.isEmpty {
-                    waiting.removeFirst().succeed(reply)
+                while let reply = try replies.next() {
+                    guard let count = waiting.first?.replyCount else { continue }
+                    received.append(reply)
+                    guard received.count == count else { continue }
+                    waiting.removeFirst().answer.succeed(received)
+                    received = []
                 }
             } catch {
                 fail(error)
@@ -112,7 +128,7 @@ struct Conversation: Sendable {
         }
 
         private func fail(_ error: any Error) {
-            for answer in waiting { answer.fail(error) }
+            for (_, answer) in waiting { answer.fail(error) }
             waiting = []
         }
     }

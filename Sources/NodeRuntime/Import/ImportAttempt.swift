@@ -12,18 +12,29 @@ import NIOCore
 struct ImportAttempt {
     private let run: ImportRun
     private let loop: any EventLoop
-    private let sources: [SourceDoor]
+    private let client: SourceClient
     private let copy: NIOLoopBound<ImportLoop>
     /// When the copy began to follow the source.
     private var followsSince: Instant?
+    /// When the cut-over was first tried; nil unless an operator has asked for one.
+    private var cutOverSince: Instant?
     /// When the writers of the source were held back; nil while they write.
     private var heldSince: Instant?
+    /// The nodes of the source that may hold them back.
+    private var held: [ImportAddress] = []
 
     /// The number of keys is told to the log so often. Each time is an entry.
     private static let countInterval = Duration.seconds(5)
-    /// A node that hears nothing from the log for so long writes no more keys: the job may have
-    /// ended, and clients may write to the cluster by now.
-    private static let contactLimit = Duration.seconds(30)
+    /// A node writes keys only for so long after the log has shown that it runs the job. The job
+    /// may have ended since, or gone to another node.
+    private static let leaseTime = Duration.seconds(6)
+    private static let renewalInterval = Duration.seconds(1)
+    /// After so long, no key of a former process is on its way any more.
+    static let fenceTime = leaseTime + lastKeyLimit
+    /// Lower: more load on the source. Higher: its failovers and moves are noticed later.
+    private static let pollInterval = Duration.seconds(1)
+    /// A cut-over waits so long for a source that is failing over.
+    private static let obstacleLimit = Duration.seconds(10)
     /// Writers of the source wait no longer for the cluster to take their last changes.
     private static let cutOverLimit = Duration.seconds(60)
     /// The source lets them go by itself after this, if it cannot be reached then.
@@ -33,37 +44,50 @@ struct ImportAttempt {
     /// Clients need some time to go to the cluster. The log has half of it to take the end.
     private static let pauseAfterImport = Duration.seconds(600)
 
+    /// - Parameter topology: Nil for a file.
     init(
-        of run: ImportRun, from sources: [SourceDoor], on loop: any EventLoop
+        of run: ImportRun, from topology: SourceTopology?, _ client: SourceClient,
+        on loop: any EventLoop
     ) async throws(ImportError) {
         self.run = run
         self.loop = loop
-        self.sources = sources
+        self.client = client
         let (order, credentials, window, disk) =
             (run.order, run.credentials, run.window, run.disk)
         let routes = ImportRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
         let copy = try? await loop.submit { [file] in
-            let session: ImportSession
-            var copy: ImportLoop
-            switch file {
-            case nil:
-                session = ImportSession(
-                    from: sources.map(\.address), credentials, isPartial: order.isPartial)
+            let copy: ImportLoop
+            if let topology {
+                let session = ImportSession(
+                    from: topology, credentials, isPartial: order.isPartial, merges: order.merges)
                 copy = ImportLoop(session, on: loop, showing: window)
-            case let file?:
-                session = ImportSession(fileOf: file.byteCount, isPartial: order.isPartial)
+            } else {
+                guard let file else { preconditionFailure("an import without a source") }
+                let session = ImportSession(fileOf: file.byteCount, isPartial: order.isPartial)
                 copy = ImportLoop(session, on: loop, showing: window) {
                     ImportFile(file, on: loop, report: $0)
                 }
             }
             copy.follow(routes)
-            copy.start(writingUntil: NodeClock.now().advanced(by: Self.contactLimit))
+            // The first lease comes with the first read of the log.
+            copy.start(writingUntil: NodeClock.now())
             return NIOLoopBound(copy, eventLoop: loop)
         }.get()
         guard let copy else { preconditionFailure("the thread of the import has ended") }
         self.copy = copy
+    }
+
+    /// The source as it was last seen; nil for a file.
+    var topology: SourceTopology? { get async { await onLoop { $0.topology } } }
+
+    private func onLoop<Value: Sendable>(
+        _ body: @escaping @Sendable (ImportLoop) -> Value
+    ) async -> Value {
+        await withCheckedContinuation { continuation in
+            loop.execute { [copy] in continuation.resume(returning: body(copy.value)) }
+        }
     }
 
     func hasFollowed(for time: Duration) -> Bool {
@@ -73,33 +97,64 @@ struct ImportAttempt {
     /// - Parameter advice: What the operator should know when the copy follows the source.
     /// - Returns: Why the copy must begin anew; nil when the job has ended.
     mutating func takeOver(_ advice: String?) async throws(ImportError) -> String? {
+        let poller = Task { [self] in
+            while !Task.isCancelled, let topology = await poll() {
+                await run.shareAccess(topology)
+                await run.pause(Self.pollInterval)
+            }
+        }
         let result: Result<String?, ImportError>
         do throws(ImportError) { result = .success(try await watch(advice)) } catch {
             result = .failure(error)
         }
+        poller.cancel()
         await stopCopy()
-        if heldSince != nil, run.state?.status != .succeeded {
-            await SourceDoor.resumeWriters(of: sources)
-        }
+        // A process that has taken the job over lets the writers go on, and may hold them again.
+        if run.state?.status != .succeeded, !run.hasMoved { await resumeWriters() }
+        // It uses the thread of the import, which may end next.
+        await poller.value
         return try result.get()
+    }
+
+    /// Gives the session one round of reports.
+    ///
+    /// - Returns: The source as it is now; nil for a file.
+    @discardableResult
+    private func poll() async -> SourceTopology? {
+        guard let addresses = await topology?.addresses else { return nil }
+        let start = NodeClock.now()
+        let reports = await client.poll(addresses).reports
+        return await onLoop { copy in
+            copy.observe(reports, since: start)
+            return copy.topology
+        }
+    }
+
+    /// - Returns: Whether the log has answered.
+    private func renewLease() async -> Bool {
+        let deadline = NodeClock.now().advanced(by: Self.leaseTime)
+        guard (try? await run.service.linearizableView()) != nil else { return false }
+        if run.isRunning { loop.execute { [copy] in copy.value.write(until: deadline) } }
+        return true
     }
 
     /// Returns when no key is on its way to the cluster.
     private func stopCopy() async {
         let end = NodeClock.now().advanced(by: Self.lastKeyLimit)
-        try? await loop.submit { [copy] in copy.value.halt() }.get()
-        while NodeClock.now() < end,
-            (try? await loop.submit({ [copy] in copy.value.isWriting }).get()) == true
-        {
+        await onLoop { $0.halt() }
+        while NodeClock.now() < end, await onLoop({ $0.isWriting }) {
             await run.pause(.milliseconds(10))
         }
-        try? await loop.submit { [copy] in copy.value.stop() }.get()
+        await onLoop { $0.stop() }
     }
 
     private mutating func watch(_ advice: String?) async throws(ImportError) -> String? {
         var state = run.service.view.state
-        var countedAt = NodeClock.now()
+        var (countedAt, renewAt) = (NodeClock.now(), Instant.zero)
         while run.isRunning {
+            if renewAt <= NodeClock.now(), await renewLease() {
+                renewAt = NodeClock.now().advanced(by: Self.renewalInterval)
+            }
             await run.pause()
             let latest = run.service.view.state
             if let loss = latest.lossOfKeys(since: state) { return loss }
@@ -118,12 +173,10 @@ struct ImportAttempt {
                 await run.noteKeys(progress.keyCount)
             {
                 countedAt = NodeClock.now()
-                let deadline = countedAt.advanced(by: Self.contactLimit)
-                loop.execute { [copy] in copy.value.write(until: deadline) }
             }
-            if progress.phase == .following, let reason = await follow(advice) { return reason }
+            if progress.phase == .following { await follow(advice) }
             if let heldSince, heldSince.duration(to: NodeClock.now()) > Self.cutOverLimit,
-                (try? await loop.submit({ [copy] in copy.value.goOn() }).get()) == true
+                await onLoop({ $0.goOn() })
             {
                 let trouble = progress.trouble ?? "\(progress.waitingKeyCount) keys are missing"
                 await giveUpCutOver("not within a minute: \(trouble)")
@@ -135,40 +188,48 @@ struct ImportAttempt {
     // MARK: Cutting over
 
     /// Waits for the operator, and then cuts over.
-    ///
-    /// - Returns: Why the copy must begin anew, if it must.
-    private mutating func follow(_ advice: String?) async -> String? {
+    private mutating func follow(_ advice: String?) async {
         followsSince = followsSince ?? NodeClock.now()
         let phase = run.state?.phase
-        if phase == ImportOrder.cutOverPhase { return await cutOver() }
-        if phase != ImportProgress.Phase.following.rawValue, await run.confirm(.following) {
+        if phase == ImportOrder.cutOverPhase {
+            let since = cutOverSince ?? NodeClock.now()
+            cutOverSince = since
+            guard let reason = await cutOver() else { return }
+            await resumeWriters()
+            if since.duration(to: NodeClock.now()) > Self.obstacleLimit {
+                await giveUpCutOver(reason)
+            }
+        } else if phase != ImportProgress.Phase.following.rawValue, await run.confirm(.following) {
             await run.noteObstacle(advice)
         }
-        return nil
     }
 
+    /// - Returns: Why the writers cannot be held back now; nil if they are.
     private mutating func cutOver() async -> String? {
+        if let obstacle = await onLoop({ $0.cutOverObstacle }) { return obstacle }
         await run.noteObstacle(nil)
-        heldSince = NodeClock.now()
+        let paused = await onLoop { $0.sourceAddresses }
+        await client.resumeWriters(of: held.filter { !paused.contains($0) })
+        (held, heldSince) = (paused, NodeClock.now())
         do throws(ImportError) {
-            for source in sources { try await source.pauseWriters(for: Self.pauseTime) }
-            let present = try await run.findSources(besides: sources, on: loop)
-            guard Set(present.map(\.address)) == Set(sources.map(\.address)) else {
-                return "the source has other primaries now"
-            }
-            var offsets: [Int64] = []
-            for source in sources { offsets.append(try await source.offset()) }
-            try? await loop.submit { [copy, offsets] in copy.value.finish(at: offsets) }.get()
+            try await client.pauseWriters(of: paused, for: Self.pauseTime)
         } catch {
-            await giveUpCutOver("\(error)")
+            return "\(error)"
         }
-        return nil
+        let start = NodeClock.now()
+        await poll()
+        return await onLoop { $0.finish(paused: paused, since: start) }
+    }
+
+    private mutating func resumeWriters() async {
+        await client.resumeWriters(of: held)
+        (held, heldSince) = ([], nil)
     }
 
     private mutating func giveUpCutOver(_ reason: String) async {
         run.log.warning("no cut-over", metadata: ["reason": "\(reason)"])
-        await SourceDoor.resumeWriters(of: sources)
-        heldSince = nil
+        await resumeWriters()
+        cutOverSince = nil
         if await run.confirm(.following) { await run.noteObstacle("no cut-over: \(reason)") }
     }
 
@@ -185,8 +246,7 @@ struct ImportAttempt {
                 return "the source has let its writers go on too early"
             }
         }
-        let doors = ClusterDoors(run: run, loop: loop)
-        let count = run.order.merges ? nil : try? await doors.keyCount()
+        let count = run.order.merges ? nil : try? await run.doors(on: loop).keyCount()
         await run.noteKeys(count ?? progress.copiedKeyCount)
         if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
         let isDone = await run.end(.succeeded, by: deadline)
@@ -206,7 +266,7 @@ struct ImportAttempt {
     private func prolongPause(since heldSince: Instant) async -> Instant {
         let now = NodeClock.now()
         do throws(ImportError) {
-            for source in sources { try await source.pauseWriters(for: Self.pauseAfterImport) }
+            try await client.pauseWriters(of: held, for: Self.pauseAfterImport)
             return now.advanced(by: Self.pauseAfterImport / 2)
         } catch {
             return heldSince.advanced(by: Self.pauseTime * 3 / 4)

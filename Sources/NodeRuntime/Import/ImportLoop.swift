@@ -39,6 +39,8 @@ final class ImportLoop {
     private var isCarryingOut = false
     private var isHalted = false
 
+    /// A node that may not write for so long has missed too much of what the cluster does.
+    private static let contactLimit = Duration.seconds(30)
     private static let tick = TimeAmount.milliseconds(100)
 
     init(
@@ -52,7 +54,7 @@ final class ImportLoop {
     }
 
     func start(writingUntil deadline: Instant) {
-        self.deadline = deadline
+        write(until: deadline)
         let bound = NIOLoopBound(self, eventLoop: loop)
         timer = loop.scheduleRepeatedTask(initialDelay: .zero, delay: Self.tick) { _ in
             bound.value.carryOutTick()
@@ -60,10 +62,13 @@ final class ImportLoop {
     }
 
     /// No key is written after the deadline, unless a later one is set before.
-    func write(until deadline: Instant) { self.deadline = deadline }
+    func write(until deadline: Instant) {
+        self.deadline = deadline
+        session.write(until: deadline)
+    }
 
     private func carryOutTick() {
-        guard NodeClock.now() < deadline else {
+        guard NodeClock.now() < deadline.advanced(by: Self.contactLimit) else {
             window.end(.anew("the node has lost touch with the cluster"))
             return halt()
         }
@@ -72,9 +77,18 @@ final class ImportLoop {
 
     func follow(_ routes: ImportRoutes) { session.follow(routes) }
 
-    func finish(at offsets: [Int64]) {
-        session.finish(at: offsets)
-        window.show(session.progress)
+    var topology: SourceTopology? { session.topology }
+    var sourceAddresses: [ImportAddress] { session.sourceAddresses }
+    var cutOverObstacle: String? { session.cutOverObstacle }
+
+    func observe(_ reports: [SourceReport], since start: Instant) {
+        if !isHalted { carryOut(session.observe(reports, since: start, at: .now)) }
+    }
+
+    /// - Returns: Why the import cannot end now; nil if it will.
+    func finish(paused: [ImportAddress], since start: Instant) -> String? {
+        defer { window.show(session.progress) }
+        return session.finish(paused: paused, since: start)
     }
 
     /// Clients write to the sources again.
@@ -125,6 +139,7 @@ final class ImportLoop {
             case .open(let link, let address): open(link, address)
             case .openFile(let link): read(link)
             case .send(let link, let bytes): connections[link]?.send(bytes)
+            case .close(let link): connections.removeValue(forKey: link)?.close()
             case .read(let link, let isReading):
                 connections[link]?.read(isReading)
                 file?.read(isReading)

@@ -12,11 +12,13 @@ import NIOPosix
 struct ImportRun: Sendable {
     let job: JobID
     let order: ImportOrder
-    let credentials: SourceCredentials?
+    var credentials: SourceCredentials?
     let service: ClusterService
     let disk: FileDisk
     let window: ImportLoop.Window
     let log: Logger
+    /// Another process has begun the job.
+    let isResumed: Bool
 
     /// Copies that break one after the other, before the job gives up.
     private static let attemptLimit = 5
@@ -24,47 +26,92 @@ struct ImportRun: Sendable {
     private static let patience = Duration.seconds(600)
     /// Attempts to empty the cluster, at least a second apart.
     private static let emptyingLimit = 60
+    private static let cutOverAdvice =
+        "the copy began anew before the cut-over, which you have to ask for again"
     static let lookInterval = Duration.milliseconds(100)
 
     func run() async {
-        log.info("import begins", metadata: ["source": "\(order.source)"])
-        do throws(ImportError) {
-            try await withImportThread { (loop) throws(ImportError) in
-                try await copy(on: loop)
+        log.info(
+            isResumed ? "import taken over" : "import begins",
+            metadata: ["source": "\(order.source)"])
+        await withImportThread { loop in
+            var run = self
+            do throws(ImportError) {
+                let topology = await run.prepare()
+                try await run.copy(from: topology, on: loop)
+                // Otherwise the job has ended before.
+                if await end(.cancelled) { log.notice("import cancelled") }
+            } catch {
+                await run.fail(error)
             }
-            // Otherwise the job has ended before.
-            if await end(.cancelled) { log.notice("import cancelled") }
-        } catch {
-            // A source that cannot be reached is often the reason to cancel.
-            if state?.phase == ImportOrder.cancelPhase, await end(.cancelled) { return }
-            log.warning("import failed", metadata: ["reason": "\(error)"])
-            await end(.failed(error.clusterError))
         }
     }
 
-    /// Copies until one copy is complete or the job has ended.
-    private func copy(on loop: any EventLoop) async throws(ImportError) {
-        let doors = ClusterDoors(run: self, loop: loop)
-        if !order.merges {
-            let count = try await doors.keyCount()
-            guard count == 0 else { throw .notEmpty(count) }
+    private func fail(_ error: ImportError) async {
+        // A source that cannot be reached is often the reason to cancel.
+        if state?.phase == ImportOrder.cancelPhase, await end(.cancelled) { return }
+        var error = error
+        if isResumed, credentials == nil, case .refused(let text) = error, text.hasPrefix("NOAUTH")
+        {
+            error = .interrupted(
+                "all nodes that had the source's password have stopped; start the import again")
         }
-        var sources: [SourceDoor] = []
-        var (failures, isFirst) = (0, true)
+        log.warning("import failed", metadata: ["reason": "\(error)"])
+        await end(.failed(error.clusterError))
+    }
+
+    /// A process that takes over waits until the former one writes no more. Meanwhile it gets the
+    /// password and the nodes of the source from other members.
+    ///
+    /// - Returns: Nil for a file.
+    private mutating func prepare() async -> SourceTopology? {
+        var access: ImportAccess?
+        let end = NodeClock.now().advanced(by: ImportAttempt.fenceTime)
+        while isResumed, isRunning, NodeClock.now() < end {
+            if access == nil { access = await service.importAccess(of: job) }
+            await pause(.milliseconds(500))
+        }
+        if let password = access?.password {
+            credentials = SourceCredentials(username: access?.username, password: password)
+        }
+        var seeds: [ImportAddress] = []
+        for case .server(let host, let port) in (access?.nodes ?? []) + [order.source] {
+            seeds.append(ImportAddress(host: host, port: port))
+        }
+        return seeds.isEmpty ? nil : SourceTopology(seeds: seeds, history: access?.history)
+    }
+
+    /// Lets other members go on if this process stops.
+    func shareAccess(_ topology: SourceTopology) async {
+        let nodes = topology.addresses.prefix(ImportAccess.nodeLimit)
+        await service.share(
+            ImportAccess(
+                of: job, username: credentials?.username, password: credentials?.password,
+                nodes: nodes.map { .server(host: $0.host, port: $0.port) },
+                history: topology.history))
+    }
+
+    func doors(on loop: any EventLoop) -> ClusterDoors {
+        ClusterDoors(loop: loop) { [service] in ImportRoutes(service.view.state) }
+    }
+
+    /// Copies until one copy is complete or the job has ended.
+    private func copy(from seeds: SourceTopology?, on loop: any EventLoop) async throws(ImportError)
+    {
+        let client = SourceClient(credentials, on: loop)
+        var (topology, failures, isFirst) = (seeds, 0, !isResumed)
         var silentSince: Instant?
-        var advice: String?
+        var advice = state?.phase == ImportOrder.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil
+        if advice != nil { await client.resumeWriters(of: seeds?.addresses ?? []) }
         while isRunning {
             var reason: ImportError
             var isSteady = false
             do throws(ImportError) {
-                sources = try await findSources(besides: sources, on: loop)
-                guard await confirm(.copying) else { return }
-                if !isFirst {
-                    guard try await empty(doors, for: sources) else { return }
-                }
+                guard try await begin(&topology, client, isFirst: isFirst, on: loop) else { return }
                 isFirst = false
-                var attempt = try await ImportAttempt(of: self, from: sources, on: loop)
+                var attempt = try await ImportAttempt(of: self, from: topology, client, on: loop)
                 guard let breakage = try await attempt.takeOver(advice) else { return }
+                topology = await attempt.topology
                 reason = .interrupted(breakage)
                 isSteady = attempt.hasFollowed(for: Self.patience)
             } catch {
@@ -72,9 +119,7 @@ struct ImportRun: Sendable {
                 reason = error
             }
             log.notice("import begins anew", metadata: ["reason": "\(reason)"])
-            if state?.phase == ImportOrder.cutOverPhase {
-                advice = "the copy began anew before the cut-over, which you have to ask for again"
-            }
+            if state?.phase == ImportOrder.cutOverPhase { advice = Self.cutOverAdvice }
             await noteObstacle("\(reason)")
             // Keys that the source has removed meanwhile would stay.
             guard !order.merges else { throw .interrupted("\(reason); start the import again") }
@@ -95,22 +140,31 @@ struct ImportRun: Sendable {
         }
     }
 
-    /// The primaries of the source; none for a file.
+    /// Finds the primaries of the source, and makes the cluster ready for a copy.
     ///
-    /// - Parameter known: Primaries that were found before. The node that the order names may have
-    ///   died since.
-    func findSources(
-        besides known: [SourceDoor], on loop: any EventLoop
-    ) async throws(ImportError) -> [SourceDoor] {
-        guard case .server(let host, let port) = order.source else { return [] }
-        let named = SourceDoor(
-            address: ImportAddress(host: host, port: port), credentials: credentials, loop: loop)
-        do throws(ImportError) { return try await named.primaries() } catch {
-            for door in known where door.address != named.address {
-                if let sources = try? await door.primaries() { return sources }
-            }
-            throw error
+    /// - Returns: Whether the job goes on.
+    private func begin(
+        _ topology: inout SourceTopology?, _ client: SourceClient, isFirst: Bool,
+        on loop: any EventLoop
+    ) async throws(ImportError) -> Bool {
+        if isFirst, !order.merges {
+            let count = try await doors(on: loop).keyCount()
+            guard count == 0 else { throw .notEmpty(count) }
         }
+        var primaries: [SourceReport] = []
+        if var known = topology {
+            defer { topology = known }
+            primaries = try await client.findPrimaries(in: &known, followsReplica: !isFirst)
+            await shareAccess(known)
+        }
+        for primary in primaries {
+            if let refusal = try await client.missingPermissions(at: primary).first {
+                throw refusal
+            }
+        }
+        guard await confirm(.copying) else { return false }
+        if isFirst { return true }
+        return try await empty(doors(on: loop), for: primaries)
     }
 
     /// Removes the keys of the last copy. Waits for primaries that are restarting.
@@ -118,17 +172,16 @@ struct ImportRun: Sendable {
     /// - Returns: Whether the job goes on. If it has ended, clients may write to the cluster.
     /// - Throws: ``ImportError/emptied`` if the cluster has keys that the source has lost.
     private func empty(
-        _ doors: ClusterDoors, for sources: [SourceDoor]
+        _ doors: ClusterDoors, for sources: [SourceReport]
     ) async throws(ImportError) -> Bool {
         var failure = ImportError.emptied
-        for _ in 0..<Self.emptyingLimit {
-            var sourceCount = 0
-            for source in sources { sourceCount += try await source.keyCount() }
+        let sourceCount = sources.reduce(0) { $0 + $1.keyCount }
+        for _ in 0..<Self.emptyingLimit where isRunning {
             do throws(ImportError) {
                 let count = try await doors.keyCount()
                 // Some may have expired at the source alone.
                 guard sources.isEmpty || sourceCount * 10 >= count * 9 else { throw .emptied }
-                return try await doors.empty()
+                return try await doors.empty(for: self)
             } catch {
                 if error == .emptied { throw error }
                 failure = error
@@ -143,7 +196,12 @@ struct ImportRun: Sendable {
     var state: Job? { service.view.state.jobs[job] }
     /// Whether the job goes on. An operator may have cancelled it.
     var isRunning: Bool { hasNoEnd && state?.phase != ImportOrder.cancelPhase }
-    private var hasNoEnd: Bool { state?.status == .running }
+    private var hasNoEnd: Bool { state?.status == .running && !hasMoved }
+    /// Whether the leader has given the job to another process.
+    var hasMoved: Bool {
+        guard case .keyImport(let present)? = state?.kind else { return false }
+        return present.node != order.node || present.boot != order.boot
+    }
 
     func pause(_ time: Duration = lookInterval) async { try? await Task.sleep(for: time) }
 
@@ -183,7 +241,8 @@ struct ImportRun: Sendable {
     /// - Returns: Whether the log has answered.
     @discardableResult
     func noteKeys(_ count: Int) async -> Bool {
-        (try? await service.noteKeys(count, of: job)) != nil
+        guard !hasMoved else { return false }
+        return (try? await service.noteKeys(count, of: job)) != nil
     }
 
     /// - Parameter text: Nil if there is none.
@@ -191,20 +250,15 @@ struct ImportRun: Sendable {
         let obstacles = text.map {
             [JobObstacle(address: "\(order.source)", reason: .notReady($0))]
         }
-        guard state?.obstacles != obstacles ?? [] else { return }
+        guard !hasMoved, state?.obstacles != obstacles ?? [] else { return }
         try? await service.noteObstacles(obstacles ?? [], of: job)
     }
 }
 
 /// A thread for the length of the work.
-func withImportThread<Value: Sendable>(
-    _ work: (any EventLoop) async throws(ImportError) -> Value
-) async throws(ImportError) -> Value {
+func withImportThread<Value: Sendable>(_ work: (any EventLoop) async -> Value) async -> Value {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    let result: Result<Value, ImportError>
-    do throws(ImportError) { result = .success(try await work(group.next())) } catch {
-        result = .failure(error)
-    }
+    let value = await work(group.next())
     try? await group.shutdownGracefully()
-    return try result.get()
+    return value
 }

@@ -28,6 +28,17 @@ final class ImportRunner: KeyImports {
         _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
         reportingTo service: ClusterService
     ) {
+        start(job, order, credentials, service, isResumed: false)
+    }
+
+    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {
+        start(job, order, nil, service, isResumed: true)
+    }
+
+    private func start(
+        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        _ service: ClusterService, isResumed: Bool
+    ) {
         let window = ImportLoop.Window()
         let isNew = latest.withLock { latest in
             guard latest?.job != job else { return false }
@@ -39,8 +50,12 @@ final class ImportRunner: KeyImports {
         log[metadataKey: "job"] = "\(job)"
         let run = ImportRun(
             job: job, order: order, credentials: credentials, service: service, disk: disk,
-            window: window, log: log)
-        Task { await run.run() }
+            window: window, log: log, isResumed: isResumed)
+        Task {
+            await run.run()
+            // The job has gone to another process, and may come back.
+            if run.hasMoved { latest.withLock { if $0?.job == job { $0 = nil } } }
+        }
     }
 
     func progress(of job: JobID) -> ImportProgress? {
@@ -49,17 +64,28 @@ final class ImportRunner: KeyImports {
     }
 
     func survey(
-        _ source: ImportOrder.Source, _ credentials: SourceCredentials?
-    ) async throws(ImportError) -> ImportSurvey {
-        switch source {
-        case .server(let host, let port):
-            return try await withImportThread { (loop) throws(ImportError) in
-                let door = SourceDoor(
-                    address: ImportAddress(host: host, port: port), credentials: credentials,
-                    loop: loop)
-                return try await door.survey()
+        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+    ) async -> ImportSurvey {
+        await withImportThread { loop in
+            var survey = ImportSurvey(sources: ["\(order.source)"])
+            var targets: [ImportSurvey.Target] = []
+            do throws(ImportError) {
+                switch order.source {
+                case .server(let host, let port):
+                    survey = try await SourceClient(credentials, on: loop)
+                        .survey(ImportAddress(host: host, port: port))
+                case .file(let name): survey = try await SourceFile(name, on: disk).survey()
+                }
+            } catch {
+                survey.blockers.append(error)
             }
-        case .file(let name): return try await SourceFile(name, on: disk).survey()
+            do throws(ImportError) {
+                targets = try await ClusterDoors(loop: loop) { routes }.surveyTargets()
+            } catch {
+                survey.blockers.append(error)
+            }
+            survey.check(order, routes, targets)
+            return survey
         }
     }
 }

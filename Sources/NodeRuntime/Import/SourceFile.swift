@@ -1,4 +1,3 @@
-import ClusterService
 import DurableLog
 import EmberCluster
 import Glibc
@@ -69,13 +68,15 @@ final class SourceFile: Sendable {
         var survey = ImportSurvey(sources: [name])
         let stream = SourceStream(file: byteCount)
         let end = NodeClock.now().advanced(by: Self.surveyTime)
+        let now = NodeClock.wallMilliseconds()
         while !stream.hasCopied, NodeClock.now() < end {
             stream.receive(try piece(at: stream.byteCount))
             while let event = try stream.next() {
                 if case .leftOut(let thing) = event { survey.leftOut.note(thing) }
+                if case .key(let key) = event { survey.count(key, at: now) }
             }
         }
-        survey.isIncomplete = !stream.hasCopied
+        if !stream.hasCopied { survey.extrapolate(from: stream.byteCount, to: byteCount) }
         return survey
     }
 }

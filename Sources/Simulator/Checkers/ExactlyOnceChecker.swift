@@ -114,7 +114,9 @@ extension EngineCall {
     fileprivate var command: ClusterCommand? {
         switch self {
         case .propose(let command): command
-        case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .inquire: nil
+        case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport,
+            .findImport, .inquire:
+            nil
         }
     }
 }

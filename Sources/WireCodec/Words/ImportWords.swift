@@ -1,14 +1,16 @@
 import EmberCluster
 
 // An import stands in a record, so a later version can add fields at its end:
-//   import  uint8 kind of source, its host or file name, uint16 port, node, varint boot, merges,
-//           is partial
+//   source  uint8 kind, its host or file name, uint16 port
+//   import  source, node, varint boot, merges, is partial
+//   step    uint8 kind; 0: phase; 1: status, signed varint time; 2: node, varint boot
+//   access  job id, optional user, optional password, optional history, list of sources
 
 private let nameByteLimit = 4_096
 
-extension ImportOrder: WireCodable {
+extension ImportOrder.Source: WireCodable {
     package func encode(into writer: inout WireWriter) {
-        switch source {
+        switch self {
         case .server(let host, let port):
             writer.uint8(0)
             writer.text(host)
@@ -18,6 +20,23 @@ extension ImportOrder: WireCodable {
             writer.text(name)
             writer.uint16(0)
         }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let kind = try reader.uint8("import source")
+        let name = try reader.text("source name", limit: nameByteLimit)
+        let port = try reader.uint16("source port")
+        switch (kind, port) {
+        case (0, _): self = .server(host: name, port: port)
+        case (1, 0): self = .file(name)
+        default: throw reader.error("import source", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension ImportOrder: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(source)
         writer.value(node)
         writer.varint(boot.rawValue)
         writer.bool(merges)
@@ -25,18 +44,60 @@ extension ImportOrder: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let kind = try reader.uint8("import source")
-        let name = try reader.text("source name", limit: nameByteLimit)
-        let port = try reader.uint16("source port")
-        let source: Source
-        switch (kind, port) {
-        case (0, _): source = .server(host: name, port: port)
-        case (1, 0): source = .file(name)
-        default: throw reader.error("import source", .unknownKind(UInt64(kind)))
-        }
         self.init(
-            from: source, by: try reader.value(),
+            from: try reader.value(), by: try reader.value(),
             boot: Boot(rawValue: try reader.counter("boot")), merges: try reader.bool("merges"),
             isPartial: try reader.bool("is partial"))
+    }
+}
+
+extension ImportStep: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .advance(let phase):
+            writer.uint8(0)
+            writer.text(phase)
+        case .end(let status, let time):
+            writer.uint8(1)
+            writer.value(status)
+            writer.signedVarint(time)
+        case .move(let node, let boot):
+            writer.uint8(2)
+            writer.value(node)
+            writer.varint(boot.rawValue)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("import step") {
+        case 0: self = .advance(try reader.text("phase", limit: nameByteLimit))
+        case 1: self = .end(try reader.value(), at: try reader.signedVarint("time"))
+        case 2: self = .move(to: try reader.value(), Boot(rawValue: try reader.counter("boot")))
+        case let kind: throw reader.error("import step", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension ImportAccess: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(job)
+        for text in [username, password, history] {
+            writer.bool(text != nil)
+            if let text { writer.text(text) }
+        }
+        writer.list(nodes)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        func text(_ field: StaticString) throws(WireError) -> String? {
+            try reader.bool(field) ? try reader.text(field, limit: nameByteLimit) : nil
+        }
+        let job: JobID = try reader.value()
+        let (user, password, history) = (
+            try text("user"), try text("password"), try text("history")
+        )
+        self.init(
+            of: job, username: user, password: password,
+            nodes: try reader.list("source nodes", limit: Self.nodeLimit), history: history)
     }
 }

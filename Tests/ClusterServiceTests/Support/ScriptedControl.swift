@@ -52,7 +52,8 @@ final class ScriptedControl: ControlPlane {
         switch call {
         case .propose(let command): return decide(command)
         case .readIndex: return .readable(state.withLock { $0.draft.applied })
-        case .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .inquire:
+        case .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport,
+            .inquire:
             throw .unsupported("the script knows no other node")
         }
     }

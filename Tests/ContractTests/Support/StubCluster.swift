@@ -67,6 +67,7 @@ final class StubCluster: ControlPlane {
             return .leads(target ?? Self.nodeIDs[1], term: Term(3))
         case .withdrawJoin:
             return .applied(.changed, revision: state.withLock { $0.view.raft.applied.rawValue })
+        case .shareImport, .findImport: return .importAccess(nil)
         case .surveyLevels:
             return .levels(
                 LevelSurvey(

@@ -41,7 +41,7 @@ final class ScriptedControlPlane: ControlPlane {
         case .propose: .applied(.changed, revision: 0)
         case .readIndex: .readable(0)
         case .meet: .met(ClusterFixture.second)
-        case .transferLeadership, .withdrawJoin, .surveyLevels, .inquire:
+        case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .inquire:
             throw .unsupported("not scripted")
         }
     }

@@ -1,0 +1,118 @@
+package import EmberCluster
+import Keyspace
+
+/// The result of a dry run: the sources, and what would stop an import of them.
+package struct ImportSurvey: Hashable, Sendable {
+    /// A primary of this cluster.
+    package struct Target: Sendable {
+        let address: ImportAddress
+        let keyCount: Int
+        /// In bytes; nil without `--max-memory`.
+        let freeMemory: Int?
+
+        /// - Parameter info: The primary's reply to `INFO`.
+        package init(_ address: ImportAddress, keyCount: Int, info: String) {
+            let fields = SourceReport.fields(in: info)
+            let limit = fields["maxmemory"].flatMap { Int($0) } ?? 0
+            let used = fields["used_memory"].flatMap { Int($0) } ?? 0
+            self.address = address
+            self.keyCount = keyCount
+            freeMemory = limit > 0 ? max(0, limit - used) : nil
+        }
+    }
+
+    /// The primaries of the source, or the file.
+    package var sources: [String]
+    package var leftOut: [LeftOut] = []
+    package var blockers: [ImportError] = []
+    /// Not all keys were looked at.
+    package var isIncomplete = false
+    /// Modules may have data that belongs to no key. Only the snapshot shows that.
+    package private(set) var hasModules = false
+    /// Estimated memory of the keys of each slot, in bytes.
+    private var byteCounts = [Double](repeating: 0, count: HashSlot.count)
+
+    /// About what the store needs for a key beside its name and value.
+    private static let keyOverhead = 48
+
+    package init(sources: [String]) { self.sources = sources }
+
+    /// Counts a key that this cluster would store.
+    package mutating func count(_ name: [UInt8], valueByteCount: Int) {
+        byteCounts[keySlot(name).index] +=
+            Double(name.count + Self.keyOverhead) + Double(max(0, valueByteCount))
+    }
+
+    /// Counts a key of a file, and checks its value as the store would.
+    package mutating func count(_ key: ImportedKey, at unixMilliseconds: Int64) {
+        guard key.expiry == 0 || key.expiry >= unixMilliseconds else { return }
+        let value = key.payload?.withUnsafeBytes { try? ValuePayload.value(in: $0) }
+        if let value { return count(key.name, valueByteCount: value.bytes.count) }
+        if blockers.isEmpty { blockers.append(.notTaken("the file has a malformed value")) }
+    }
+
+    /// Notes a key of this type, by the reply to `TYPE`. Its size is not known.
+    package mutating func note(_ name: [UInt8], ofType type: String?) {
+        guard let type, type != "string" else {
+            isIncomplete = true
+            return
+        }
+        // The key has expired since the scan.
+        if type == "none" { return }
+        let kind = LeftOut.types.first { "\($0.name)" == type }.map(LeftOut.Kind.type)
+        leftOut.note(LeftOut(kind ?? .otherType(String(type.prefix(64))), example: name))
+    }
+
+    /// Takes the reply to `MODULE LIST`.
+    package mutating func noteModules(_ reply: Reply) {
+        guard case .list(let modules) = reply else { return }
+        // These are part of the servers, and keep nothing beside the keys.
+        let builtIn: [String?] = ["vectorset", "lua"]
+        for case .list(let fields) in modules
+        where !builtIn.contains(fields.dropFirst().first?.text) {
+            hasModules = true
+        }
+    }
+
+    /// Checks the RDB version of a source, by any payload that it has written.
+    package mutating func checkVersion(of payload: [UInt8]) {
+        guard let version = ValuePayload.version(of: payload),
+            !ValuePayload.readableVersions.contains(where: { $0.contains(version) }),
+            !blockers.contains(.unknownVersion(version))
+        else { return }
+        blockers.append(.unknownVersion(version))
+    }
+
+    /// Only `seen` of `total` keys or bytes were counted. The others are taken to be alike.
+    package mutating func extrapolate(from seen: Int, to total: Int) {
+        isIncomplete = true
+        guard seen > 0, total > seen else { return }
+        byteCounts = byteCounts.map { $0 * Double(total) / Double(seen) }
+    }
+
+    /// Adds the survey of another primary.
+    package mutating func merge(_ other: ImportSurvey) {
+        sources += other.sources
+        for thing in other.leftOut { leftOut.note(thing) }
+        blockers += other.blockers.filter { !blockers.contains($0) }
+        isIncomplete = isIncomplete || other.isIncomplete
+        hasModules = hasModules || other.hasModules
+        byteCounts = zip(byteCounts, other.byteCounts).map(+)
+    }
+
+    /// Adds the blockers that follow from the order and from this cluster.
+    package mutating func check(_ order: ImportOrder, _ routes: ImportRoutes, _ targets: [Target]) {
+        if !order.isPartial { blockers += leftOut.map(ImportError.leavesOut) }
+        let keyCount = targets.reduce(0) { $0 + $1.keyCount }
+        if !order.merges, keyCount > 0 { blockers.append(.notEmpty(keyCount)) }
+        var needs: [ImportAddress: Double] = [:]
+        for (owner, byteCount) in zip(routes.owners, byteCounts) {
+            if let owner { needs[routes.nodes[owner].address, default: 0] += byteCount }
+        }
+        for target in targets {
+            let need = Int(min(needs[target.address] ?? 0, 1e18))
+            guard let free = target.freeMemory, need > free else { continue }
+            blockers.append(.noMemory(target.address, needed: need, free: free))
+        }
+    }
+}

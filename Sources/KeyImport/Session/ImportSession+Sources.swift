@@ -1,0 +1,206 @@
+// The side of an import that reads streams and values from the sources.
+
+import EmberCluster
+
+extension ImportSession {
+    /// A source sends something every second until its snapshot is complete.
+    private static let snapshotTimeout = Duration.seconds(120)
+    /// A source without a connection may be restarting or failing over.
+    private static let reconnectTimeout = Duration.seconds(600)
+
+    // MARK: Connections
+
+    /// Values are read only while the stream runs, so that both come from the same process.
+    func openSourceLinks() {
+        for number in sources.indices where !sources[number].isRetired {
+            let address = sources[number].address
+            if sources[number].lostAt == nil,
+                let link = sources[number].streamLink.open(at: time.instant)
+            {
+                effects.append(address.map { .open(link, $0) } ?? .openFile(link))
+            }
+            if let address, sources[number].stream.isLive,
+                let link = sources[number].valuesLink.open(at: time.instant)
+            {
+                effects.append(.open(link, address))
+            }
+        }
+    }
+
+    /// The stream of a source has broken. It goes on by `PSYNC` if its snapshot was complete.
+    func interrupt(_ number: Int, _ reason: String) {
+        guard sources[number].stream.hasCopied else {
+            return end(.anew("the source ended the connection while it was copied: \(reason)"))
+        }
+        for name in disconnect(number) { reread(name) }
+    }
+
+    /// - Returns: The keys to read again.
+    func disconnect(_ number: Int) -> [[UInt8]] {
+        let links = [
+            sources[number].streamLink.abandon(at: time.instant),
+            sources[number].valuesLink.abandon(at: time.instant),
+        ]
+        for case let link? in links { effects.append(.close(link)) }
+        sources[number].stream.disconnect()
+        sources[number].mark = nil
+        // A source that has restarted holds nobody back, so its stream has another end.
+        if progress.phase == .cuttingOver { _ = goOn() }
+        return sources[number].values.takeUnconfirmed()
+    }
+
+    func acknowledge() {
+        for source in sources {
+            if let bytes = source.stream.acknowledgement { send(source.streamLink.link, bytes) }
+        }
+    }
+
+    func checkSilence() {
+        for source in sources where !source.isRetired && !source.stream.isLive {
+            guard let address = source.address else { continue }
+            let silence = source.heardAt.duration(to: time.instant)
+            if source.stream.hasCopied, silence > Self.reconnectTimeout {
+                end(.failed(.notReached(address, "no answer for ten minutes")))
+            } else if !source.stream.hasCopied, source.isReading, silence > Self.snapshotTimeout {
+                end(.anew("the source \(address) has stopped sending its snapshot"))
+            }
+        }
+    }
+
+    /// Names a source that was copied and has no connection now; nil if there is none.
+    var silence: String? {
+        for source in sources where source.stream.hasCopied && !source.stream.isLive {
+            if let address = source.address, !source.isRetired {
+                return "the source \(address) does not answer"
+            }
+        }
+        return nil
+    }
+
+    // MARK: Reading
+
+    func read(_ number: Int) throws(ImportError) {
+        do throws(ImportError) {
+            try readValues(of: number)
+            try readStream(of: number)
+        } catch {
+            guard error == .historyLost || error.mayPass else { throw error }
+            // The next reports show whether another node has the history.
+            if error == .historyLost { sources[number].lostAt = time.instant }
+            interrupt(number, "\(error)")
+        }
+    }
+
+    private func readStream(of number: Int) throws(ImportError) {
+        let stream = sources[number].stream
+        while stream.hasCopied || !isFull, !hasEnded, let event = try stream.next() {
+            try take(event, of: number)
+        }
+        if let offset = stream.position?.offset {
+            sources[number].syncedAt = sources[number].syncedAt ?? time.instant
+            if let mark = sources[number].mark, mark.offset <= offset {
+                sources[number].values.confirm(before: mark.time)
+                sources[number].mark = nil
+            }
+        }
+        let isReading = stream.hasCopied || !isFull
+        if isReading != sources[number].isReading {
+            sources[number].isReading = isReading
+            sources[number].heardAt = time.instant
+            effects.append(.read(sources[number].streamLink.link, isReading))
+        }
+    }
+
+    private func take(_ event: SourceStream.Event, of number: Int) throws(ImportError) {
+        switch event {
+        case .ask(let bytes): send(sources[number].streamLink.link, bytes)
+        case .key(let key):
+            if progress.copiedKeyCount == 0 { firstKeyAt = time.instant }
+            progress.copiedKeyCount += 1
+            progress.copyTime = firstKeyAt.duration(to: time.instant)
+            if isCurrent(inSnapshot: key.name, of: number) { write(key) } else { reread(key.name) }
+        case .leftOut(let thing): try leaveOut(thing)
+        case .keyCount(let count):
+            progress.totalKeyCount = min(
+                (progress.totalKeyCount ?? 0) + count, RDBStream.keyCountLimit)
+        case .copied:
+            if let bytes = sources[number].stream.acknowledgement {
+                send(sources[number].streamLink.link, bytes)
+            }
+        case .changed(let names): for name in names { reread(name, namedBy: number) }
+        case .changedAll: end(.anew("the source was emptied, or its databases were swapped"))
+        case .trimmed(let slots): recheck(slots, mayMissDeletions: !followsEveryNode)
+        case .emptied(let slots): recheck(slots, mayMissDeletions: true)
+        }
+    }
+
+    private func readValues(of number: Int) throws(ImportError) {
+        while let answer = try sources[number].values.next(at: time) {
+            switch answer {
+            case .key(let key, let isAsking, let sentAt):
+                let slot = sourceSlots[keySlot(key.name).index]
+                // Otherwise a newer value of another node may have been written already.
+                guard slot.changedAt < sentAt, number == (isAsking ? slot.importer : slot.owner)
+                else {
+                    reread(key.name)
+                    continue
+                }
+                try writeValue(key)
+            case .ask(let name):
+                let slot = keySlot(name)
+                if let importer = sourceSlots[slot.index].importer {
+                    sources[importer].values.add(name, isAsking: true)
+                } else {
+                    postpone(name, "the source moves slot \(slot)")
+                }
+            case .later(let name, let reason): postpone(name, reason)
+            case .names(let names): for name in names { reread(name) }
+            }
+        }
+    }
+
+    private func writeValue(_ key: ImportedKey) throws(ImportError) {
+        let bare = key.withoutMetadata
+        if bare != nil { try leaveOut(LeftOut(.moduleData)) }
+        guard let thing = (bare ?? key).leftOut else { return write(bare ?? key) }
+        try leaveOut(thing)
+        // The cluster may have an older value that it could store.
+        write(ImportedKey(key.name, payload: nil))
+    }
+
+    private func leaveOut(_ thing: LeftOut) throws(ImportError) {
+        guard isPartial else { throw .leavesOut(thing) }
+        progress.leftOut.note(thing)
+    }
+
+    /// Reads the key from the owner of its slot.
+    ///
+    /// - Parameter source: Counts as the owner of a slot that no node claims.
+    func reread(_ name: [UInt8], namedBy source: Int? = nil) {
+        let slot = keySlot(name)
+        if sourceSlots[slot.index].owner == nil { sourceSlots[slot.index].owner = source }
+        guard let owner = sourceSlots[slot.index].owner else {
+            return postpone(name, "no node of the source owns slot \(slot)")
+        }
+        sources[owner].values.add(name)
+    }
+
+    private func postpone(_ name: [UInt8], _ reason: String) {
+        progress.trouble = reason
+        postponed.append(name)
+    }
+
+    func retryPostponed() {
+        let names = postponed
+        postponed = []
+        for name in names { reread(name) }
+    }
+
+    func sendReads() {
+        for number in sources.indices where sources[number].valuesLink.isOpen && !isFull {
+            send(
+                sources[number].valuesLink.link,
+                sources[number].values.takeRequests(at: time.instant))
+        }
+    }
+}

@@ -1,0 +1,114 @@
+// The side of an import that writes to the primaries of this cluster.
+
+import EmberCluster
+
+extension ImportSession {
+    /// Bytes of keys that are written but not answered. Lower: primaries wait for this node.
+    /// Higher: more memory here.
+    private static let pendingByteLimit = 8 << 20
+    private static let returnedKeyLimit = 10_000
+    /// Slots that a primary lists at a time.
+    private static let listingLimit = 8
+
+    /// The slots have moved, or a shard has another primary.
+    ///
+    /// Writes under way are answered first. Otherwise an old value could arrive after a new one
+    /// that took the other way.
+    package func follow(_ routes: ImportRoutes) {
+        newRoutes = routes
+        adoptRoutes()
+    }
+
+    func adoptRoutes() {
+        guard let routes = newRoutes else { return }
+        for number in targets.indices where !targets[number].link.isOpen {
+            for answer in targets[number].writer.reset("no connection") { take(answer, of: number) }
+        }
+        guard targets.allSatisfy(\.writer.isIdle) else { return }
+        newRoutes = nil
+        let positions = routes.nodes.map { node in
+            if let position = targets.firstIndex(where: { $0.node == node.id }) {
+                targets[position].address = node.address
+                return position
+            }
+            let link = LinkState(.target(targets.count))
+            targets.append(
+                Target(
+                    node: node.id, address: node.address, writer: KeyWriter(to: node.id),
+                    link: link))
+            return targets.count - 1
+        }
+        owners = routes.owners.map { $0.map { positions[$0] } }
+    }
+
+    /// Whether to read no more values for now.
+    var isFull: Bool {
+        newRoutes != nil || returned.count > Self.returnedKeyLimit
+            || targets.reduce(0) { $0 + $1.writer.pendingByteCount } > Self.pendingByteLimit
+    }
+
+    func openTargetLinks() {
+        for number in targets.indices where owners.contains(number) {
+            if let link = targets[number].link.open(at: time.instant) {
+                effects.append(.open(link, targets[number].address))
+            }
+        }
+    }
+
+    func write(_ key: ImportedKey) {
+        if !awaitsTargets { (awaitsTargets, lastTaken) = (true, time.instant) }
+        guard let target = target(of: keySlot(key.name)) else { return returned.append(key) }
+        targets[target].writer.write(key)
+    }
+
+    /// Nil while the slot has no owner, or the routes change.
+    private func target(of slot: HashSlot) -> Int? {
+        guard newRoutes == nil else { return nil }
+        if owners[slot.index] == nil {
+            progress.trouble = "slot \(slot) has no owner; assign it, and the import goes on"
+        }
+        return owners[slot.index]
+    }
+
+    func take(_ answer: KeyWriter.Answer, of number: Int) {
+        switch answer {
+        case .taken:
+            progress.keyCount += 1
+            lastTaken = time.instant
+            awaitsTargets = !returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
+        case .returned(let key, let reason):
+            progress.trouble = "node \(targets[number].node.short): \(reason)"
+            returned.append(key)
+        case .listed(_, let names?): for name in names { reread(name) }
+        case .listed(let slot, nil): refusedListings.insert(slot)
+        }
+    }
+
+    /// The value that was not taken may be outdated by now, so servers are asked for it again.
+    func retryReturned() {
+        let keys = returned
+        returned = []
+        for key in keys {
+            if topology == nil { write(key) } else { reread(key.name) }
+        }
+        unlisted = unlisted.union(refusedListings)
+        refusedListings = SlotSet()
+    }
+
+    /// A listing follows the earlier writes to its slot on the same connection, so it shows them.
+    func sendWrites() {
+        while targets.allSatisfy({ $0.writer.listingCount < Self.listingLimit }),
+            let slot = unlisted.removeFirst()
+        {
+            if let target = target(of: slot) {
+                targets[target].writer.list(slot)
+            } else {
+                refusedListings.insert(slot)
+            }
+        }
+        guard time.instant < writeDeadline else { return }
+        for number in targets.indices where targets[number].link.isOpen {
+            send(targets[number].link.link, targets[number].writer.takeRequests())
+        }
+    }
+}

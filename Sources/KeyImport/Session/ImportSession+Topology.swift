@@ -1,0 +1,219 @@
+// An import follows the failovers and the resharding of its source. Three rules keep it right:
+//
+// 1) Every node that has slots is followed, from a snapshot on.
+// 2) A value counts only if its node has owned the slot from before the value was read until it is
+//    written. Any other value is only a name, which is read from the present owner.
+// 3) When a slot changes hands, all its keys are read again: those that this cluster has, and those
+//    that the source has. Redis 8 drops a moved slot without naming its keys.
+
+package import EmberCluster
+
+/// A slot in the source. Nodes are positions among the sources of the session.
+struct SourceSlot: Sendable {
+    var owner: Int?
+    /// Gets the keys of an open slot one by one.
+    var importer: Int?
+    /// When the import learned of the last change.
+    var changedAt = Instant.zero
+}
+
+extension ImportSession {
+    /// Takes a round of reports. To be called about once a second, with the nodes of
+    /// ``SourceTopology/addresses`` that have answered.
+    ///
+    /// - Parameter start: When the round began.
+    package func observe(
+        _ reports: [SourceReport], since start: Instant, at now: ImportTime
+    ) -> [ImportEffect] {
+        step(at: now) { () throws(ImportError) in
+            // A later round has overtaken this one.
+            guard start >= polledAt, var topology else { return }
+            let wasFollowed = followsEveryNode
+            topology.update(reports)
+            self.topology = topology
+            defer { polledAt = start }
+            guard followPrimaries(of: topology) else { return }
+            let (moved, opened) = assignSlots(by: topology)
+            let isSeen = !topology.hasAtomicMoves || wasFollowed && followsEveryNode
+            recheck(moved, mayMissDeletions: !isSeen)
+            recheck(opened, mayMissDeletions: false)
+            for number in sources.indices where !sources[number].isRetired {
+                check(number, by: topology, since: start)
+            }
+        }
+    }
+
+    /// The nodes whose streams are read.
+    package var sourceAddresses: [ImportAddress] {
+        sources.filter { !$0.isRetired }.compactMap(\.address)
+    }
+
+    private func position(of address: ImportAddress) -> Int? {
+        sources.firstIndex { !$0.isRetired && $0.address == address }
+    }
+
+    func addSource(_ address: ImportAddress) {
+        sources.append(Source(sources.count, address, SourceStream(), at: time.instant))
+        if progress.phase == .cuttingOver { _ = goOn() }
+    }
+
+    /// Continues a stream at each promoted replica, and begins one at each new primary.
+    ///
+    /// - Returns: False if a new primary has not reported yet. Nothing has changed then.
+    private func followPrimaries(of topology: SourceTopology) -> Bool {
+        let new = topology.primaries.map(\.address).filter { position(of: $0) == nil }
+        let reports = new.compactMap { topology.report(of: $0) }.filter(\.isPrimary)
+        guard reports.count == new.count else { return false }
+        for report in reports {
+            let number = sources.firstIndex { source in
+                !source.isRetired && source.address.map(topology.isPrimary) == false
+                    && (!report.isCluster || report.continues(source.stream.position?.history))
+            }
+            guard let number else {
+                addSource(report.address)
+                continue
+            }
+            interrupt(number, "\(report.address) has taken its place")
+            sources[number].address = report.address
+            sources[number].lostAt = nil
+            sources[number].heardAt = time.instant
+        }
+        return true
+    }
+
+    /// A slot that nobody claims keeps its owner: two nodes report at different moments.
+    ///
+    /// - Returns: The slots with another owner, and those with another importer.
+    func assignSlots(by topology: SourceTopology) -> (moved: SlotSet, opened: SlotSet) {
+        var (moved, opened) = (SlotSet(), SlotSet())
+        var importers: [Int: Int] = [:]
+        for primary in topology.primaries {
+            let number = position(of: primary.address)
+            for slot in primary.slots.slots where sourceSlots[slot.index].owner != number {
+                sourceSlots[slot.index].owner = number
+                moved.insert(slot)
+            }
+            for slot in primary.importing.slots { importers[slot.index] = number }
+        }
+        for index in sourceSlots.indices where sourceSlots[index].importer != importers[index] {
+            sourceSlots[index].importer = importers[index]
+            if let slot = HashSlot(index) { opened.insert(slot) }
+        }
+        return (moved, opened)
+    }
+
+    private func check(_ number: Int, by topology: SourceTopology, since start: Instant) {
+        let source = sources[number]
+        guard let address = source.address else { return }
+        let report = topology.report(of: address)
+        if !topology.isPrimary(address), report?.isPrimary != true || source.lostAt != nil,
+            !sourceSlots.contains(where: { $0.owner == number })
+        {
+            retire(number)
+        } else if let lostAt = source.lostAt, lostAt < start, topology.isPrimary(address) {
+            end(.anew("\(ImportError.historyLost)"))
+        } else if let report, source.mark == nil, report.history == source.stream.position?.history
+        {
+            sources[number].mark = (start, report.offset)
+        }
+    }
+
+    /// Stops following a node that has given its slots away.
+    private func retire(_ number: Int) {
+        // The end of its stream is lost, and it may have removed keys there.
+        guard !merges else { return end(.anew("a primary has left the source")) }
+        let names = disconnect(number)
+        sources[number].values = ValueReader()
+        sources[number].isRetired = true
+        for name in names { reread(name) }
+    }
+
+    // MARK: Slots that change hands
+
+    /// Whether every node that takes writes has been followed since before the latest round. Then
+    /// the streams name every change of a key, wherever its slot has gone.
+    var followsEveryNode: Bool {
+        sources.allSatisfy { $0.isRetired || $0.syncedAt ?? .distantFuture < polledAt }
+            && topology?.writableAddresses.allSatisfy { position(of: $0) != nil } == true
+    }
+
+    /// Rule 2 for a key of a snapshot.
+    func isCurrent(inSnapshot name: [UInt8], of number: Int) -> Bool {
+        guard topology != nil else { return true }
+        let index = keySlot(name).index
+        if sourceSlots[index].owner == nil { sourceSlots[index].owner = number }
+        return sourceSlots[index].owner == number
+            && sourceSlots[index].changedAt <= sources[number].addedAt
+    }
+
+    /// Rule 3. An import that merges cannot tell its own keys in this cluster from others. It goes
+    /// on only if the streams name every key that the source removes.
+    func recheck(_ slots: SlotSet, mayMissDeletions: Bool) {
+        guard !slots.isEmpty else { return }
+        if merges, mayMissDeletions {
+            return end(.anew("the source has moved or emptied slots without naming their keys"))
+        }
+        if !merges { unlisted = unlisted.union(slots) }
+        for slot in slots.slots {
+            sourceSlots[slot.index].changedAt = time.instant
+            for case let number? in [
+                sourceSlots[slot.index].owner, sourceSlots[slot.index].importer,
+            ] {
+                sources[number].values.list(slot)
+            }
+        }
+    }
+
+    // MARK: Cutting over
+
+    /// Why the writers of the source should not be held back now; nil if nothing is in the way.
+    package var cutOverObstacle: String? {
+        guard let topology else { return nil }
+        if let second = topology.secondPrimary {
+            return "\(second) takes writes again, beside \(topology.addresses[0]); stop one of "
+                + "them, or make it a replica"
+        }
+        if let new = topology.primaries.first(where: { position(of: $0.address) == nil }) {
+            return "the new primary \(new.address) does not answer"
+        }
+        for source in sources where !source.isRetired {
+            guard let address = source.address else { continue }
+            guard source.stream.hasCopied else { return "\(address) is still being copied" }
+            guard source.stream.isLive, let report = topology.report(of: address), report.isPrimary,
+                report.history == source.stream.position?.history
+            else { return "\(address) does not answer as the primary that it was" }
+        }
+        return nil
+    }
+
+    /// Clients write to the sources no more, so their streams end where the latest reports say.
+    ///
+    /// - Parameters:
+    ///   - paused: The nodes that hold their writers back.
+    ///   - start: Since then. A later round of reports was observed.
+    /// - Returns: Why the import cannot end now; nil if it will.
+    package func finish(paused: [ImportAddress], since start: Instant) -> String? {
+        guard polledAt >= start else { return "the source has not reported since the pause" }
+        if let cutOverObstacle { return cutOverObstacle }
+        guard sourceAddresses.allSatisfy(paused.contains) else {
+            return "the source has other primaries now"
+        }
+        for number in sources.indices {
+            sources[number].end = sources[number].address.flatMap {
+                topology?.report(of: $0)?.offset
+            }
+        }
+        progress.phase = .cuttingOver
+        return nil
+    }
+
+    /// Clients write to the sources again.
+    ///
+    /// - Returns: False if the import has ended before.
+    package func goOn() -> Bool {
+        guard !hasEnded else { return false }
+        for number in sources.indices { sources[number].end = nil }
+        progress.phase = .following
+        return true
+    }
+}

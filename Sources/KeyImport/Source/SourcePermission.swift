@@ -1,0 +1,38 @@
+/// A command that an import needs at the source, with a request that tries it and changes nothing.
+package struct SourcePermission: Sendable {
+    private let name: String
+    package let request: [UInt8]
+
+    private init(_ name: String, _ arguments: String...) {
+        self.name = name
+        var bytes: [UInt8] = []
+        let words = name.split(separator: " ").map(String.init) + arguments
+        appendRequest(words.map { Array($0.utf8) }, to: &bytes)
+        request = bytes
+    }
+
+    /// `INFO` and `CLUSTER NODES` have answered already.
+    package static func needed(at node: SourceReport) -> [SourcePermission] {
+        // Only the pattern `*` allows both names.
+        let keys = ["ember-import", "\u{1}\u{2}"]
+        let expiry = node.version >= (7, 0) ? "PEXPIRETIME" : "PTTL"
+        let cluster = [Self("CLUSTER GETKEYSINSLOT", "0", "0"), Self("ASKING")]
+        // A server checks permissions first. Then it refuses the arguments of PSYNC and PAUSE.
+        return [
+            Self("REPLCONF", "capa", "eof"), Self("PSYNC", "?", "-1", "FAILOVER"),
+            Self("CLIENT PAUSE", "never", "WRITE"), Self(expiry, keys[0]),
+        ] + keys.map { Self("DUMP", $0) } + (node.isCluster ? cluster : [])
+    }
+
+    /// It has no argument that could be wrong, so it is tried in a `MULTI` that is never executed.
+    package static let unpause = Self("CLIENT UNPAUSE")
+
+    /// Nil if the reply shows that the command is allowed.
+    package func refusal(in reply: Reply, of address: ImportAddress) -> ImportError? {
+        guard case .error(let text) = reply,
+            text.hasPrefix("NOPERM") || text.lowercased().hasPrefix("err unknown")
+        else { return nil }
+        let need = name == "DUMP" ? "DUMP on all keys" : name
+        return .refused("the import needs \(need), and \(address) says: \(text.prefix(200))")
+    }
+}

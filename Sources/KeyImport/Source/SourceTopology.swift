@@ -1,0 +1,151 @@
+import EmberCluster
+
+/// The primaries of a source and their slots, as its nodes report them in rounds.
+///
+/// A stand-alone source has one primary with all slots. It is followed to the replica that takes
+/// its place.
+package struct SourceTopology: Sendable {
+    struct Primary: Sendable {
+        let address: ImportAddress
+        var slots: SlotSet
+        var importing = SlotSet()
+    }
+
+    /// The nodes that own slots or import some.
+    private(set) var primaries: [Primary] = []
+    /// The nodes to ask in the next round, primaries first.
+    package private(set) var addresses: [ImportAddress]
+    /// Of the latest round.
+    private var reports: [SourceReport] = []
+    /// Members of a cluster. Another server may get the address of one.
+    private var ids: Set<Substring> = []
+    /// The last replication ID of a stand-alone primary.
+    package private(set) var history: String?
+    /// Whether any node so far could drop the keys of a slot without naming them.
+    private(set) var hasAtomicMoves = false
+    /// Whether any node so far was Valkey 9 or later.
+    private(set) var hasNewValkey = false
+    /// Stand-alone servers that were the primary before.
+    private var formerPrimaries: [ImportAddress] = []
+
+    /// - Parameters:
+    ///   - seeds: Nodes of the source, at least one. For a stand-alone source the first one counts.
+    ///   - history: As a former process has last seen it.
+    package init(seeds: [ImportAddress], history: String? = nil) {
+        precondition(!seeds.isEmpty, "a source without an address")
+        addresses = seeds.withoutRepeats
+        self.history = history
+    }
+
+    /// Takes the reports of the nodes that have answered in one round.
+    package mutating func update(_ round: [SourceReport]) {
+        let isCluster = primaries.isEmpty ? round.first?.isCluster ?? false : !ids.isEmpty
+        reports = round.filter { $0.isCluster == isCluster }
+        if isCluster { updateCluster() } else { updateServer() }
+        hasAtomicMoves = hasAtomicMoves || reports.contains(where: \.hasAtomicMoves)
+        hasNewValkey = hasNewValkey || reports.contains { $0.valkeyVersion >= 9 }
+    }
+
+    package func report(of address: ImportAddress) -> SourceReport? {
+        reports.first { $0.address == address }
+    }
+
+    /// The latest reports of the primaries; nil unless each has answered as a primary.
+    package var primaryReports: [SourceReport]? {
+        let found = primaries.compactMap { report(of: $0.address) }.filter(\.isPrimary)
+        return !found.isEmpty && found.count == primaries.count ? found : nil
+    }
+
+    /// A primary that has not answered in the latest round, or the first seed.
+    package var missingAddress: ImportAddress {
+        primaries.first { report(of: $0.address)?.isPrimary != true }?.address ?? addresses[0]
+    }
+
+    func isPrimary(_ address: ImportAddress) -> Bool {
+        primaries.contains { $0.address == address }
+    }
+
+    /// Nodes that take writes, with or without slots.
+    var writableAddresses: [ImportAddress] { reports.filter(\.isPrimary).map(\.address) }
+
+    /// A former stand-alone primary that takes writes again, beside the present one.
+    var secondPrimary: ImportAddress? {
+        let present = primaries.first.flatMap { report(of: $0.address) }
+        return formerPrimaries.first { address in
+            report(of: address).map { $0.isPrimary && $0.runID != present?.runID } ?? false
+        }
+    }
+
+    // MARK: Steps
+
+    private mutating func updateServer() {
+        let former = primaries.first?.address ?? addresses[0]
+        let own = report(of: former)
+        var present = former
+        if let own, !own.isPrimary {
+            present = own.primary ?? former
+        } else if own?.continues(history) != true,
+            let promoted = reports.first(where: { $0.isPrimary && $0.formerHistory == history })
+        {
+            present = promoted.address
+        }
+        if present != former { formerPrimaries = Array(([former] + formerPrimaries).prefix(8)) }
+        formerPrimaries.removeAll { $0 == present }
+        var others = addresses
+        if let report = report(of: present), report.isPrimary {
+            history = report.history
+            others = report.replicas
+        }
+        if !reports.isEmpty { primaries = [Primary(address: present, slots: .all)] }
+        addresses = ([present] + formerPrimaries + others).withoutRepeats
+    }
+
+    private mutating func updateCluster() {
+        if !ids.isEmpty {
+            reports.removeAll { [ids] in !$0.nodes.contains { $0.isSelf && ids.contains($0.id) } }
+        }
+        // A node that was removed from the cluster knows of no slots.
+        let views = reports.map(\.nodes).filter { $0.contains { !$0.slots.isEmpty } }
+        guard !views.isEmpty else { return }
+        let nodes = Self.merge(views)
+        ids = Set(nodes.map(\.id))
+        // As in the cluster itself, the claim with the highest epoch wins.
+        var taken = SlotSet()
+        primaries = []
+        for node in nodes.sorted(by: { $0.epoch > $1.epoch }) where node.isPrimary {
+            let slots = node.slots.subtracting(taken)
+            guard let address = node.address, !slots.isEmpty || !node.importing.isEmpty,
+                !isPrimary(address)
+            else { continue }
+            taken = taken.union(slots)
+            primaries.append(Primary(address: address, slots: slots, importing: node.importing))
+        }
+        let found = (primaries.map(\.address) + nodes.compactMap(\.address)).withoutRepeats
+        if !found.isEmpty { addresses = found }
+    }
+
+    /// One line for each node: its own, or else the newest one that others have.
+    private static func merge(_ views: [[SourceReport.Node]]) -> [SourceReport.Node] {
+        var nodes: [SourceReport.Node] = []
+        var positions: [Substring: Int] = [:]
+        for node in views.joined() {
+            if let position = positions[node.id] {
+                let known = nodes[position]
+                if node.isSelf || !known.isSelf && node.epoch > known.epoch {
+                    nodes[position] = node
+                }
+            } else if nodes.count < SourceReport.nodeLimit {
+                positions[node.id] = nodes.count
+                nodes.append(node)
+            }
+        }
+        return nodes
+    }
+}
+
+extension [ImportAddress] {
+    fileprivate var withoutRepeats: [ImportAddress] {
+        var seen: Set<ImportAddress> = []
+        return Array(filter { seen.insert($0).inserted }.prefix(SourceReport.nodeLimit))
+    }
+}

@@ -1,0 +1,147 @@
+import EmberCluster
+import KeyImport
+import NIOCore
+import Synchronization
+
+/// Asks the nodes of a source for what is needed beside the copy.
+final class SourceClient: Sendable {
+    typealias Round = [(address: ImportAddress, result: Result<SourceReport, ImportError>)]
+
+    private let credentials: SourceCredentials?
+    private let loop: any EventLoop
+    /// Connections of earlier rounds that nobody uses now.
+    private let idle = Mutex<[ImportAddress: Conversation]>([:])
+
+    /// A silent node delays a round by so much.
+    static let pollTimeout = Duration.seconds(2)
+    /// From a seed to the members of its cluster, or along replicas to their primary.
+    private static let roundLimit = 4
+
+    init(_ credentials: SourceCredentials?, on loop: any EventLoop) {
+        self.credentials = credentials
+        self.loop = loop
+    }
+
+    func talk<Value: Sendable>(
+        to address: ImportAddress, _ body: (Conversation) async throws(ImportError) -> Value
+    ) async throws(ImportError) -> Value {
+        let conversation = try await Conversation.open(address, credentials, on: loop)
+        defer { conversation.close() }
+        return try await body(conversation)
+    }
+
+    // MARK: Reports
+
+    /// Asks all nodes at once. The results have the order of the addresses.
+    func poll(_ addresses: [ImportAddress], timeout: Duration = pollTimeout) async -> Round {
+        let tasks = addresses.map { address in
+            Task { () -> Result<SourceReport, ImportError> in
+                do throws(ImportError) {
+                    return .success(try await report(of: address, timeout: timeout))
+                } catch {
+                    return .failure(error)
+                }
+            }
+        }
+        var round: Round = []
+        for (address, task) in zip(addresses, tasks) { round.append((address, await task.value)) }
+        return round
+    }
+
+    /// Updates the topology until all its primaries have answered.
+    ///
+    /// - Parameter followsReplica: Whether the first seed may be a stand-alone replica.
+    /// - Returns: Their reports.
+    func findPrimaries(
+        in topology: inout SourceTopology, followsReplica: Bool
+    ) async throws(ImportError) -> [SourceReport] {
+        var round: Round = []
+        for number in 0..<Self.roundLimit {
+            let asked = topology.addresses
+            round = await poll(asked, timeout: .seconds(5))
+            if number == 0, !followsReplica, let named = try? round[0].result.get(),
+                !named.isCluster, !named.isPrimary
+            {
+                throw .refused("\(named.address) is a replica; name its primary")
+            }
+            topology.update(round.reports)
+            if let reports = topology.primaryReports { return reports }
+            if topology.addresses == asked { break }
+        }
+        _ = try round.first { $0.address == topology.missingAddress }?.result.get()
+        throw .busy("\(topology.missingAddress) is no primary with slots, and knows none")
+    }
+
+    private func report(
+        of address: ImportAddress, timeout: Duration
+    ) async throws(ImportError) -> SourceReport {
+        // The server may have closed an old connection, so a new one is tried, too.
+        if let old = idle.withLock({ $0.removeValue(forKey: address) }), old.isOpen,
+            let report = try? await report(of: address, on: old)
+        {
+            return report
+        }
+        let new = try await Conversation.open(address, credentials, patience: timeout, on: loop)
+        return try await report(of: address, on: new)
+    }
+
+    private func report(
+        of address: ImportAddress, on conversation: Conversation
+    ) async throws(ImportError) -> SourceReport {
+        do throws(ImportError) {
+            var report = try SourceReport(
+                of: address, info: await conversation.ask("INFO").text ?? "")
+            if report.isCluster {
+                try report.add(nodes: await conversation.ask("CLUSTER", "NODES").text ?? "")
+            }
+            idle.withLock { $0.updateValue(conversation, forKey: address) }?.close()
+            return report
+        } catch {
+            conversation.close()
+            throw error
+        }
+    }
+
+    // MARK: Permissions
+
+    /// - Returns: One error for each command that the import needs and the node refuses.
+    func missingPermissions(at node: SourceReport) async throws(ImportError) -> [ImportError] {
+        try await talk(to: node.address) { (conversation) throws(ImportError) in
+            var needed = SourcePermission.needed(at: node)
+            var replies = try await conversation.replies(to: needed.map(\.request))
+            if (try? await conversation.ask("MULTI")) != nil {
+                needed.append(.unpause)
+                replies += try await conversation.replies(to: [SourcePermission.unpause.request])
+            }
+            return zip(needed, replies).compactMap { $0.refusal(in: $1, of: node.address) }
+        }
+    }
+
+    // MARK: Cutting over
+
+    /// Holds writers back for so long, unless they are let go before.
+    func pauseWriters(of addresses: [ImportAddress], for time: Duration) async throws(ImportError) {
+        for address in addresses {
+            _ = try await talk(to: address) { (conversation) throws(ImportError) in
+                try await conversation.ask("CLIENT", "PAUSE", "\(time.wholeMilliseconds)", "WRITE")
+            }
+        }
+    }
+
+    /// Does nothing if they are not held back. No node waits for another one that is silent.
+    func resumeWriters(of addresses: [ImportAddress]) async {
+        await withTaskGroup { group in
+            for address in addresses {
+                group.addTask {
+                    _ = try? await self.talk(to: address) { (conversation) throws(ImportError) in
+                        try await conversation.ask("CLIENT", "UNPAUSE")
+                    }
+                }
+            }
+        }
+    }
+}
+
+extension SourceClient.Round {
+    var reports: [SourceReport] { compactMap { try? $0.result.get() } }
+}

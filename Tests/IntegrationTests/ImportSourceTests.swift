@@ -1,0 +1,140 @@
+import RedisTools
+import Testing
+
+/// Sources that fail over, refuse or are newer, and a node that stops.
+extension RealProcesses.Import {
+    private static let atOnce = ["--repl-diskless-sync-delay", "0"]
+    private static let needsServers: Comment =
+        "set EMBER_TEST_SERVERS to the paths of Redis 8.4 or later and of Valkey 9, with colons"
+
+    @Test func `the import goes on at a promoted replica, and from another node`() async throws {
+        let primary = try RedisServer(isCluster: false, options: Self.atOnce)
+        let replica = try RedisServer(
+            isCluster: false,
+            options: ["--replicaof", "127.0.0.1", "\(primary.port)"] + Self.atOnce)
+        let (old, new) = (Int(primary.port), Int(replica.port))
+        try await fill(through: [old], count: 300)
+        try await eventually(
+            "the replica has the keys", holds: { try await ask(new, "dbsize") == "300" })
+        let password = "s3cret-of-the-source"
+        for port in [old, new] {
+            try await ask(
+                port,
+                "acl setuser u on >\(password) ~* +info +replconf +psync +dump +pexpiretime "
+                    + "+client|pause +client|unpause")
+        }
+        try await withNodes(3) { nodes in
+            let doors = nodes.map(\.door)
+            try await Cluster.bootstrap(doors)
+            let body = #"{"source":"127.0.0.1:\#(old)","username":"u","password":"\#(password)"}"#
+            let id = try await begin(body, doors[2])
+            try await wait(for: "following", id, doors[2])
+            // Both have the same offset only if the primary sends nothing more.
+            try await ask(old, "config set repl-ping-replica-period 3600")
+            primary.crash()
+            try await ask(new, "replicaof no one")
+            try await ask(new, "set key:1 promoted")
+            try await eventually(
+                "the change arrives",
+                holds: { try await doors[0].redisCluster("get", "key:1") == "promoted" })
+            #expect(try await ask(new, "info stats").contains("sync_full:0"))
+
+            try await nodes[2].kill()
+            try await ask(new, "del key:2")
+            try await nodes[2].start()
+            try await wait(for: "resuming", id, doors[0])
+            try await ask(new, "acl setuser default -psync")
+            try await wait(for: "following", id, doors[0])
+            try await cutOver(id, doors[0])
+            try await expectSameKeys(in: [new], and: doors)
+            let places = nodes.flatMap { [$0.data, $0.log] }
+            #expect(try await run(["grep", "-rl", password] + places).text.isEmpty)
+        }
+    }
+
+    @Test func `a dry run names all that would stop the import`() async throws {
+        let redis = try RedisServer(isCluster: false)
+        let source = Int(redis.port)
+        try await ask(source, "setrange large 9000000 x")
+        try await ask(source, "rpush list x")
+        try await withNodes(1, options: ["--max-memory", "5000000"]) { nodes in
+            let door = nodes[0].door
+            try await Cluster.bootstrap([door])
+            func plan(_ fields: String) async throws -> String {
+                let body = #"{"source":"127.0.0.1:\#(source)"\#(fields)}"#
+                let reply = try await door.send("POST", "/v1/cluster/import?dry_run", body)
+                #expect(reply.status == 200, "\(reply.text)")
+                return reply.text
+            }
+            let first = try await plan("")
+            #expect(first.contains("no_memory") && first.contains("unsupported_data"), "\(first)")
+            try await ask(source, "del large list")
+            #expect(try await plan("").contains(#""blockers":[]"#))
+            for (rule, need) in [
+                ("-dump", "DUMP"), ("-psync", "PSYNC"), ("-client|pause", "CLIENT PAUSE"),
+                ("-client|unpause", "CLIENT UNPAUSE"), ("resetkeys ~app:*", "DUMP on all keys"),
+            ] {
+                try await ask(source, "acl setuser u reset on >pw ~* +@all \(rule)")
+                let text = try await plan(#","username":"u","password":"pw""#)
+                #expect(text.contains("the import needs \(need)"), "\(text)")
+            }
+            #expect(try await ask(source, "info stats").contains("sync_full:0"))
+        }
+    }
+
+    @Test(
+        .enabled(if: !RedisServer.otherPrograms.isEmpty, needsServers),
+        arguments: RedisServer.otherPrograms)
+    func `slots of a newer server move to a new primary`(program: String) async throws {
+        let servers = try (0..<3).map { _ in try RedisServer(options: Self.atOnce, program: program)
+        }
+        let ports = servers.map { Int($0.port) }
+        try await formCluster(ports)
+        // `{b}` is in slot 3300.
+        for key in 0..<100 { try await ask(ports[0], "set {b}\(key) old") }
+        try await withNodes(1) { nodes in
+            let door = nodes[0].door
+            try await Cluster.bootstrap([door])
+            let id = try await begin(#"{"source":"127.0.0.1:\#(ports[0])"}"#, door)
+            try await wait(for: "following", id, door)
+            if try await ask(ports[2], "cluster migration import 3300 3300").hasPrefix("ERR") {
+                let target = try await ask(ports[2], "cluster myid")
+                try await ask(ports[0], "cluster migrateslots slotsrange 3300 3300 node \(target)")
+            }
+            try await eventually(
+                "the slot has moved", holds: { try await ask(ports[2], "set {b}0 new") == "OK" })
+            try await ask(ports[2], "del {b}1 {b}2")
+            try await eventually(
+                "the change arrives", holds: { try await door.redis("get", "{b}0") == "new" })
+            try await cutOver(id, door)
+            try await expectSameKeys(in: ports, and: [door])
+        }
+    }
+
+    @Test(
+        .enabled(if: !RedisServer.otherPrograms.isEmpty, needsServers),
+        arguments: RedisServer.otherPrograms)
+    func `the types of a newer server are left out, and named`(program: String) async throws {
+        let redis = try RedisServer(isCluster: false, options: Self.atOnce, program: program)
+        let source = Int(redis.port)
+        // Each server knows some of these.
+        for command in [
+            "xadd s 1-1 a b", "xgroup create s g 0", "xreadgroup group g c streams s >",
+            "xnack s g fail ids 1 1-1", "xadd s idmp p i * a b", "arset a 5 x 1 2.5 long-string",
+            "arinsert b x", "vadd v values 2 1 2 e", "hsetex h ex 1000 fields 1 f v",
+        ] {
+            try await ask(source, command)
+        }
+        try await fill(through: [source], count: 100)
+        try await withNodes(1) { nodes in
+            let door = nodes[0].door
+            try await Cluster.bootstrap([door])
+            let id = try await begin(#"{"source":"127.0.0.1:\#(source)","partial":true}"#, door)
+            try await wait(for: "following", id, door)
+            #expect(try await door.get("/v1/imports/\(id)").text.contains("keys of type stream"))
+            try await ask(source, "del s a b v h key:1")
+            try await cutOver(id, door)
+            try await expectSameKeys(in: [source], and: [door])
+        }
+    }
+}
