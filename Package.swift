@@ -212,7 +212,7 @@ let package = Package(
             "ShardReplicationTests",
             [
                 "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "WireCodec",
-                "NodeDriver",
+                "ClusterEngine", "ClusterService", "NodeDriver",
             ]),
         tests(
             "SlotMigrationTests",

@@ -1,6 +1,7 @@
 import Glibc
 
-/// Every target for its part of the time, several at once.
+/// Every target for its part of the time, several at once. The time is turned into numbers of cases,
+/// so that a seed means the same cases on a fast machine and on a slow one.
 struct Campaign {
     /// Findings of one target after which it is left alone.
     private static let findingLimit = 3
@@ -13,9 +14,10 @@ struct Campaign {
     /// What one target came to.
     private struct Tally {
         let target: any FuzzTarget.Type
-        var next: UInt64
-        /// Seconds that are left for it.
-        var rest: Double
+        /// The cases that are left.
+        var cases: Range<UInt64>
+        /// Seconds that its cases have taken.
+        var time = 0.0
         var count: UInt64 = 0
         var peak = 0
         var findings = 0
@@ -25,30 +27,27 @@ struct Campaign {
     func run() -> Bool {
         print("seed \(seed)")
         let weights = targets.reduce(0) { $0 + $1.weight }
-        var waiting = targets.map { target in
-            Tally(
-                target: target, next: seed << 32,
-                rest: min(seconds, seconds * Double(jobs * target.weight) / Double(weights)))
-        }
         // The longest first, so that the others fill what is left beside it.
-        waiting.sort { $0.rest > $1.rest }
+        var waiting = targets.sorted { $0.weight > $1.weight }.map { target in
+            let share = min(seconds, seconds * Double(jobs * target.weight) / Double(weights))
+            let count = UInt64(min((share * target.casesPerSecond).rounded(.up), 0x1p31))
+            return Tally(target: target, cases: seed << 32..<(seed << 32 + count))
+        }
         var running: [(child: Child, tally: Tally, begun: Double)] = []
         var isClean = true
         while !waiting.isEmpty || !running.isEmpty {
             while running.count < jobs, !waiting.isEmpty {
                 let tally = waiting.removeFirst()
-                let now = monotonicSeconds()
-                let child = Child(tally.target, from: tally.next, until: now + tally.rest)
-                running.append((child, tally, now))
+                running.append((Child(tally.target, cases: tally.cases), tally, monotonicSeconds()))
             }
             guard let ended = running.firstIndex(where: { !$0.child.isRunning }) else {
                 usleep(20_000)
                 continue
             }
             var (child, tally, begun) = running.remove(at: ended)
-            tally.rest -= monotonicSeconds() - begun
+            tally.time += monotonicSeconds() - begun
             if !note(child, &tally) { isClean = false }
-            if tally.rest > 0, tally.findings < Self.findingLimit, tally.findings > 0 {
+            if !tally.cases.isEmpty, tally.findings < Self.findingLimit {
                 waiting.insert(tally, at: 0)
             } else {
                 isClean = report(tally) && isClean
@@ -62,12 +61,10 @@ struct Campaign {
         let (end, number, count, peak) = child.end()
         tally.count += count
         tally.peak = max(tally.peak, peak)
-        tally.next = number + 1
+        tally.cases = tally.cases.clamped(to: number + 1..<UInt64.max)
         let what: String
         switch end {
-        case .timeOver:
-            tally.rest = 0
-            return true
+        case .finished: return true
         case .flaw: what = "is wrong"
         case .crash(SIGALRM): what = "takes longer than \(child.target.timeLimit) s"
         case .crash(let signal): what = "crashes by signal \(signal)"
@@ -86,7 +83,8 @@ struct Campaign {
         let gap = String(repeating: " ", count: max(1, 10 - name.utf8.count))
         print(
             "\(isBounded && tally.findings == 0 ? "PASS" : "FAIL")  \(name)\(gap)\(tally.count) "
-                + "cases, \(tally.findings) failed, at most \(tally.peak) MiB (bar \(limit))")
+                + "cases in \(Int(tally.time)) s, \(tally.findings) failed, "
+                + "at most \(tally.peak) MiB (bar \(limit))")
         fflush(nil)
         return isBounded
     }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// A copy of this process that runs cases of one target until its time is over. What crashes it
+/// A copy of this process that runs some cases of one target. What crashes it
 /// leaves the number of the case in memory that both share.
 struct Child {
     /// Shared with the child: the case at hand, and how many are done.
@@ -10,7 +10,7 @@ struct Child {
     }
 
     enum End {
-        case timeOver
+        case finished
         case flaw
         /// By this signal.
         case crash(Int32)
@@ -20,30 +20,27 @@ struct Child {
     private let process: pid_t
     private let progress: UnsafeMutablePointer<Progress>
 
-    /// - Parameters:
-    ///   - first: The first case; the others follow.
-    ///   - deadline: On the clock of ``monotonicSeconds()``.
-    init(_ target: any FuzzTarget.Type, from first: UInt64, until deadline: Double) {
+    init(_ target: any FuzzTarget.Type, cases: Range<UInt64>) {
         self.target = target
         let page = mmap(
             nil, 4_096, PROT_READ | PROT_WRITE, MAP_SHARED | Int32(MAP_ANONYMOUS), -1, 0)
         guard let page, page != MAP_FAILED else { fatalError("mmap: errno \(errno)") }
         progress = page.bindMemory(to: Progress.self, capacity: 1)
-        progress.initialize(to: Progress(current: first, count: 0))
+        progress.initialize(to: Progress(current: cases.lowerBound, count: 0))
         fflush(nil)
         process = fork()
         guard process >= 0 else { fatalError("fork: errno \(errno)") }
-        if process == 0 { Self.work(target, progress, until: deadline) }
+        if process == 0 { Self.work(target, progress, until: cases.upperBound) }
     }
 
     private static func work(
         _ target: any FuzzTarget.Type, _ progress: UnsafeMutablePointer<Progress>,
-        until deadline: Double
+        until end: UInt64
     ) -> Never {
         // An allocation beyond this fails, and with it the process.
         var limit = rlimit(rlim_cur: 2 << 30, rlim_max: 2 << 30)
         setrlimit(__rlimit_resource_t(RLIMIT_AS.rawValue), &limit)
-        while monotonicSeconds() < deadline {
+        while progress.pointee.current < end {
             alarm(target.timeLimit)
             do throws(Flaw) {
                 try target.run(case: progress.pointee.current)
@@ -73,7 +70,7 @@ struct Child {
         var usage = rusage()
         while wait4(process, &status, 0, &usage) < 0, errno == EINTR {}
         let signal = status & 0x7F
-        let end: End = signal != 0 ? .crash(signal) : status == 0 ? .timeOver : .flaw
+        let end: End = signal != 0 ? .crash(signal) : status == 0 ? .finished : .flaw
         defer { munmap(progress, 4_096) }
         return (end, progress.pointee.current, progress.pointee.count, usage.ru_maxrss / 1_024)
     }

@@ -50,7 +50,7 @@ import Glibc
         return """
             ember-fuzz feeds what nobody should send to everything that reads from outside.
 
-              ember-fuzz --seconds N              for so long, all targets; 60 when left out
+              ember-fuzz --seconds N              cases for about so long; 60 when left out
                   --seed S                        what is drawn; the time of day when left out
                   --target T                      one of them only
                   --jobs J                        processes; 2 when left out

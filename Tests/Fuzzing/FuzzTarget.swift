@@ -11,6 +11,8 @@ protocol FuzzTarget {
     static var timeLimit: UInt32 { get }
     /// Its part of the time, beside the others'.
     static var weight: Int { get }
+    /// About so many cases take a second in a release build.
+    static var casesPerSecond: Double { get }
 
     /// One case; everything about it follows from the generator. A crash is for the parent process
     /// to notice.

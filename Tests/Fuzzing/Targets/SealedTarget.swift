@@ -8,6 +8,7 @@ import EmberCluster
 /// not the same bytes.
 enum SealedTarget: FuzzTarget {
     static let name = "sealed"
+    static let casesPerSecond = 1_000.0
     static let summary = "sealed datagrams and streams, damaged, repeated and in pieces"
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {

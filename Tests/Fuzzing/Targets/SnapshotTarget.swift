@@ -4,6 +4,7 @@ import KeyImport
 /// RDB files of other servers: read alike however they arrive, and never beyond their bytes.
 enum SnapshotTarget: FuzzTarget {
     static let name = "snapshots"
+    static let casesPerSecond = 1_000.0
     static let summary = "RDB files, whole and in pieces"
 
     private enum Item: Equatable {
