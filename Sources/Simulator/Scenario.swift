@@ -250,6 +250,15 @@ package struct Scenario: Sendable {
             plan.addFaults([.pause, .network], count: random.below(3), &random)
             return plan
         },
+        Scenario(name: "late-replicas", summary: "a primary dies before its replica is listed") {
+            random in
+            var plan = Plan(nodeCount: 3)
+            plan.vary(&random)
+            plan.drawReplicas(&random)
+            plan.addLateReplica(&random)
+            plan.hasWitness = random.chance(700)
+            return plan
+        },
         Scenario(name: "power-cuts", summary: "machines with keys on their disks lose power") {
             random in
             var plan = Plan(nodeCount: 3)

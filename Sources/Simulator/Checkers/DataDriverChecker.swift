@@ -1,5 +1,8 @@
+import ClusterEngine
+import ClusterService
 import DataPath
 import EmberCluster
+import Keyspace
 import NodeDriver
 import ShardReplication
 import WireCodec
@@ -10,6 +13,7 @@ import WireCodec
 ///   not stopped the data for a failover.
 /// - A primary reports its data only when its replies have left.
 /// - Writers wait for a replica that replies wait for, and never outrun it.
+/// - A replica that takes over unlisted has the keys of all slots of its shard.
 /// - `WAIT` counts only replicas that have had the write.
 final class DataDriverChecker: Checker {
     private var steps = 0
@@ -69,6 +73,25 @@ final class DataDriverChecker: Checker {
             process.keeper?.isFull != true
         else { return }
         world.fail("D13", "n\(node.index) reports its data while replies wait")
+    }
+
+    /// The leader's board still shows the state before the entry.
+    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
+        guard case .log(.applied(.failOver(let failover), .changed, _)) = effect,
+            node.process?.engine.isLeader == true, let state = node.process?.board.view.state,
+            let shard = state.shards[failover.shard], shard.primarySince == failover.primarySince,
+            failover.account.candidates.first?.verdict == .fit,
+            !shard.isInSync(anyOf: [failover.successor.id]),
+            let replicator = world.nodes.lazy.compactMap(\.process?.replicator).first(where: {
+                $0.node == failover.successor.id && $0.boot == failover.successor.boot
+            }), replicator.isPaused
+        else { return }
+        for slot in History.watchedSlots where state.slots.owner(of: slot) == shard.id {
+            guard replicator.store.keyspace.generation(of: slot) != state.generations[slot] else {
+                continue
+            }
+            world.fail("D6", "\(replicator.node.short) takes over without the keys of slot \(slot)")
+        }
     }
 
     func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {

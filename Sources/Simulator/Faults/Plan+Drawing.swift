@@ -221,6 +221,30 @@ extension Plan {
         schedule = Schedule(schedule.faults + faults)
     }
 
+    /// The only replica of the first shard is cut off while slots arrive, and then its primary dies.
+    /// In half of the runs the two have changed roles before: the primary dies just as its replica
+    /// comes back.
+    mutating func addLateReplica(_ random: inout SplitMix64) {
+        (spareCount, replicaCount) = (1, 1)
+        func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
+        let (primary, replica) = random.chance(500) ? (nodeCount, 0) : (0, nodeCount)
+        let death = time(9_500 + random.below(1_000))
+        var faults = [
+            Fault(at: time(7_000), .cut(primary, replica), for: time(4_000)),
+            Fault(at: death, .kill(primary), for: time(4_000)),
+        ]
+        for slot in History.watchedSlots {
+            faults.append(Fault(at: time(7_050), .migrate(primary, slot: slot.index, count: 1)))
+        }
+        if primary != 0 {
+            faults += [
+                Fault(at: time(100), .kill(primary), for: time(1_000)),
+                Fault(at: time(1_100 + random.below(600)), .kill(replica), for: time(3_000)),
+            ]
+        }
+        schedule = Schedule(schedule.faults + faults)
+    }
+
     /// Operators want other primaries.
     mutating func addHandovers(_ random: inout SplitMix64) {
         let faults = (0..<random.below(6)).map { _ in

@@ -128,7 +128,14 @@ struct SimDutyDoors: DutyDoors {
     var board: ViewBoard { process.board }
     var foundKeys: FoundKeys? { process.foundKeys }
 
-    func send(_ task: DataTask) { world.hand(.task(task), to: process, of: node) }
+    /// The data thread is sometimes busy for a while, with a large value for example.
+    func send(_ task: DataTask) {
+        if world.plan.replicaCount > 0, world.dataRandom.chance(100) {
+            let end = world.time + world.dataRandom.exponential(mean: 50_000_000)
+            process.dataThread.lastTask = max(process.dataThread.lastTask, end)
+        }
+        world.hand(.task(task), to: process, of: node)
+    }
 
     func send(afterThreadsPolled task: DataTask) {
         let (index, life) = (node.index, node.life)

@@ -64,7 +64,7 @@ enum MutantPlan {
         case .leaseBeforeRole, .pauseBeforeThreads, .handoverDropsReplies, .waitCountsSent,
             .writersNeverWait, .unsentEffectsDropped:
             ["failovers"]
-        case .unlistedLacksMigration: ["migration-steps", "migrations"]
+        case .unlistedLacksMigration: ["late-replicas"]
         case .newLeaderForgetsLeases: ["stale-reads", "lease-drift"]
         case .repliesLeaveLate: ["lease-drift", "stale-reads"]
         }
