@@ -71,6 +71,17 @@ import Testing
         #expect(throws: ImportError.self) { try report(1, "redis_version:6.0.9") }
     }
 
+    @Test func `a copy is kept when the source is emptied, or restarts with fewer keys`() throws {
+        func isKept(keys: Int, uptime: Int) throws -> Bool {
+            let source = try report(1, "db0:keys=\(keys) uptime_in_seconds:\(uptime)")
+            return [source].haveLostKeys(of: 100, age: 60)
+        }
+        #expect(try isKept(keys: 70, uptime: 5))
+        #expect(try isKept(keys: 3, uptime: 900))
+        #expect(try !isKept(keys: 95, uptime: 5))
+        #expect(try !isKept(keys: 40, uptime: 900))
+    }
+
     @Test func `a dry run compares the keys with the order and with the room`() throws {
         let routes = ImportRoutes(try oneNode())
         func blockers(_ survey: ImportSurvey, lenient: Bool) -> [ImportError] {

@@ -29,6 +29,8 @@ package struct SourceReport: Sendable {
     /// Major number of a Valkey; 0 for Redis.
     let valkeyVersion: Int
     let runID: String
+    /// In seconds.
+    let uptime: Int64
     /// The replication ID, and the one before the last promotion.
     let history: String
     let formerHistory: String
@@ -57,6 +59,7 @@ package struct SourceReport: Sendable {
         self.address = address
         isCluster = fields["cluster_enabled"] == "1"
         isPrimary = fields["role"] == "master"
+        uptime = fields["uptime_in_seconds"].flatMap { Int64($0) } ?? 0
         runID = String(fields["run_id"] ?? "")
         history = String(fields["master_replid"]?.prefix(64) ?? "")
         formerHistory = String(fields["master_replid2"] ?? "")
@@ -124,6 +127,20 @@ package struct SourceReport: Sendable {
             }
         }
         return node
+    }
+}
+
+extension [SourceReport] {
+    /// Whether these primaries have lost keys that the cluster's copy may be the last to have.
+    ///
+    /// - Parameters:
+    ///   - copiedCount: Keys in the cluster.
+    ///   - age: Of the import, in seconds.
+    package func haveLostKeys(of copiedCount: Int, age: Int64) -> Bool {
+        let count = reduce(0) { $0 + $1.keyCount }
+        // A restart may empty one shard of many. Otherwise clients have removed the keys.
+        let hasRestarted = contains { $0.uptime < age }
+        return !isEmpty && count * 10 < copiedCount * (hasRestarted ? 9 : 1)
     }
 }
 

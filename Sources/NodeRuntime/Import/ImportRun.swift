@@ -175,12 +175,11 @@ struct ImportRun: Sendable {
         _ doors: ClusterDoors, for sources: [SourceReport]
     ) async throws(ImportError) -> Bool {
         var failure = ImportError.emptied
-        let sourceCount = sources.reduce(0) { $0 + $1.keyCount }
+        let age = (service.wallMilliseconds() - (state?.createdAt ?? 0)) / 1_000
         for _ in 0..<Self.emptyingLimit where isRunning {
             do throws(ImportError) {
                 let count = try await doors.keyCount()
-                // Some may have expired at the source alone.
-                guard sources.isEmpty || sourceCount * 10 >= count * 9 else { throw .emptied }
+                if sources.haveLostKeys(of: count, age: age) { throw .emptied }
                 return try await doors.empty(for: self)
             } catch {
                 if error == .emptied { throw error }
