@@ -1,3 +1,4 @@
+package import EmberCluster
 import Synchronization
 
 /// How far the effects of this node's writes have got: which are written, and which are safe.
@@ -27,7 +28,8 @@ package final class EffectProgress: Sendable {
     private let waiting = Atomic<Int>(0)
     private let hold = Mutex(Hold())
     private let flushed = Atomic<UInt64>(unlimited)
-    private let writesRefused = Atomic<Bool>(false)
+    private let admission = Atomic<Int>(DiskAdmission.unlimited.rawValue)
+    private let admitted = Atomic<UInt64>(unlimited)
     private let loads = Atomic<Bool>(false)
     private let listeners = Mutex<[@Sendable () -> Void]>([])
     /// Every write changes it. So it has memory of its own, far from what each reply reads.
@@ -55,8 +57,22 @@ package final class EffectProgress: Sendable {
             flushed.load(ordering: .sequentiallyConsistent))
     }
 
-    /// Whether the disk takes no more effects, so that only reads can be executed.
-    package var refusesWrites: Bool { writesRefused.load(ordering: .relaxed) }
+    /// The writes that the disk has room for.
+    package var diskAdmission: DiskAdmission {
+        DiskAdmission(rawValue: admission.load(ordering: .relaxed))
+    }
+
+    /// Whether the disk is too full for writes. Reads go on, and deletions may.
+    package var refusesWrites: Bool { diskAdmission.refusesWrites }
+
+    /// Whether so much was written since the last commit that ``diskAdmission`` may be outdated.
+    package var isCommitDue: Bool { writtenOffset > admitted.load(ordering: .relaxed) }
+
+    /// While the disk is stalled: replies to reads need only the replicas, which have the effects
+    /// up to this offset. Nil otherwise.
+    package var stalledReadOffset: UInt64? {
+        diskAdmission.isStalled ? safe.load(ordering: .sequentiallyConsistent) : nil
+    }
 
     /// Replies to writes with later effects never leave: no replica in sync had them when the last
     /// one was lost. To be read after ``safeOffset``.
@@ -135,8 +151,12 @@ package final class EffectProgress: Sendable {
 
     package func load(_ isLoading: Bool) { loads.store(isLoading, ordering: .relaxed) }
 
-    package func refuseWrites(_ isRefused: Bool) {
-        writesRefused.store(isRefused, ordering: .relaxed)
+    /// - Parameter offset: The admission holds until the stream passes it.
+    package func admit(_ next: DiskAdmission, through offset: UInt64 = unlimited) {
+        admitted.store(offset, ordering: .relaxed)
+        guard next != diskAdmission else { return }
+        admission.store(next.rawValue, ordering: .sequentiallyConsistent)
+        if next.isStalled { tellListeners() }
     }
 
     private func tellListeners() {

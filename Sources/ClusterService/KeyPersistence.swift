@@ -1,10 +1,46 @@
+package import EmberCluster
+
 /// The keys of this node on its disk (DESIGN D15).
 package protocol KeyPersistence: Sendable {
     /// Hands the effects of all executed writes to the kernel, so that they survive the end of the
     /// process. To be called before their replies leave. Any thread may call this.
-    func commit()
+    ///
+    /// - Returns: Whether the kernel has them. If not, no reply to a write may leave.
+    @discardableResult
+    func commit() -> Bool
 
     var status: PersistenceStatus { get }
+
+    /// Whether damage has cut the files, and no other member has replaced what is missing yet. It
+    /// does not wait for the disk.
+    var isDamaged: Bool { get }
+
+    /// The data that was set aside, by id.
+    ///
+    /// - Throws: ``ClusterError/internal(_:)`` if the directory cannot be read.
+    func listSetAside() async throws(ClusterError) -> [SetAsideData]
+
+    /// Removes the files of one ``SetAsideData`` for good.
+    ///
+    /// - Returns: False if there is none with this id.
+    func removeSetAside(_ id: String) async throws(ClusterError) -> Bool
+}
+
+/// Keys or writes that a node does not use any more, and that no other node is known to hold.
+package struct SetAsideData: Hashable, Sendable {
+    package let id: String
+    /// `damaged` or `diverged`.
+    package let reason: String
+    /// Relative to the data directory, ascending.
+    package let files: [String]
+    package let byteCount: Int
+
+    package init(id: String, reason: String, files: [String], byteCount: Int) {
+        self.id = id
+        self.reason = reason
+        self.files = files
+        self.byteCount = byteCount
+    }
 }
 
 package struct PersistenceStatus: Hashable, Sendable {

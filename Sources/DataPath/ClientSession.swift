@@ -108,6 +108,9 @@ package final class ClientSession {
             return Self.hasChanges(watched, lane)
                 ? reply.nullArray() : lane.changeSlots(transaction, into: &reply)
         }
+        guard transaction.room(at: lane.gate) == .enough else {
+            return lane.gate.refuseWrite(into: &reply)
+        }
         guard !transaction.mayNeedMemory || hasMemory(for: transaction, lane) else {
             return reply.error(
                 """

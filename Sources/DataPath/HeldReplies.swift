@@ -65,10 +65,12 @@ package struct HeldReplies<Reply> {
     ///   - safeOffset: Effects up to this offset are safe.
     ///   - abandonedAfter: Replies to writes with later effects must not leave.
     ///   - handedOverOffset: Replies up to this offset need no lease.
+    ///   - stalledReadOffset: Set while the disk takes nothing. Replies to reads up to this offset
+    ///     leave then, and replies to writes that are not safe never do.
     ///   - gate: Brought up to date after `safeOffset` was read.
     package mutating func next(
         safeOffset: UInt64, abandonedAfter: UInt64 = .max, handedOverOffset: UInt64 = 0,
-        _ gate: ServingGate
+        stalledReadOffset: UInt64? = nil, _ gate: ServingGate
     ) -> Step {
         guard first < entries.count, let entry = entries[first] else { return .wait }
         // Another node may have been primary in between, without this effect.
@@ -82,7 +84,10 @@ package struct HeldReplies<Reply> {
             return gate.lookedAt < end ? .wait : .close(removeFirst().reply)
         }
         if entry.isOfWrite, entry.offset > abandonedAfter { return .close(removeFirst().reply) }
-        return entry.offset <= safeOffset ? .write(removeFirst().reply) : .wait
+        if entry.offset <= safeOffset { return .write(removeFirst().reply) }
+        guard let stalledReadOffset else { return .wait }
+        if entry.isOfWrite { return .close(removeFirst().reply) }
+        return entry.offset <= stalledReadOffset ? .write(removeFirst().reply) : .wait
     }
 
     /// Gives up all replies, in order: the process ends.

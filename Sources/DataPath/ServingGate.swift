@@ -29,8 +29,10 @@ package struct ServingGate {
     package private(set) var mustWait = false
     /// Whether this node serves nothing because others do not serve their slots.
     private var isHeldBack = false
-    /// Whether the disk takes no more effects.
-    private var refusesWrites = false
+    /// The writes that the disk has room for.
+    package private(set) var disk = DiskAdmission.unlimited
+    /// ``DiskAdmission/requestByteLimit``, which each write is compared with.
+    package private(set) var writeByteLimit = Int.max
     /// Whether the keys are being read from the disk.
     private var isLoading = false
     /// Whether operators want reads of this primary without a lease.
@@ -39,7 +41,8 @@ package struct ServingGate {
     package private(set) var mayRead = false
     /// Whether this node may serve the slots it owns.
     package private(set) var mayServe = false
-    /// Whether writes wait, because links have too much to send. They are not refused.
+    /// Whether writes wait, because links have too much to send or the disk needs a rewrite first.
+    /// They are not refused.
     package private(set) var isThrottled = false
     /// Whether every command for these slots is executed at once.
     package private(set) var isClear = false
@@ -88,12 +91,13 @@ package struct ServingGate {
         isHeldBack = board.isHeldBack
         holdsLease = holdsLease(at: lookedAt)
         mustWait = !holdsLease && lookedAt < term.waitDeadline
-        refusesWrites = board.effects.refusesWrites
+        disk = board.effects.diskAdmission
+        writeByteLimit = disk.requestByteLimit
         isLoading = board.effects.isLoading
         readsWhenDown = board.allowsReadsWhenDown
         mayRead = holdsLease && !isHeldBack
-        mayServe = mayRead && !refusesWrites
-        isThrottled = mayServe && board.effects.isThrottled
+        mayServe = mayRead && (!disk.refusesWrites || disk.admitsDeletions)
+        isThrottled = mayServe && (board.effects.isThrottled || disk.delaysWrites)
         isClear = mayServe && !isThrottled
         nextLook = progress &+ Self.lookInterval
     }
@@ -168,7 +172,15 @@ package struct ServingGate {
         refuseWrite(into: &reply)
     }
 
-    private func refuseWrite(into reply: inout ReplyWriter) {
+    /// What becomes of a write that this node may serve, for the room on its disk.
+    ///
+    /// - Parameter byteCount: Of the request.
+    package func room(forWriteOf byteCount: Int, isDeletion: Bool) -> WriteRoom {
+        if byteCount < writeByteLimit || isDeletion && disk.admitsDeletions { return .enough }
+        return disk.isRewriting ? .afterRewrite : .exhausted
+    }
+
+    package func refuseWrite(into reply: inout ReplyWriter) {
         reply.error("MISCONF Errors writing to the AOF file: No space left on device")
     }
 
@@ -202,4 +214,13 @@ package struct ReplyLease: Hashable, Sendable {
     package let until: Instant
     /// ``RoutingSnapshot/primarySince`` at that time.
     package let primarySince: Revision
+}
+
+/// Whether the disk has room for a write.
+package enum WriteRoom: Hashable, Sendable {
+    case enough
+    /// The write waits, because a rewrite of the log is about to free space.
+    case afterRewrite
+    /// The write is refused.
+    case exhausted
 }

@@ -24,6 +24,8 @@ package struct Transaction {
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     package private(set) var touchesAllKeys = false
     package private(set) var hasWrites = false
+    /// Whether all its writes are deletions.
+    private var onlyDeletes = true
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
     /// Bytes of the compressed values that the commands restore.
@@ -49,6 +51,11 @@ package struct Transaction {
     package var byteCount: Int {
         bytes.count + ranges.count * MemoryLayout<ArgumentRange>.stride
             + commands.count * MemoryLayout<Command>.stride
+    }
+
+    /// Whether the disk has room for its writes.
+    package func room(at gate: ServingGate) -> WriteRoom {
+        hasWrites ? gate.room(forWriteOf: bytes.count, isDeletion: onlyDeletes) : .enough
     }
 
     /// The slots that the commands touch.
@@ -92,6 +99,7 @@ package struct Transaction {
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
         if id.isCostly { costlyCount += 1 }
         hasWrites = hasWrites || id.isWrite
+        if id.isWrite, !id.isDeletion { onlyDeletes = false }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
         uncompressedByteCount += frame.uncompressedByteCount
         spansSlots = spansSlots || id.isExecutedByKeyspace && !id.isKeyed

@@ -7,8 +7,12 @@ package struct RecoveredKeyLog<Storage: Disk> {
     package let log: KeyLog<Storage>
     package let recordCount: UInt64
     package let byteCount: Int
-    /// The damage of a crash, in words; nil when nothing was to be repaired.
+    /// What a crash had left, in words; nil when nothing was to be repaired.
     package let repair: String?
+    /// What the log lacks.
+    package let loss: JournalLoss
+    /// The damage in words, and the name of the files that it has made useless.
+    package let damage: (reason: String, setAside: SetAsideID)?
 }
 
 extension RecoveredKeyLog: Sendable where Storage: Sendable {}
@@ -16,30 +20,63 @@ extension RecoveredKeyLog: Sendable where Storage: Sendable {}
 extension KeyLog {
     /// Reads the log of a former process, and repairs what a crash has left at its end.
     ///
+    /// A damaged log is cut, and the rest is set aside, if the shard has other members or the
+    /// operator accepts the loss. Otherwise no file is changed.
+    ///
     /// - Parameters:
+    ///   - acceptsLoss: Whether the operator wants the node to go on with what is left.
     ///   - take: Gets the records that make up the store, in order.
     ///   - endFile: Called behind the last record of each file. What `take` has put off is done
     ///     here, so that an error names the right file.
-    /// - Throws: ``KeyLogError``, also when records are lost that had been flushed.
+    /// - Throws: ``KeyLogError``, also for damage that is not repaired.
     package static func recover(
-        on disk: Storage, settings: KeyLogSettings = KeyLogSettings(),
+        on disk: Storage, settings: KeyLogSettings = KeyLogSettings(), acceptsLoss: Bool = false,
         _ take: (StoreJournal.Kind, UnsafeRawBufferPointer) throws(LinkEnd) -> Void,
         endFile: () throws(LinkEnd) -> Void = {}
     ) throws(KeyLogError) -> RecoveredKeyLog<Storage> {
         let scan = try KeyLogScan(disk)
-        try repair(scan, on: disk)
+        if let damage = scan.damage, !acceptsLoss, scan.checkpoint?.hasPeers != true {
+            throw damage
+        }
+        let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
+        try repair(scan, settingAside: id, on: disk)
         try replay(scan, on: disk, take, endFile)
+        let loss: JournalLoss =
+            scan.isBaseCut ? .slots : id != nil ? .flushed : scan.isTorn ? .unflushed : .nothing
         return RecoveredKeyLog(
             log: KeyLog(disk, settings, scan),
             recordCount: scan.nextNumber - scan.bases.start.number,
-            byteCount: scan.position - scan.bases.start.position, repair: scan.repair)
+            byteCount: scan.position - scan.bases.start.position,
+            repair: id == nil ? scan.repair : nil, loss: loss,
+            damage: id.map { (scan.damage?.fault ?? "", $0) })
+    }
+
+    /// Also makes sure that the checkpoint proves the damage. The records that do may go now, and
+    /// the log does not say yet that it was cut.
+    private static func setAsideID(
+        for scan: KeyLogScan, on disk: Storage
+    ) throws(KeyLogError) -> SetAsideID {
+        let flushed = max(scan.checkpoint?.flushed ?? 0, scan.nextNumber)
+        try KeyCheckpoint(flushed: flushed, hasPeers: scan.checkpoint?.hasPeers ?? false)
+            .write(to: disk, flushing: true)
+        var mixer = SplitMix64(seed: flushed &<< 32 ^ scan.nextNumber ^ UInt64(scan.position) << 16)
+        return SetAsideID(.damaged, mixer.next())
     }
 
     /// Each step leaves a log that the next process reads in the same way.
-    private static func repair(_ scan: KeyLogScan, on disk: Storage) throws(KeyLogError) {
-        try remove(scan.surplus.reversed(), from: disk)
+    private static func repair(
+        _ scan: KeyLogScan, settingAside id: SetAsideID?, on disk: Storage
+    ) throws(KeyLogError) {
+        for name in scan.surplus.reversed() { try remove(name, settingAside: id, on: disk) }
         try onDisk { () throws(DiskError) in
-            if let last = scan.segments.last, try disk.byteCount(of: last.name) != last.byteCount {
+            if let last = scan.segments.last, let size = try disk.byteCount(of: last.name),
+                size != last.byteCount
+            {
+                if let id {
+                    try SetAsideFiles.write(
+                        disk.read(last.name, from: last.byteCount, count: size - last.byteCount),
+                        to: "\(last.name).from-\(last.byteCount)", of: id, on: disk)
+                }
                 try disk.truncate(last.name, to: last.byteCount)
             }
             // A killed process may have left bytes that only the kernel has.
@@ -55,8 +92,6 @@ extension KeyLog {
     ) throws(KeyLogError) {
         let start = scan.bases.start
         let first = scan.segment(of: start)
-        // The copies of a base that is not whole are skipped. They only repeat earlier records.
-        var takesCopies = true
         for index in scan.segments.indices[first...] {
             var reader = try KeySegmentReader(scan.segments[index].name, on: disk)
             if index == first { reader.go(to: start.offset) }
@@ -66,8 +101,6 @@ extension KeyLog {
                 let isThere = try reader.next(isChecked: true) {
                     record, payload throws(KeyLogError) in
                     let kind = StoreJournal.Kind(rawValue: UInt8(truncatingIfNeeded: record.kind))!
-                    if kind == .base, record.number > start.number { takesCopies = false }
-                    guard kind != .copy || takesCopies else { return }
                     try restore(from: name, offset) { () throws(LinkEnd) in
                         try take(kind, payload)
                     }

@@ -15,7 +15,8 @@ package struct KeyLogSettings: Sendable {
     /// A log of this size is worth a new base, if it has also doubled since the last one, or is
     /// four times as large as the keys. The same as Redis' `auto-aof-rewrite-min-size`.
     package var baseByteLimit = 64 << 20
-    /// How often a writer looks at the free space. The log must leave some to the node's own state.
+    /// Bytes between two checks of the free space, at most. A disk that fills up is checked more
+    /// often.
     package var lookInterval = 16 << 20
 
     package init() {}
@@ -31,17 +32,19 @@ package struct KeyLog<Storage: Disk> {
         fileprivate let files: [String]
         fileprivate let hasNewNames: Bool
         fileprivate let through: UInt64
+        fileprivate let checkpoint: KeyCheckpoint
+        fileprivate let flushesCheckpoint: Bool
         /// The stream's offset that is safe when the flush is done.
         package let offset: UInt64
     }
 
-    /// The void records that one cut removes.
-    package struct Cut: Sendable {
-        /// The newest first.
-        fileprivate let files: [String]
-        /// The segment in which they begin.
-        fileprivate let last: String
-        fileprivate let mark: KeyLogMark
+    /// Segments that a whole base has made obsolete, oldest first.
+    package struct Obsolete: Sendable {
+        fileprivate let files: [(name: String, setAside: SetAsideID?)]
+
+        package var isEmpty: Bool { files.isEmpty }
+        /// The name under which some of them are kept.
+        var setAside: SetAsideID? { files.first?.setAside }
     }
 
     private let disk: Storage
@@ -58,7 +61,9 @@ package struct KeyLog<Storage: Disk> {
     /// Written since the last flush began.
     package private(set) var unflushedByteCount = 0
     private var output: [UInt8] = []
-    private var untilLook = 0
+    private var hasPeers: Bool
+    /// Whether the device may have an older checkpoint than the next flush would write.
+    private var isCheckpointDirty: Bool
 
     init(_ disk: Storage, _ settings: KeyLogSettings, _ found: KeyLogScan) {
         self.disk = disk
@@ -68,6 +73,9 @@ package struct KeyLog<Storage: Disk> {
         flushed = found.nextNumber - 1
         bases = found.bases
         position = found.position
+        hasPeers = found.checkpoint?.hasPeers ?? false
+        // Recovery has flushed all records.
+        isCheckpointDirty = found.checkpoint?.flushed ?? 0 < found.nextNumber - 1
     }
 
     /// Size of all segments.
@@ -80,9 +88,21 @@ package struct KeyLog<Storage: Disk> {
 
     package var isBaseUnderWay: Bool { bases.isBaseUnderWay }
 
+    /// Whether a copy of another store has begun and is not whole.
+    var isCopyUnderWay: Bool { bases.unfinished != nil }
+
+    /// Whether a flush would make segments obsolete.
+    var freesByFlush: Bool { bases.awaitsFlush || obsoleteCount > 0 }
+
+    /// Bytes that were written since the end of the last whole base.
+    var grownByteCount: Int { usedByteCount - bases.byteCount }
+
+    /// Bytes of the keys that the unfinished base has; nil without one.
+    var rewrittenByteCount: Int? { bases.begun.map { _ in bases.copiedByteCount } }
+
     /// Whether a new base would free much space.
     ///
-    /// - Parameter keyByteCount: Memory of the keys, about the size of a new base.
+    /// - Parameter keyByteCount: About the size of a new base.
     package func needsBase(for keyByteCount: Int) -> Bool {
         let worthwhile = min(2 * bases.byteCount, 4 * keyByteCount)
         return !isBaseUnderWay && usedByteCount >= max(settings.baseByteLimit, worthwhile)
@@ -90,35 +110,38 @@ package struct KeyLog<Storage: Disk> {
 
     // MARK: Writing
 
-    /// Hands the records to the kernel. ``needsCut(before:)`` must be false for them.
+    /// Hands the records to the kernel.
     ///
     /// - Throws: Nothing was written. If the error is retryable, the same records may be written
     ///   later, and must be before others.
     package mutating func write(_ batch: StoreJournal.Batch) throws(KeyLogError) {
         guard !batch.isEmpty else { return }
-        precondition(!needsCut(before: batch), "void records are in the way of another copy")
-        try checkSpace(for: batch.byteCount)
-        if segments.last.map({ $0.byteCount >= settings.segmentByteLimit }) ?? true {
-            try beginSegment()
-        }
+        if needsSegment(for: batch) { try beginSegment() }
         let last = segments.count - 1
         let before = (nextNumber, bases)
         output.removeAll(keepingCapacity: output.capacity <= 2 << 20)
         batch.forEach { add($0, $1) }
-        do throws(KeyLogError) {
-            try onDisk { () throws(DiskError) in
-                try disk.write(output, to: segments[last].name, at: segments[last].byteCount)
-            }
+        do throws(DiskError) {
+            try disk.write(output, to: segments[last].name, at: segments[last].byteCount)
         } catch {
             (nextNumber, bases) = before
-            throw error
+            // The part that the kernel has taken would use the reserve, and look like a torn end.
+            try? disk.truncate(segments[last].name, to: segments[last].byteCount)
+            throw .disk(LogError(error))
         }
         segments[last].byteCount += output.count
         position += output.count
-        untilLook -= output.count
         unflushedByteCount += output.count
         offset = batch.end
+        hasPeers = batch.hasPeers ?? hasPeers
         noteDirty(segments[last].name)
+    }
+
+    /// A base begins a segment, so that all older records can be removed when it is whole.
+    private func needsSegment(for batch: StoreJournal.Batch) -> Bool {
+        guard let last = segments.last else { return true }
+        return last.byteCount >= settings.segmentByteLimit
+            || last.firstNumber < nextNumber && batch.beginsBase
     }
 
     private mutating func add(_ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer) {
@@ -127,22 +150,11 @@ package struct KeyLog<Storage: Disk> {
             position: position + output.count)
         KeyRecord.append(kind, payload, number: nextNumber, flushed: flushed, to: &output)
         nextNumber += 1
-        bases.note(kind, at: mark)
+        bases.note(kind, payload, at: mark)
     }
 
     private mutating func noteDirty(_ name: String) {
         if dirty.last != name { dirty.append(name) }
-    }
-
-    /// Refuses the records when only the reserve is left. The node's own state is on the same
-    /// volume and needs that space.
-    private mutating func checkSpace(for byteCount: Int) throws(KeyLogError) {
-        guard untilLook <= byteCount else { return }
-        if disk.space()?.isShort == true {
-            let file = segments.last?.name ?? KeySegment.name(nextNumber)
-            throw .disk(.diskFull(DiskError(.write, file: file, reason: .full)))
-        }
-        untilLook = settings.lookInterval
     }
 
     private mutating func beginSegment() throws(KeyLogError) {
@@ -160,12 +172,21 @@ package struct KeyLog<Storage: Disk> {
 
     // MARK: Flushing
 
-    /// The work of the next flush; nil when everything is flushed.
-    package mutating func beginFlush() -> Flush? {
-        guard !dirty.isEmpty else { return nil }
+    /// The work of the next flush; nil when there is none.
+    ///
+    /// - Parameter withCheckpoint: Whether the checkpoint is flushed too. That doubles the time.
+    package mutating func beginFlush(withCheckpoint: Bool = true) -> Flush? {
+        guard !dirty.isEmpty || obsoleteCount > 0 || withCheckpoint && isCheckpointDirty else {
+            return nil
+        }
         defer { (dirty, hasNewNames, unflushedByteCount) = ([], false, 0) }
+        isCheckpointDirty = !withCheckpoint
+        // Recovery removes an unfinished copy, so the checkpoint ends before it.
+        let end = bases.unfinished?.first.number ?? nextNumber
         return Flush(
-            files: dirty, hasNewNames: hasNewNames, through: nextNumber - 1, offset: offset)
+            files: dirty, hasNewNames: hasNewNames, through: nextNumber - 1,
+            checkpoint: KeyCheckpoint(flushed: end - 1, hasPeers: hasPeers),
+            flushesCheckpoint: withCheckpoint, offset: offset)
     }
 
     /// Waits for the disk. May run while others write. After an error the process must end.
@@ -176,69 +197,61 @@ package struct KeyLog<Storage: Disk> {
             }
             if flush.hasNewNames { try disk.flushDirectory() }
         }
+        do throws(KeyLogError) {
+            try flush.checkpoint.write(to: disk, flushing: flush.flushesCheckpoint)
+        } catch {
+            // The former checkpoint is still true.
+            guard error.isRetryable else { throw error }
+        }
     }
 
-    /// - Returns: Files that are not needed any more, oldest first. Hand them to
-    ///   ``remove(_:from:)``.
-    package mutating func endFlush(_ flush: Flush) -> [String] {
+    /// - Returns: The files to hand to ``remove(_:from:)``.
+    package mutating func endFlush(_ flush: Flush) -> Obsolete {
         flushed = max(flushed, flush.through)
         // The end of a base may have been written since the flush began.
-        let end = Mutant.oldKeysRemovedEarly.isPlanted ? nextNumber - 1 : flushed
-        guard bases.flushed(through: end) else { return [] }
-        let count = segments.dropFirst().prefix { $0.firstNumber <= bases.start.number }.count
-        let old = segments[..<count].map(\.name)
-        segments.removeFirst(count)
-        return old
+        bases.flushed(through: flushed)
+        if Mutant.oldKeysRemovedEarly.isPlanted { bases.flushed(through: nextNumber - 1) }
+        let count = obsoleteCount
+        defer { segments.removeFirst(count) }
+        return Obsolete(
+            files: segments[..<count].map { segment in
+                let isSetAside = segment.firstNumber < bases.setAside?.before ?? 0
+                return (segment.name, isSetAside ? bases.setAside?.id : nil)
+            })
+    }
+
+    private var obsoleteCount: Int {
+        segments.dropFirst().prefix { $0.firstNumber <= bases.start.number }.count
     }
 
     /// Each removal is durable before the next one, so that no gap can be left.
-    package static func remove(_ files: [String], from disk: Storage) throws(KeyLogError) {
+    package static func remove(_ obsolete: Obsolete, from disk: Storage) throws(KeyLogError) {
+        for file in obsolete.files { try remove(file.name, settingAside: file.setAside, on: disk) }
+    }
+
+    static func remove(
+        _ name: String, settingAside id: SetAsideID?, on disk: Storage
+    ) throws(KeyLogError) {
         try onDisk { () throws(DiskError) in
-            for file in files {
-                try disk.remove(file)
-                try disk.flushDirectory()
+            if let id {
+                try disk.rename(name, to: id.name(of: name))
+            } else {
+                try disk.remove(name)
             }
-        }
-    }
-    // MARK: Cutting
-
-    /// Whether void records must be removed before these are written: the batch begins a copy of
-    /// another store, and the last one did not come to its end. Otherwise a link that breaks again
-    /// and again would fill the disk.
-    package func needsCut(before batch: StoreJournal.Batch) -> Bool {
-        bases.unfinished != nil && batch.beginsAnew
-    }
-
-    /// The records that are void, if ``needsCut(before:)`` says so. Until ``endCut(_:)`` nothing
-    /// may be written. Flushes and cuts must not overlap.
-    ///
-    /// - Parameter batch: Loses the records that are void too.
-    package func beginCut(before batch: inout StoreJournal.Batch) -> Cut {
-        guard let mark = bases.unfinished,
-            let last = segments.lastIndex(where: { $0.firstNumber <= mark.number })
-        else { preconditionFailure("no record is void") }
-        batch.dropVoidRecords()
-        return Cut(
-            files: segments[(last + 1)...].reversed().map(\.name), last: segments[last].name,
-            mark: mark)
-    }
-
-    /// Waits for the disk. Each step leaves a log that the next process reads in the same way.
-    /// After an error that is retryable, the same cut may be carried out again.
-    package static func carryOut(_ cut: Cut, on disk: Storage) throws(KeyLogError) {
-        try remove(cut.files, from: disk)
-        try onDisk { () throws(DiskError) in
-            try disk.truncate(cut.last, to: cut.mark.offset)
-            try disk.flush(cut.last)
+            try disk.flushDirectory()
         }
     }
 
-    package mutating func endCut(_ cut: Cut) {
-        segments.removeLast(cut.files.count)
-        segments[segments.count - 1].byteCount = cut.mark.offset
-        (nextNumber, position) = (cut.mark.number, cut.mark.position)
-        flushed = min(flushed, cut.mark.number - 1)
-        bases.dropUnfinished()
-        dirty.removeAll { cut.files.contains($0) }
+    package func checkInvariants() {
+        precondition(flushed < nextNumber, "record \(flushed) is flushed, and not written")
+        for (earlier, later) in zip(segments, segments.dropFirst()) {
+            precondition(earlier.firstNumber < later.firstNumber, "\(later.name) is out of order")
+        }
+        precondition(
+            (segments.first?.firstNumber ?? 1) <= bases.start.number,
+            "the segment of record \(bases.start.number) is removed")
+        precondition(
+            dirty.allSatisfy { name in segments.contains { $0.name == name } },
+            "a removed segment is not flushed")
     }
 }

@@ -20,49 +20,67 @@ struct KeyLogMark {
 
 /// Where the bases and copies of a log begin, by the records that were read or written so far.
 ///
-/// Invariant: `start.number <= begun.number`, and the same for `unfinished` and `whole`.
+/// Invariant: `start.number <= begun.number`, and the same for the other marks.
 struct KeyLogBases {
     /// Where recovery begins: with the last base that is whole and flushed.
     private(set) var start = KeyLogMark(number: 1, offset: 0, position: 0)
     /// Bytes from `start` to the end of that base.
     private(set) var byteCount = 0
-    /// Where the last base or copy begins that is not whole.
+    /// Where the last base begins, if it is not whole. The next process continues it.
     private(set) var begun: KeyLogMark?
-    /// Where the first unfinished copy of another store begins. Each link that breaks leaves one,
-    /// and all records from here on are void until one copy is whole.
-    private(set) var unfinished: KeyLogMark?
+    /// Bytes of the keys that this base has so far.
+    private(set) var copiedByteCount = 0
+    /// Where the first and the last unfinished copy of another store begin. All records from the
+    /// first on are void until a copy is whole.
+    private(set) var unfinished: (first: KeyLogMark, last: KeyLogMark)?
+    /// Segments before this record are set aside under this name, and not removed.
+    private(set) var setAside: (before: UInt64, id: SetAsideID)?
     /// A base that is whole and perhaps not flushed: its first and its last record.
     private var whole: (first: KeyLogMark, last: KeyLogMark)?
 
-    /// Whether records of a base have no end yet, or that end is not flushed.
-    var isBaseUnderWay: Bool { begun != nil || whole != nil }
+    /// Whether records of a base or copy have no end yet, or that end is not flushed.
+    var isBaseUnderWay: Bool { begun != nil || unfinished != nil || whole != nil }
 
-    mutating func note(_ kind: StoreJournal.Kind, at mark: KeyLogMark) {
+    /// Whether the next flush makes older segments obsolete.
+    var awaitsFlush: Bool { whole != nil }
+
+    mutating func note(
+        _ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer, at mark: KeyLogMark
+    ) {
         switch kind {
-        case .effects, .copy, .place: break
+        case .effects, .place: break
+        case .copy: if unfinished == nil { copiedByteCount += payload.count }
         case .base:
-            begun = mark
+            (begun, copiedByteCount) = (mark, 0)
             if Mutant.unfinishedBaseCounts.isPlanted { whole = (mark, mark) }
-        case .restart:
-            begun = mark
-            unfinished = unfinished ?? mark
+        case .restart: unfinished = (unfinished?.first ?? mark, mark)
         case .whole:
-            if let begun { whole = (begun, mark) }
-            (begun, unfinished) = (nil, nil)
+            guard let first = unfinished?.last ?? begun else { return }
+            whole = (first, mark)
+            if let number = (try? JournalPlace(payload))?.setAsideNumber {
+                setAside = (first.number, SetAsideID(.diverged, number))
+            }
+            (begun, unfinished, copiedByteCount) = (nil, nil, 0)
         }
     }
 
     /// Records up to `number` are on stable storage.
-    ///
-    /// - Returns: Whether recovery begins at a later record now.
-    mutating func flushed(through number: UInt64) -> Bool {
-        guard let whole, whole.last.number <= number else { return false }
+    mutating func flushed(through number: UInt64) {
+        guard let whole, whole.last.number <= number else { return }
         start = whole.first
         byteCount = whole.last.position - whole.first.position
         self.whole = nil
-        return true
     }
 
-    /// The records of the unfinished base or copy are removed, or nobody continues it.
-    mutating func dropUnfinished() { (begun, unfinished) = (nil, nil) }
+    /// The records of the unfinished copy are removed.
+    mutating func dropUnfinished() { unfinished = nil }
+
+    /// Damage has cut the only base or copy, so recovery begins with what is left of it.
+    ///
+    /// - Returns: False if none has begun.
+    mutating func startWithUnfinished() -> Bool {
+        guard let mark = unfinished?.last ?? begun else { return false }
+        start = mark
+        return true
+    }
 }

@@ -18,23 +18,37 @@ extension KeyLogError: CustomStringConvertible {
     /// The fault, its place, and the operator's remedy.
     package var description: String {
         switch self {
+        case .disk: fault
+        case .damaged, .missing: "\(fault). \(Self.advice)"
+        case .unknownFormat: "\(fault); start the version that wrote it"
+        case .contradictory:
+            "\(fault). Restore the folder 'keys' from a backup, or move it away: the node then "
+                + "starts without keys and gets them from another member of its shard, if there "
+                + "is one."
+        }
+    }
+
+    /// The fault and its place.
+    var fault: String {
+        switch self {
         case .disk(let error): "\(error)"
-        case .damaged(let file, let offset, let why):
-            "\(file) is damaged at byte \(offset): \(why). \(Self.advice)"
-        case .missing(let file): "the files before \(file) are missing. \(Self.advice)"
+        case .damaged(let file, let offset, let why): "\(file) is damaged at byte \(offset): \(why)"
+        case .missing(let file): "the files before \(file) are missing"
         case .unknownFormat(let file, let offset):
-            "\(file) has a format at byte \(offset) that this version does not know; start the "
-                + "version that wrote it"
+            "\(file) has a format at byte \(offset) that this version does not know"
         case .contradictory(let file, let offset, let why):
-            "the keys cannot be restored from \(file), byte \(offset): \(why). \(Self.advice)"
+            "the keys cannot be restored from \(file), byte \(offset): \(why)"
         }
     }
 
     private static var advice: String {
-        "The node does not start, because some of its keys would be missing. Restore the files of "
-            + "its keys from a backup, or move them away: the node then starts without keys and "
-            + "gets them from another member of its shard, if there is one."
+        "The node does not start, because some of its keys would be missing. Restore the folder "
+            + "'keys' from a backup, or start the node once with --repair-keys: it then goes on "
+            + "with the keys before the damage, and sets the rest aside."
     }
+
+    /// Whether the same call may succeed later.
+    var isRetryable: Bool { if case .disk(let cause) = self { cause.isRetryable } else { false } }
 }
 
 /// Runs disk operations, translating their errors.

@@ -1,5 +1,5 @@
 import DurableLog
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import ShardReplication
 
 /// The log of a former process: the result of one walk over all records.
@@ -12,35 +12,42 @@ struct KeyLogScan {
     private(set) var bases = KeyLogBases()
     /// Why the walk ended early.
     private(set) var repair: String?
+    /// Whether the log ends in the middle of records that were not flushed.
+    private(set) var isTorn = false
+    let checkpoint: KeyCheckpoint?
+    /// Set if records are lost that had been flushed. The log then ends before them.
+    private(set) var damage: KeyLogError?
+    /// Whether the damage is in the base, so that only the keys of some slots are left.
+    private(set) var isBaseCut = false
 
     init(_ disk: some Disk) throws(KeyLogError) {
+        checkpoint = try KeyCheckpoint.read(from: disk)
         let names = try onDisk { () throws(DiskError) in try disk.list() }
         let numbers = names.compactMap { KeySegment.firstNumber(ofName: $0) }.sorted()
         nextNumber = numbers.first ?? 1
-        for (index, number) in numbers.enumerated() {
-            let isWhole = try walk(number, on: disk)
-            guard !isWhole else { continue }
-            let rest = numbers[index...]
-            try checkLoss(rest, on: disk)
-            // `walk` has kept this file if a part of it counts.
-            surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
-            break
+        var rest = numbers[...]
+        while let number = rest.first, try walk(number, on: disk) { rest.removeFirst() }
+        isTorn = !rest.isEmpty
+        // `walk` has kept the first of these files if a part of it counts.
+        surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
+        damage = try findDamage(before: rest, on: disk)
+        if Mutant.damageTakenForTornEnd.isPlanted { damage = nil }
+        guard let first = numbers.first, bases.start.number < first else {
+            dropUnfinishedCopy()
+            return
         }
-        dropUnfinishedCopy()
-        bases.dropUnfinished()
-        if let first = segments.first?.firstNumber ?? numbers.first, bases.start.number < first {
-            try beginAnew(without: numbers, on: disk)
-        }
+        isBaseCut = damage != nil && bases.startWithUnfinished()
+        if !isBaseCut { try beginAnew(without: numbers, on: disk) }
     }
 
-    /// Power may have been lost before the first flush. Then any of the files can be missing, and
-    /// nothing in the others counts.
+    /// The log has no beginning, so nothing in it counts. That is no damage if power was lost
+    /// before the first flush: any of the files can be missing then.
     private mutating func beginAnew(
         without numbers: [UInt64], on disk: some Disk
     ) throws(KeyLogError) {
         surplus = numbers.map { KeySegment.name($0) }
-        for name in surplus where try KeySegmentReader(name, on: disk).proves(flushOf: 1) {
-            throw .missing(before: surplus[0])
+        if damage == nil, try isFlushed(1, by: numbers[...], on: disk) {
+            damage = .missing(before: surplus[0])
         }
         (segments, nextNumber, position, bases) = ([], 1, 0, KeyLogBases())
         repair = "nothing was ever flushed"
@@ -62,21 +69,24 @@ struct KeyLogScan {
         let before = position
         while !reader.isAtEnd {
             let offset = reader.position
-            var found: KeyRecord?
-            let isIntact = try reader.next { record, _ throws(KeyLogError) in found = record }
-            guard isIntact, let record = found, record.number == nextNumber else {
-                repair = "\(reader.name) was cut at byte \(offset)"
+            let mark = KeyLogMark(number: nextNumber, offset: offset, position: before + offset)
+            let name = reader.name
+            var isNext = false
+            _ = try reader.next { record, payload throws(KeyLogError) in
+                guard record.number == mark.number else { return }
+                guard let kind = UInt8(exactly: record.kind).flatMap(StoreJournal.Kind.init) else {
+                    throw .unknownFormat(file: name, offset: offset)
+                }
+                bases.note(kind, payload, at: mark)
+                isNext = true
+            }
+            guard isNext else {
+                repair = "\(name) was cut at byte \(offset)"
                 segments.append(KeyLogPart(firstNumber: firstNumber, byteCount: offset))
                 position = before + offset
                 return false
             }
-            guard let kind = UInt8(exactly: record.kind).flatMap(StoreJournal.Kind.init) else {
-                throw .unknownFormat(file: reader.name, offset: offset)
-            }
-            bases.note(
-                kind,
-                at: KeyLogMark(number: nextNumber, offset: offset, position: before + offset))
-            _ = bases.flushed(through: nextNumber)
+            bases.flushed(through: nextNumber)
             nextNumber += 1
         }
         segments.append(KeyLogPart(firstNumber: firstNumber, byteCount: reader.position))
@@ -84,24 +94,42 @@ struct KeyLogScan {
         return true
     }
 
-    /// A power cut may damage records that were not flushed. If an intact record behind the damage
-    /// says that they were flushed, the disk has lost them, and the node must not start.
-    private func checkLoss(
-        _ rest: ArraySlice<UInt64>, on disk: some Disk
-    ) throws(KeyLogError) {
-        for number in rest {
-            let reader = try KeySegmentReader(KeySegment.name(number), on: disk)
-            guard try reader.proves(flushOf: nextNumber) else { continue }
-            let place = segments.last.flatMap { $0.firstNumber == rest.first ? $0.byteCount : nil }
-            throw .damaged(
-                file: KeySegment.name(rest.first ?? number), offset: place ?? 0,
-                why: "record \(nextNumber) is not as it was written")
+    /// A power cut may damage records that were not flushed. If the next record was flushed, the
+    /// disk has lost it.
+    ///
+    /// - Parameter rest: The segments from the one on in which the walk has ended.
+    private func findDamage(
+        before rest: ArraySlice<UInt64>, on disk: some Disk
+    ) throws(KeyLogError) -> KeyLogError? {
+        guard try isFlushed(nextNumber, by: rest, on: disk) else { return nil }
+        guard let number = rest.first, number <= nextNumber else {
+            return .damaged(
+                file: segments.last?.name ?? KeySegment.name(nextNumber),
+                offset: segments.last?.byteCount ?? 0,
+                why: "it ends there, and flushed records from \(nextNumber) on are missing")
         }
+        let place = segments.last.flatMap { $0.firstNumber == number ? $0.byteCount : nil }
+        return .damaged(
+            file: KeySegment.name(number), offset: place ?? 0,
+            why: "record \(nextNumber) is not as it was written")
+    }
+
+    /// By the checkpoint, or by an intact record in one of these segments.
+    private func isFlushed(
+        _ record: UInt64, by segments: ArraySlice<UInt64>, on disk: some Disk
+    ) throws(KeyLogError) -> Bool {
+        if let checkpoint, checkpoint.flushed >= record { return true }
+        for number in segments
+        where try KeySegmentReader(KeySegment.name(number), on: disk).proves(flushOf: record) {
+            return true
+        }
+        return false
     }
 
     /// The copy of another store's keys did not come to its end. What was there before it counts.
     private mutating func dropUnfinishedCopy() {
-        guard let mark = bases.unfinished else { return }
+        guard let mark = bases.unfinished?.first else { return }
+        bases.dropUnfinished()
         repair = "an unfinished copy was dropped"
         let last = segment(of: mark)
         surplus = segments[(last + 1)...].map(\.name) + surplus

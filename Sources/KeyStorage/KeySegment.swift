@@ -52,7 +52,8 @@ struct KeySegmentReader<Storage: Disk> {
 
     /// Whether the file begins as a segment.
     ///
-    /// - Throws: ``KeyLogError/unknownFormat(file:offset:)`` for one of a later version.
+    /// - Throws: ``KeyLogError/unknownFormat(file:offset:)`` for one of a later version. A version
+    ///   that is not followed by zeros is damage.
     mutating func hasPreamble() throws(KeyLogError) -> Bool {
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: 0, count: KeySegment.preambleByteCount)
@@ -61,7 +62,7 @@ struct KeySegmentReader<Storage: Disk> {
         // A torn write leaves zeros.
         guard bytes.count == KeySegment.preambleByteCount,
             bytes.starts(with: KeySegment.preamble[..<8]),
-            bytes[8..<12].contains(where: { $0 != 0 })
+            bytes[8] != 0, bytes[9...].allSatisfy({ $0 == 0 })
         else { return false }
         throw .unknownFormat(file: name, offset: 8)
     }

@@ -54,6 +54,13 @@ extension CommandID {
     /// Whether the command may change keys.
     package var isWrite: Bool { CommandTable.standard[self].flags.contains(.write) }
 
+    /// Whether the command does nothing to keys but remove them.
+    package var isDeletion: Bool {
+        let spec = CommandTable.standard[self]
+        return isKeyspaceWrite && !spec.flags.contains(.denyOOM)
+            && spec.keys.allSatisfy { $0.access.contains(.delete) }
+    }
+
     /// Whether the command reads or writes keys without naming them. Such a command needs a lease,
     /// like commands that name keys. Redis differs: there a primary that is cut off still answers
     /// `SCAN` and executes `FLUSHALL`. Counts need no lease, as in Redis.

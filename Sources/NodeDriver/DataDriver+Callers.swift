@@ -41,11 +41,11 @@ extension DataDriver {
 
     /// The leader asks again when an answer takes long, so all get the same one. It comes when all
     /// replies have left, whether they wait for replicas or for the disk. Otherwise their
-    /// connections would be closed when this node is no primary any more. A full disk lets none
-    /// leave, and then another primary is the remedy.
+    /// connections would be closed when this node is no primary any more. A stalled disk holds
+    /// none back.
     private func reportPause(at now: Instant) {
         guard let last = pauses.last, var report = member.settledReport else { return }
-        var awaitsReplies = replies.areWaiting && ports.disk?.isFull != true
+        var awaitsReplies = replies.areWaiting
         if Mutant.handoverDropsReplies.isPlanted { awaitsReplies = false }
         guard !awaitsReplies else {
             replies.handOver(through: store.offset)
@@ -57,9 +57,10 @@ extension DataDriver {
     }
 
     private func freshness(of slots: SlotSet, at now: Instant) -> Freshness? {
-        guard replicator.duty?.isPrimary == false, let current = replicator.current else {
-            return nil
-        }
+        // During a copy the memory has other generations than the files that are reported.
+        guard replicator.duty?.isPrimary == false, store.lineage != nil,
+            let current = replicator.current
+        else { return nil }
         return Freshness(
             ageMilliseconds: UInt64(max(0, current.duration(to: now).wholeMilliseconds)),
             generationDigest: Freshness.digest(of: slots, generation: store.keyspace.generation))

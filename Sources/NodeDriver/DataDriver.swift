@@ -40,6 +40,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var flush = FlushProgress()
     var flow: FlowControl
     var flowLimits = FlowControl.Limits()
+    var isRewriteStepDue = false
+    /// When a primary with a full disk may ask for a handover; nil while it has room.
+    var handoverDue: Instant?
 
     /// When effects were sent last, and not as a batch.
     private var sentAt = Instant.zero
@@ -77,7 +80,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         case .follow(let duty, let hold): follow(duty, after: hold, at: now)
         case .migrate(let duty):
             // Another stream has other offsets.
-            if duty?.since != mover.duty?.since { flush.restart() }
+            if duty?.since != mover.duty?.since { flush = FlushProgress() }
             mover.follow(duty, at: now)
         case .slotsQuiesced(let revision): mover.calmed(through: revision, at: now)
         case .pause(let request): pause(request, at: now)
@@ -136,6 +139,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         replicator.tick(at: now)
         sendHeartbeats()
         updateInSync(at: now)
+        handOverIfFull(at: now)
         ports.note(.statusChanged)
     }
 
@@ -230,6 +234,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         isStepping = false
         answerCallers(at: now)
+        requestRewriteStep()
         noteFailures()
         setTicks(at: now)
         armTimer()

@@ -64,26 +64,25 @@ package enum DataEvent: Sendable {
     case stepped
 }
 
-/// The key files of a node, as the data thread uses them.
+/// The key files of a node, as the data thread uses them. Their writer decides what is due.
 package protocol KeyDiskPort {
-    /// Whether the disk takes no more records.
-    var isFull: Bool { get }
+    /// Journal bytes that the device has.
+    var flushed: UInt64 { get }
+    /// Whether keys should be copied for a rewrite now.
+    var mayRewrite: Bool { get }
     /// Hands the journal to the kernel.
-    func commit()
-    /// Answers with ``KeyDiskEvent/flushed(through:)``.
-    func requestFlush()
-    /// Whether a rewrite of so many bytes may begin now. If not, it is due again later.
-    func admitsRewrite(of byteCount: Int) -> Bool
-    /// Answers with ``KeyDiskEvent/rewriteMayContinue``.
+    ///
+    /// - Returns: Whether the kernel has it.
+    @discardableResult
+    func commit() -> Bool
+    /// Answers with ``KeyDiskEvent/changed`` when ``flushed`` has grown.
+    func requestFlush(through byteCount: UInt64)
+    /// Answers with ``KeyDiskEvent/rewriteMayContinue``, after the tasks that wait.
     func requestRewriteStep()
 }
 
 package enum KeyDiskEvent: Sendable {
-    /// ``StoreDisk/kept`` has grown.
-    case keptMore
-    /// The device has the stream up to the offset; nil if it takes no more.
-    case flushed(through: UInt64?)
-    /// The files have grown too large.
-    case rewriteDue
+    /// The disk has more, or has room for other things than before.
+    case changed
     case rewriteMayContinue
 }

@@ -8,6 +8,10 @@ package struct MemberDuty: Hashable, Sendable {
     /// The members that may be promoted, without the primary.
     package let inSync: [InSyncMember]
     package let settings: ClusterSettings
+    /// Replicas that only an operator may promote.
+    package var unpromotable: [NodeID] = []
+    /// Automatic failovers are paused until this time, in Unix milliseconds.
+    package var failoverPauseEnd: Int64 = 0
 
     package init(
         _ replication: ReplicationDuty, inSync: [InSyncMember] = [],
@@ -34,6 +38,8 @@ package struct MemberDuty: Hashable, Sendable {
         self.init(
             ReplicationDuty(role, of: shard.id, since: shard.primarySince, as: view.boot),
             inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
+        unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
+        failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
     }
 
     /// Whether replies of this node wait for its replicas.

@@ -22,6 +22,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     package private(set) var inSync = InSyncWatch(.async)
     private var settings = ClusterSettings()
     private var rule = ReplyRule.all
+    /// See ``MemberDuty``.
+    private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
     /// Told of each other rule, before the store takes a write under it.
     private let release: (ReplyRule) -> Void
 
@@ -47,6 +49,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
         let isOtherPromise = settings.durability != self.settings.durability
         self.settings = settings
+        restraints = (asked.unpromotable, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
         // A new primary takes writes at once, and a former one takes none any more.
         let isPromoted = duty.isPrimary && isOther
@@ -95,6 +98,18 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         case .through(let offset): offset
         case .reads: 0
         }
+    }
+
+    /// A replica in sync whose disk would take writes, and that may be promoted without an
+    /// operator.
+    ///
+    /// - Parameter wallClock: Unix milliseconds.
+    func successorWithRoom(at wallClock: Int64) -> NodeID? {
+        guard restraints.pauseEnd <= wallClock else { return nil }
+        return inSync.committed.first { member in
+            !restraints.unpromotable.contains(member.node)
+                && replicator.replicas.contains { $0.replica?.node == member.node && $0.hasRoom }
+        }?.node
     }
 
     /// Whether a replica has a whole copy, and the log does not list it as in sync.
@@ -174,7 +189,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             guard duty.shard == request.shard, duty.since <= request.primarySince,
                 duty.since == request.primarySince || !Mutant.oldDutyFollowed.isPlanted
             else { return false }
-        } else if replicator.store.lineage?.current.shard != request.shard {
+        } else if replicator.store.completeData(of: request.shard) == nil,
+            !replicator.store.isDamaged, !replicator.store.hasFoundNothing
+        {
             // A primary that comes back has no duty yet. It may have its keys on its disk.
             return false
         }
@@ -187,13 +204,20 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         guard replicator.standsStill else { return nil }
         let store = replicator.store
         if case .through(let offset) = rule, offset < store.offset { return nil }
+        let shard = replicator.duty?.shard ?? store.lineage?.current.shard
+        let data = shard.flatMap { store.completeData(of: $0) }
+        var isDamaged = store.isDamaged
+        if Mutant.damagedPrimaryLeads.isPlanted { isDamaged = false }
+        let position = data.map {
+            StreamPosition(history: $0.place.history.since, offset: $0.place.offset)
+        }
+        let lacksFiles = replicator.duty == nil && store.hasFoundNothing
         return StreamReport(
-            position: store.place.map {
-                StreamPosition(history: $0.history.since, offset: $0.offset)
-            }, isComplete: store.lineage != nil,
+            position: position ?? (isDamaged ? StreamPosition(history: 0, offset: 0) : nil),
+            isComplete: data != nil && !isDamaged,
             primaryOffset: max(replicator.primaryOffset, store.offset),
-            isRecovered: store.isRecovered,
-            keptBoot: store.isRecovered ? store.keptBoot : .none)
+            isRecovered: data?.isRecovered == true || isDamaged || lacksFiles,
+            keptBoot: data.flatMap { $0.isRecovered ? $0.keptBoot : nil } ?? .none)
     }
 
     /// Stops the process if the member contradicts itself.

@@ -106,11 +106,13 @@ package struct Backlog: Sendable {
         return endWait()
     }
 
-    /// Tells the disk where the store stands.
+    /// Tells the disk where the store stands. The offset is the end of the stream.
     mutating func note(
-        _ kind: StoreJournal.Kind, _ lineage: Lineage?, in cluster: EnteredCluster?
+        _ kind: StoreJournal.Kind, _ place: JournalPlace, in cluster: EnteredCluster?
     ) {
-        journal?.note(kind, lineage, in: cluster, offset: end)
+        var place = place
+        place.offset = end
+        journal?.note(kind, place, in: cluster)
     }
 
     /// Tells the disk that the generations of all slots are of this cluster.
@@ -199,6 +201,18 @@ package struct Backlog: Sendable {
 /// The lock is here and not in the pure ring, as with `PartitionAccess`.
 package protocol BacklogAccess: EffectSink {
     func withBacklog<Result>(_ body: (inout Backlog) -> sending Result) -> sending Result
+}
+
+extension BacklogAccess {
+    /// Hands the journal's records over, in exchange for an empty batch.
+    ///
+    /// - Returns: Bytes that the journal has had so far.
+    package func takeJournal(_ batch: inout StoreJournal.Batch) -> UInt64 {
+        withBacklog { backlog in
+            backlog.journal?.take(&batch, end: backlog.end)
+            return backlog.journal?.byteCount ?? 0
+        }
+    }
 }
 
 /// A backlog without a lock, for an owner with one thread: the simulator and tests.

@@ -80,6 +80,15 @@ package struct Lineage: Hashable, Sendable {
         (former.map(\.history) + [current]).allSatisfy { $0.since >= history.since }
     }
 
+    /// Up to which offset a store of the other lineage has the same effects as this one; nil when
+    /// the two have no history in common.
+    package func commonEnd(withAnyOf other: Lineage) -> UInt64? {
+        if let end = commonEnd(with: other.current) { return end }
+        return other.former.reversed().lazy.compactMap { part in
+            commonEnd(with: part.history).map { min($0, part.end) }
+        }.first
+    }
+
     /// Up to which offset a store of that history has the same effects as this one; nil when that
     /// is not known.
     package func commonEnd(with history: History) -> UInt64? {

@@ -10,8 +10,8 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case outrun(behind: UInt64, duringCopy: Bool)
     /// The node that was asked is not the primary of this history, or does not know yet.
     case notPrimary
-    /// The primary has come back without its keys. The replica keeps its own: nobody else may have
-    /// them.
+    /// The primary has come back without its keys, or with a damaged log. The replica keeps its
+    /// own: nobody else may have them.
     case primaryLostKeys
     /// The other side has refused, with this reason.
     case refused(String)
@@ -56,8 +56,8 @@ extension LinkEnd: CustomStringConvertible {
         case .diskFull(let count):
             "the replica's disk is full or too slow: \(count) bytes wait for it"
         case .noRoom(let count):
-            "the replica's disk has no room for a copy of \(count >> 20) MiB beside the keys that "
-                + "the replica has; free some space there"
+            "the replica's disk has no room for a copy of \(count >> 20) MiB "
+                + "beside the files that are there; free some space on it"
         case .noMemory:
             "the keys do not fit into the target's --max-memory, of which a tenth stays free for "
                 + "its own clients; raise that limit, or move fewer slots"

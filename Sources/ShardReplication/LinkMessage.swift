@@ -28,8 +28,9 @@ package struct ReplicaRequest: Hashable, Sendable {
 package enum LinkMessage {
     // From the replica.
     case request(ReplicaRequest)
-    /// Effects are executed up to this offset. Repeated while nothing happens.
-    case acknowledgement(UInt64, isComplete: Bool)
+    /// Effects are executed up to this offset. Repeated while nothing happens. `hasRoom` says
+    /// that the replica's disk would take the writes of clients; older versions never say so.
+    case acknowledgement(UInt64, isComplete: Bool, hasRoom: Bool = false)
     /// Answers `compare`.
     case digest(HashSlot, SlotDigest)
 
@@ -113,10 +114,11 @@ extension [UInt8] {
     mutating func add(_ message: LinkMessage) {
         switch message {
         case .request(let request): add(.request) { $0.add(request) }
-        case .acknowledgement(let offset, let isComplete):
+        case .acknowledgement(let offset, let isComplete, let hasRoom):
             add(.acknowledgement) {
                 $0.add(offset)
                 $0.add(isComplete ? 1 : 0 as UInt8)
+                if hasRoom { $0.add(1 as UInt8) }
             }
         case .digest(let slot, let digest):
             add(.digest) {
@@ -191,11 +193,18 @@ extension [UInt8] {
         add(place.offset)
         add(place.lineage == nil ? 0 : 1 as UInt8)
         if let lineage = place.lineage { add(lineage) }
-        guard let writer = place.writer else { return }
-        add(1 as UInt8)
-        add(writer.boot.rawValue)
-        add(writer.place.rawValue)
-        add(writer.flushesFirst ? 1 : 0 as UInt8)
+        let hasMore = place.isDamaged || place.cutBefore != 0 || place.setAsideNumber != nil
+        guard place.writer != nil || hasMore else { return }
+        add(place.writer == nil ? 0 : 1 as UInt8)
+        if let writer = place.writer {
+            add(writer.boot.rawValue)
+            add(writer.place.rawValue)
+            add(writer.flushesFirst ? 1 : 0 as UInt8)
+        }
+        guard hasMore else { return }
+        add(place.isDamaged ? 1 : 0 as UInt8)
+        add(place.cutBefore)
+        add(place.setAsideNumber ?? 0)
     }
 }
 
@@ -213,7 +222,8 @@ extension LinkMessage {
         case .request: return .request(try reader.request())
         case .acknowledgement:
             return .acknowledgement(
-                try reader.next(), isComplete: try reader.next(UInt8.self) != 0)
+                try reader.next(), isComplete: try reader.next(UInt8.self) != 0,
+                hasRoom: reader.rest.first == 1)
         case .digest:
             let (slot, count) = (try reader.slot(), try reader.next(UInt64.self))
             return .digest(
@@ -287,9 +297,15 @@ package struct BodyReader {
         let offset = try next(UInt64.self)
         let lineage = try next(UInt8.self) != 0 ? try lineage() : nil
         let hasWriter = rest.isEmpty ? false : try next(UInt8.self) != 0
-        return JournalPlace(
+        var place = JournalPlace(
             cluster: hasCluster ? cluster : nil, lineage: lineage, offset: offset,
             writer: hasWriter ? try writer() : nil)
+        guard !rest.isEmpty else { return place }
+        place.isDamaged = try next(UInt8.self) != 0
+        place.cutBefore = try next()
+        let number = try next(UInt64.self)
+        place.setAsideNumber = number == 0 ? nil : number
+        return place
     }
 
     private mutating func writer() throws(LinkEnd) -> JournalWriter {
@@ -300,7 +316,7 @@ package struct BodyReader {
 }
 
 extension JournalPlace {
-    init(_ bytes: UnsafeRawBufferPointer) throws(LinkEnd) {
+    package init(_ bytes: UnsafeRawBufferPointer) throws(LinkEnd) {
         var reader = BodyReader(bytes)
         self = try reader.place()
     }

@@ -41,6 +41,8 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var acknowledged: UInt64 = 0
     /// Whether the replica has all keys, and not a part of a copy.
     package private(set) var isComplete = false
+    /// Whether the replica's disk would take the writes of clients.
+    package private(set) var hasRoom = false
     /// Whether the answer to the request is on its way.
     private var hasAnswered = false
     package private(set) var heard: Instant
@@ -92,12 +94,12 @@ package struct PrimaryLink: Identifiable, Sendable {
         case .request(let request) where phase == .greeting:
             replica = request
             try begin(request, for: store)
-        case .acknowledgement(let offset, let isComplete) where phase != .greeting:
+        case .acknowledgement(let offset, let isComplete, let hasRoom) where phase != .greeting:
             guard offset <= sent else {
                 throw .malformed("\(offset) acknowledged of \(sent) bytes")
             }
             acknowledged = offset
-            self.isComplete = isComplete
+            (self.isComplete, self.hasRoom) = (isComplete, hasRoom)
         case .digest(let slot, let digest): digests.append((slot, digest))
         default: throw .malformed("a message that a replica does not send")
         }
@@ -124,6 +126,12 @@ package struct PrimaryLink: Identifiable, Sendable {
             {
                 throw .primaryLostKeys
             }
+            // The same if damage has cut this primary's log, and the replica has more of it.
+            if place.history.shard == request.shard, place.history.since < store.cutBefore,
+                place.offset > common ?? 0
+            {
+                throw .primaryLostKeys
+            }
             if let common, place.offset <= common || Mutant.forkIgnored.isPlanted,
                 (start...end).contains(place.offset)
             {
@@ -137,8 +145,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         (sent, isFull) = (end, true)
         phase = .copying(slot: 0)
         let first = Mutant.copyOffByOne.isPlanted ? end + 1 : end
-        // A replica without keys has none to lose, whether the copy fits or not.
-        let byteCount = request.place == nil ? 0 : UInt64(store.keyspace.bytesUsed())
+        let byteCount = UInt64(store.keyspace.copyByteCount)
         insert(.synchronise(lineage, from: first, byteCount: byteCount), at: end)
     }
 

@@ -91,7 +91,7 @@ package struct ReplicaLink: Identifiable, Sendable {
             phase = .following
             progress.begin(at: store.offset, isComplete: true)
         case (.synchronise(let lineage, let offset, let byteCount), .asking):
-            try store.checkRoom(forCopyOf: byteCount)
+            try store.prepareCopy(from: lineage, byteCount: byteCount)
             noteGivenUp(store, lineage)
             progress.begin(at: offset, isComplete: false)
             store.beginCopy(at: offset)
@@ -170,7 +170,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     ) {
         guard phase != .asking, acknowledged.duration(to: now) >= interval else { return }
         progress.keep(through: store.kept)
-        acknowledge(at: now)
+        acknowledge(hasRoom: store.hasRoom, at: now)
     }
 
     /// Answers the primary if it waits, and the disk has more than it was told.
@@ -178,11 +178,12 @@ package struct ReplicaLink: Identifiable, Sendable {
         _ store: ReplicatedStore<Partitions, Log>, at now: Instant
     ) {
         guard wantsAnswer, progress.keep(through: store.kept) else { return }
-        acknowledge(at: now)
+        acknowledge(hasRoom: store.hasRoom, at: now)
     }
 
-    private mutating func acknowledge(at now: Instant) {
-        output.add(.acknowledgement(progress.offset, isComplete: progress.isComplete))
+    private mutating func acknowledge(hasRoom: Bool, at now: Instant) {
+        output.add(
+            .acknowledgement(progress.offset, isComplete: progress.isComplete, hasRoom: hasRoom))
         acknowledged = now
         if progress.isAllKept { wantsAnswer = false }
     }

@@ -14,30 +14,51 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package let keyspace: EmbeddedKeyspace<Partitions>
     package let log: Log
     /// Nil when the keys are of no history: there are none, or a part of a copy.
-    package private(set) var lineage: Lineage?
+    package internal(set) var lineage: Lineage?
     /// Whether the keys are from this node's disk, and have not caught up with a primary since.
     /// Other members may have more.
-    package private(set) var isRecovered = false
+    package internal(set) var isRecovered = false
     /// The newest process of this node that has lost nothing it acknowledged. ``Boot/none``: each
     /// may have lost something.
-    package private(set) var keptBoot = Boot.none
+    package internal(set) var keptBoot = Boot.none
     /// The process that has the store. Its ``Replicator`` sets this.
     package var boot = Boot.none
     /// Nil when the keys are in memory only.
     package var disk: (any StoreDisk)?
-    /// The writer of the last record of a former process.
-    private var formerWriter: JournalWriter?
+    /// Whether damage has cut the log, and neither a primary nor an operator has vouched for the
+    /// keys since. Such a store does not lead unless an operator wants it to.
+    package internal(set) var isDamaged = false
+    /// Whether the process has found no keys of any history on its disk, and no operator has
+    /// accepted that. For a primary that comes back, its files are missing then.
+    package internal(set) var hasFoundNothing = false
+    /// Damage may have cut histories that began before this revision; 0 without damage. A replica
+    /// that has more of one keeps its keys.
+    package internal(set) var cutBefore: Revision = 0
+    /// This process, as the next one will judge it; nil: nobody does.
+    var writer: JournalWriter?
+    /// What the records that were read so far say; nil outside of a recovery.
+    var recovery: Recovery? = Recovery()
+    /// What the files hold, while the memory is emptied for a copy; nil otherwise.
+    var fallback: Fallback?
+    /// Whether the memory has a part of another store's keys.
+    var isCopying = false
+    /// Copies of another store that have begun.
+    package private(set) var copyCount = 0
+    /// Whether an effect of the primary could not be executed, so that only a copy helps.
+    var needsCopy = false
+    /// Whether the present primary is known to have all that this store has.
+    var isConfirmed = false
     /// Whether the keys may have changed without an effect in the log.
-    private var hasUntoldChanges = true
+    var hasUntoldChanges = true
     /// The role of the last call of ``lead(_:isFollowed:)``; nil while the store follows.
     private var isFollowed: Bool?
     /// Whether slots go to another shard, which needs the effects on them.
     private var feedsMoves = false
     private var reader = EffectReader()
     /// Whose generations the slots have, by the records of a former process.
-    package private(set) var cluster: ClusterID?
+    package internal(set) var cluster: ClusterID?
     /// Where the next copy for the disk begins; nil when none is being made.
-    private var nextCopy: (slot: Int, cursor: SlotCursor)?
+    var nextCopy: (slot: Int, cursor: SlotCursor)?
 
     package init(keyspace: EmbeddedKeyspace<Partitions>, log: Log) {
         self.keyspace = keyspace
@@ -64,14 +85,20 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// - Parameter isFollowed: Whether there are replicas. Without them the effects are told to the
     ///   disk only, if to anybody: a later replica needs a copy first.
     package func lead(_ history: History, isFollowed: Bool) {
+        if isDamaged, !isFollowed, let disk { return disk.fail(Self.loneDamageMessage) }
+        let isEmptied = replacePartialCopy(in: history.shard)
         // The log lacks some changes. No replica can continue from here if one offset is skipped.
         if hasUntoldChanges || lineage == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
         // Writes that are told from now on belong to the new history, so the fork comes first.
         if lineage == nil { lineage = Lineage(history) }
         lineage?.fork(to: history, at: offset)
+        // Offset 0 is no place in a stream; see ``placeToContinue(in:)``.
+        if offset == 0 { log.withBacklog { $0.restart(at: 1) } }
+        let cut = min(cutBefore, history.since)
         haveEverything()
-        self.isFollowed = isFollowed
-        note(.place)
+        (cutBefore, self.isFollowed) = (cut, isFollowed)
+        log.withBacklog { $0.journal?.hasPeers = isFollowed }
+        if isEmptied { noteEndOfCopy() } else { note(.place) }
         hasUntoldChanges = !tell()
         keyspace.take(.primary)
         tellCluster()
@@ -98,6 +125,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// primary has judged it.
     package func follow(primaryOf shard: ShardID) {
         isFollowed = nil
+        defer { isConfirmed = false }
+        log.withBacklog { $0.journal?.hasPeers = true }
         let isOfShard = lineage?.current.shard == shard && !hasUntoldChanges
         guard isOfShard else { return forget() }
         keyspace.take(.replica)
@@ -105,18 +134,19 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { $0.isKept = true }
     }
 
-    private func forget() {
+    /// Empties the memory. The files stay as they are.
+    func forget() {
+        // Writes are refused before the sink is removed, so that it gets all their effects.
+        keyspace.take(.loading)
+        keyspace.setSink(nil)
+        if fallback == nil { fallback = Fallback(self) }
         nextCopy = nil
         isRecovered = false
         keptBoot = .none
         lineage = nil
         hasUntoldChanges = false
-        // Writes are refused before the sink is removed, so that it gets all their effects.
-        keyspace.take(.loading)
-        keyspace.setSink(nil)
         keyspace.beginLoading()
         log.withBacklog { $0.isKept = true }
-        note(.restart)
     }
 
     /// Tells the disk whose generations the slots have. A replica's store does not tell it itself.
@@ -125,40 +155,45 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { $0.enter(cluster) }
     }
 
-    private func note(_ kind: StoreJournal.Kind) {
-        let (lineage, cluster, boot) = (lineage, keyspace.entered, keptBoot)
-        log.withBacklog {
-            $0.journal?.writer?.boot = boot
-            $0.note(kind, lineage, in: cluster)
-        }
+    /// Tells the disk where the store stands.
+    func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
+        var place = journalPlace
+        place.setAsideNumber = number
+        let cluster = keyspace.entered
+        log.withBacklog { [place] in $0.note(kind, place, in: cluster) }
+    }
+
+    var journalPlace: JournalPlace {
+        var place = JournalPlace(cluster: cluster, lineage: lineage, offset: offset, writer: writer)
+        place.writer?.boot = keptBoot
+        (place.isDamaged, place.cutBefore) = (isDamaged, cutBefore)
+        return place
     }
 
     /// All that this process has acknowledged so far is in the store.
-    private func haveEverything() { (isRecovered, keptBoot) = (false, boot) }
+    private func haveEverything() {
+        (isRecovered, keptBoot, isConfirmed) = (false, boot, true)
+        (isDamaged, cutBefore, needsCopy) = (false, 0, false)
+    }
 
     // MARK: What the primary says
 
     /// The primary has what this store has, and goes on from there.
     func proceed(_ lineage: Lineage) {
-        self.lineage = lineage
+        (self.lineage, isDamaged) = (lineage, false)
         note(.place)
     }
 
     /// The store has had everything that the primary had.
     func noteCaughtUp() {
+        isConfirmed = true
         guard keptBoot != boot else { return }
         haveEverything()
         note(.place)
     }
 
-    /// The keys that are there would be lost for a copy that does not come to its end.
-    ///
-    /// - Parameter byteCount: About the size of the copy; 0 if it is not known.
-    func checkRoom(forCopyOf byteCount: UInt64) throws(LinkEnd) {
-        guard let disk, lineage != nil else { return }
-        if disk.isFull { throw .diskFull(waiting: waitingByteCount) }
-        guard disk.hasRoom(for: Int(clamping: byteCount)) else { throw .noRoom(for: byteCount) }
-    }
+    /// Whether the disk would take the writes of clients.
+    var hasRoom: Bool { disk?.admission.refusesWrites != true }
 
     /// Memory of what the disk has not taken.
     var waitingByteCount: Int { log.withBacklog { $0.journal?.waitingByteCount ?? 0 } }
@@ -166,6 +201,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Empties the store. Clients read nothing until ``endCopy(_:)``.
     func beginCopy(at offset: UInt64) {
         forget()
+        isCopying = true
+        copyCount += 1
         log.withBacklog { $0.restart(at: offset) }
         note(.restart)
     }
@@ -174,7 +211,13 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         self.lineage = lineage
         haveEverything()
         keyspace.take(.replica)
-        note(.whole)
+        noteEndOfCopy()
+    }
+
+    /// The former files are given up with this record.
+    private func noteEndOfCopy() {
+        note(.whole, settingAside: fallback?.setAsideNumber)
+        (fallback, isCopying) = (nil, false)
     }
 
     /// Executes the whole units of a part of the stream.
@@ -208,6 +251,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         arriving units: UnsafeRawBufferPointer, in slots: SlotSet
     ) throws(LinkEnd) -> Int {
         try checkRoom()
+        if disk?.admission.requestByteLimit == 0 {
+            throw .refused("the target's disk has no room for more keys")
+        }
         do throws(EffectError) {
             return try reader.apply(units, arrivingIn: slots, to: keyspace)
         } catch {
@@ -215,8 +261,11 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         }
     }
 
-    /// Whether so much waits for the disk that nothing more should be read from a link.
-    package var isCongested: Bool { waitingByteCount >= Self.waitingByteLimit }
+    /// Whether nothing more should be read from a link: much waits for the disk, or a rewrite needs
+    /// the room that is left.
+    package var isCongested: Bool {
+        waitingByteCount >= Self.waitingByteLimit || disk?.admission.delaysWrites == true
+    }
 
     /// A replica cannot refuse writes, so it stops to follow when too much waits for its disk. A
     /// value can be larger than all that may wait, and what follows it may be there already.
@@ -227,71 +276,30 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         }
     }
 
-    private func execute(_ units: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
+    func execute(_ units: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
         do throws(EffectError) {
             return try reader.apply(units, to: keyspace)
         } catch {
             // Some units may be executed, and nobody knows which.
             forget()
+            needsCopy = true
             throw .storesDiffer("\(error)")
         }
     }
 
     // MARK: The disk
 
-    /// Executes a record of the journal that a former process has left. The store was empty before
-    /// the first one.
-    ///
-    /// - Parameter others: Executes whole units instead of this thread, and returns their number of
-    ///   bytes. It may do so later, but keeps the order of effects on one partition.
-    package func recover(
-        _ kind: StoreJournal.Kind, _ body: UnsafeRawBufferPointer,
-        by others: ((UnsafeRawBufferPointer) throws(LinkEnd) -> Int)? = nil
-    ) throws(LinkEnd) {
-        switch kind {
-        case .effects, .copy:
-            let count = if let others { try others(body) } else { try execute(body) }
-            guard count == body.count else { throw .malformed("a unit that is cut") }
-            if kind == .effects { _ = log.withBacklog { $0.append(body) } }
-        case .place, .restart, .base, .whole:
-            let place = try JournalPlace(body)
-            lineage = place.lineage
-            cluster = place.cluster
-            formerWriter = place.writer
-            if place.offset != offset { log.withBacklog { $0.restart(at: place.offset) } }
-        }
-    }
-
-    /// From now on everything goes to the disk. Clients and timers change nothing before the log
-    /// says what this node is, unless the store is new.
-    ///
-    /// - Parameter writer: This process, as the next one will judge it. Nil: nobody does.
-    package func endRecovery(as writer: JournalWriter? = nil) {
-        if lineage != nil, let writer, let formerWriter {
-            keptBoot = formerWriter.boot(keptAt: writer.place)
-        }
-        var place = JournalPlace(cluster: cluster, lineage: lineage, offset: offset)
-        place.writer = writer
-        place.writer?.boot = keptBoot
-        log.withBacklog { [place] in $0.journal = StoreJournal(at: place) }
-        hasUntoldChanges = false
-        isRecovered = lineage != nil
-        if lineage != nil || cluster != nil { keyspace.takeRecovered(in: cluster) }
-        keyspace.setSink(log)
-        guard lineage == nil, cluster == nil else { return }
-        // A new store takes writes at once. It may know its slots already.
-        keyspace.take(.primary)
-        tellCluster()
-    }
-
     /// The process ends in order: no effect follows, and it waits until the disk has all of them.
     /// So the next process has everything, whatever happens to the machine meanwhile.
     package func noteStop() {
         // Without a lineage there is a part of a copy, or nothing.
         guard lineage != nil else { return }
-        log.withBacklog { $0.journal?.writer?.flushesFirst = true }
+        writer?.flushesFirst = true
         note(.place)
     }
+
+    /// Whether a base has begun, in this process or a former one, and is not whole.
+    package var isRewriting: Bool { nextCopy != nil }
 
     /// Begins to copy all keys into the journal, between the effects of clients. What is older is
     /// not needed when the copy is whole.
@@ -328,5 +336,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { $0.checkInvariants() }
         precondition(lineage != nil || !isRecovered, "keys of no history count as recovered")
         precondition(lineage != nil || nextCopy == nil, "a part of a copy becomes a base")
+        precondition(fallback == nil || lineage == nil, "an emptied store has a history")
+        precondition(!isCopying || fallback != nil, "a copy has begun in a store with keys")
+        precondition(!isDamaged || cutBefore == .max, "a damaged log is cut at \(cutBefore)")
+        precondition(!isDamaged || keptBoot == .none, "a damaged log has lost nothing")
     }
 }

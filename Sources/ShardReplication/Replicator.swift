@@ -130,13 +130,17 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func connect(at now: Instant) {
-        guard let duty, case .replica(let target) = duty.role, primary == nil, pause == nil,
-            now >= nextAttempt
+        guard let duty, case .replica(let target) = duty.role, primary == nil, pause == nil
         else { return }
+        store.abandonCopy(in: duty.shard)
+        guard now >= nextAttempt else { return }
         // Otherwise the request would wait for the disk, and the primary for the request.
-        if store.disk?.isFull == true { return noteFullDisk(linkingTo: target, at: now) }
+        if store.disk?.admission.isStalled == true {
+            return noteFullDisk(linkingTo: target, at: now)
+        }
         let request = ReplicaRequest(
-            node: node, boot: boot, shard: duty.shard, since: duty.since, place: store.place)
+            node: node, boot: boot, shard: duty.shard, since: duty.since,
+            place: store.placeToContinue(in: duty.shard))
         lastLink += 1
         primary = ReplicaLink(
             id: lastLink, to: target, asking: request, keptThrough: store.journaled, at: now)

@@ -8,10 +8,30 @@ package protocol StoreDisk {
     /// The first bytes of the journal that are as safe as the node's persistence promises: with the
     /// kernel, or flushed.
     var kept: UInt64 { get }
-    /// Whether the disk takes no more records.
-    var isFull: Bool { get }
+    /// The writes that the disk has room for.
+    var admission: DiskAdmission { get }
     /// Whether a copy of so many bytes fits beside all files that are there.
     func hasRoom(for byteCount: Int) -> Bool
+    /// Keeps writes that the shard's primary lacks in a file of their own.
+    ///
+    /// - Returns: Whether the file is durable.
+    func setAside(commands: [UInt8], as number: UInt64) -> Bool
+    /// Removes an unfinished copy from the files, and reads them into the store again. That begins
+    /// with ``ReplicatedStore/beginRecovery()``.
+    func reload()
+    /// Ends the process with this message for its operator.
+    func fail(_ message: String)
+}
+
+/// What a recovered journal lacks.
+package enum JournalLoss: Hashable, Sendable {
+    case nothing
+    /// Its end is torn, behind the last flush.
+    case unflushed
+    /// Damage has cut it before the last flush.
+    case flushed
+    /// Damage has cut its base, so it has the keys of the first slots only.
+    case slots
 }
 
 /// The process that writes a journal. The next one learns from it whether records may be missing.

@@ -6,13 +6,15 @@
 //   restart   a place. The store is empty, and the keys of another store follow. Once `whole` has
 //             come, all earlier records are void. Until then this one and all later ones are void.
 //   base      a place. Copies of all keys follow. Once `whole` has come, earlier records are not
-//             needed any more. Until then the copies are not needed.
+//             needed any more. Until then the copies are not needed, and the next process goes on
+//             with the slot of the last one.
 //   copy      units that make some keys what they are at this point of the stream
 //   whole     a place. The keys that `restart` or `base` has announced are complete.
 //
 // A place is: has a cluster (1 byte), cluster (20), offset (8), has a lineage (1), lineage as in
 // LinkMessage.swift; since 0.2.0 also has a writer (1), its boot (8), place (8), and whether it
-// flushes first (1). Numbers are little-endian. A place may grow at its end.
+// flushes first (1); then, only if one of them is not 0: is damaged (1), cut before (8), set-aside
+// number (8). Numbers are little-endian. A place may grow at its end.
 
 package import EmberCluster
 import Keyspace
@@ -43,12 +45,15 @@ package struct StoreJournal: Sendable {
         /// The stream's offset behind the last record.
         package fileprivate(set) var end: UInt64 = 0
 
+        /// Whether the shard has other members; nil while the store has no role.
+        package fileprivate(set) var hasPeers: Bool?
+
         package init() {}
 
         package var isEmpty: Bool { records.isEmpty }
-        /// Whether the store is emptied for a copy, and no earlier copy becomes whole before that.
-        package var beginsAnew: Bool {
-            records.first { $0.kind == .restart || $0.kind == .whole }?.kind == .restart
+        /// Whether a base or a copy of another store begins.
+        package var beginsBase: Bool {
+            records.contains { $0.kind == .base || $0.kind == .restart }
         }
         package var byteCount: Int { bytes.count }
 
@@ -59,16 +64,6 @@ package struct StoreJournal: Sendable {
                     body(record.kind, UnsafeRawBufferPointer(rebasing: all[record.start..<end]))
                 }
             }
-        }
-
-        /// Removes what comes before the store is emptied for a copy.
-        package mutating func dropVoidRecords() {
-            guard let first = records.firstIndex(where: { $0.kind == .restart }), first > 0 else {
-                return
-            }
-            let start = records[first].start
-            bytes.removeFirst(start)
-            records = records[first...].map { Record(kind: $0.kind, start: $0.start - start) }
         }
 
         /// Keeps the memory for the next records.
@@ -95,21 +90,25 @@ package struct StoreJournal: Sendable {
     }
 
     private var batch = Batch()
-    private var lineage: Lineage?
-    private var cluster: (id: ClusterID, number: UInt64)?
-    /// Whether a `restart` has no `whole` yet.
-    private var isRestarting = false
-    /// Part of each place from now on; nil while nobody promises anything.
-    package var writer: JournalWriter?
+    /// The last one, but for its offset.
+    private var place: JournalPlace
+    /// ``EnteredCluster/number`` of its cluster.
+    private var clusterNumber: UInt64 = 0
+    /// ``Batch/hasPeers``.
+    var hasPeers: Bool?
     /// Bytes that have come since the start. It tells whether anything is new.
-    package private(set) var byteCount: UInt64 = 0
+    package private(set) var byteCount: UInt64
 
-    /// - Parameter place: Where the store stands, by the records of a former process.
-    package init(at place: JournalPlace = JournalPlace()) {
-        lineage = place.lineage
-        cluster = place.cluster.map { ($0, 0) }
-        writer = place.writer
+    /// - Parameters:
+    ///   - place: Where the store stands, by the records on the disk.
+    ///   - byteCount: Of the journal that this one replaces.
+    package init(at place: JournalPlace = JournalPlace(), byteCount: UInt64 = 0) {
+        self.place = place
+        self.byteCount = byteCount
     }
+
+    /// Whether the last place says that damage has cut the log.
+    package var isDamaged: Bool { place.isDamaged }
 
     /// Memory of the records that nobody has taken.
     package var waitingByteCount: Int { batch.byteCount }
@@ -118,7 +117,7 @@ package struct StoreJournal: Sendable {
     package mutating func take(_ other: inout Batch, end: UInt64) {
         precondition(other.isEmpty, "a batch of \(other.byteCount) bytes would be lost")
         swap(&batch, &other)
-        other.end = end
+        (other.end, other.hasPeers) = (end, hasPeers)
     }
 
     // MARK: Records
@@ -134,32 +133,29 @@ package struct StoreJournal: Sendable {
         byteCount &+= UInt64(units.count)
     }
 
-    /// The store has another place.
-    mutating func note(
-        _ kind: Kind, _ lineage: Lineage?, in cluster: EnteredCluster?, offset: UInt64
-    ) {
-        self.lineage = lineage
-        if let cluster, cluster.number > (self.cluster?.number ?? 0) {
-            self.cluster = (cluster.id, cluster.number)
+    /// The store has another place. Its cluster is the last one that the store has entered.
+    mutating func note(_ kind: Kind, _ place: JournalPlace, in entered: EnteredCluster?) {
+        let cluster = self.place.cluster
+        self.place = place
+        self.place.cluster = cluster
+        if let entered, entered.number > clusterNumber {
+            (self.place.cluster, clusterNumber) = (entered.id, entered.number)
         }
-        // The store of a new primary counts as whole, even if its last copy did not end.
-        let kind = kind == .place && isRestarting ? .whole : kind
-        isRestarting = kind == .restart || isRestarting && kind != .whole
-        add(kind, offset: offset)
+        add(kind, offset: place.offset)
+        self.place.setAsideNumber = nil
     }
 
     /// The generations of all slots are of this cluster from now on.
     mutating func enter(_ entered: EnteredCluster, offset: UInt64) {
-        guard entered.number > cluster?.number ?? 0 else { return }
-        let isOther = cluster?.id != entered.id
-        cluster = (entered.id, entered.number)
+        guard entered.number > clusterNumber else { return }
+        let isOther = place.cluster != entered.id
+        (place.cluster, clusterNumber) = (entered.id, entered.number)
         if isOther { add(.place, offset: offset) }
     }
 
     private mutating func add(_ kind: Kind, offset: UInt64) {
-        batch.add(
-            kind,
-            JournalPlace(cluster: cluster?.id, lineage: lineage, offset: offset, writer: writer))
+        place.offset = offset
+        batch.add(kind, place)
         byteCount &+= 1
     }
 }
@@ -172,6 +168,12 @@ package struct JournalPlace: Hashable, Sendable {
     package var offset: UInt64
     /// The writer of the record; nil for one of an older version.
     package var writer: JournalWriter?
+    /// ``ReplicatedStore/isDamaged``.
+    package var isDamaged = false
+    /// ``ReplicatedStore/cutBefore``.
+    package var cutBefore: Revision = 0
+    /// Of a `whole`: the files before the copy are set aside under this number. Never 0.
+    package var setAsideNumber: UInt64?
 
     package init(
         cluster: ClusterID? = nil, lineage: Lineage? = nil, offset: UInt64 = 0,

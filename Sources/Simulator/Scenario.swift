@@ -268,6 +268,24 @@ package struct Scenario: Sendable {
             plan.addPowerCuts(&random)
             return plan
         },
+        Scenario(name: "full-key-disks", summary: "the disks of the keys fill up and hang") {
+            random in
+            var plan = Plan.keepingKeys(&random)
+            plan.addFullKeyDisks(&random)
+            return plan
+        },
+        Scenario(name: "damaged-keys", summary: "flushed keys are damaged, and members are away") {
+            random in
+            var plan = Plan.keepingKeys(&random)
+            plan.addKeyDamage(&random)
+            return plan
+        },
+        Scenario(name: "broken-copies", summary: "a second failure while a replica is copied") {
+            random in
+            var plan = Plan.keepingKeys(&random)
+            plan.addInterruptedCopies(&random)
+            return plan
+        },
         Scenario(name: "slot-moves", summary: "slots move with their keys while others fail") {
             .moving(&$0) { $0.addSlotMoves(count: $1, &$2) }
         },

@@ -45,6 +45,12 @@ package struct StreamReport: Hashable, Sendable {
     /// Nil for a primary, and for a replica that has never caught up.
     package var freshness: Freshness?
 
+    /// Whether damage has cut the member's files. The position is that of what is left.
+    package var isDamaged: Bool { isRecovered && !isComplete && position != nil }
+
+    /// Whether the member keeps its keys on a disk, and has come back without them.
+    package var lacksFiles: Bool { isRecovered && !isComplete && position == nil }
+
     /// A member without any data.
     package static let empty = StreamReport(position: nil, isComplete: false)
 

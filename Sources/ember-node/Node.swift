@@ -64,8 +64,9 @@ struct Node: Service {
         await handOver(service, resp)
         await resp.stop(draining: .seconds(2))
         await api.stop(draining: .seconds(2))
-        await replication.stop()
+        let lost = await replication.stop()
         await runtime.stop()
+        guard lost == 0 else { throw UnwrittenKeys(byteCount: lost) }
         log.info("stopped")
     }
 
@@ -110,7 +111,8 @@ struct Node: Service {
         for replication: ReplicationService<LockedPartitions>, of runtime: NodeRuntime
     ) throws -> (any KeyPersistence)? {
         if let flushing = settings.persistence {
-            return try replication.keep(in: runtime.directory, flushing)
+            return try replication.keep(
+                in: runtime.directory, flushing, acceptsLoss: settings.repairsKeys)
         }
         if let name = try runtime.putKeysAside() {
             log.warning(
@@ -226,6 +228,16 @@ struct Node: Service {
         resp.totalHeldInputLimit = settings.clientBuffers << 20
         resp.version = Self.version
         return resp
+    }
+}
+
+/// The node has stopped with writes that its disk did not take.
+private struct UnwrittenKeys: Error, CustomStringConvertible {
+    let byteCount: UInt64
+
+    var description: String {
+        "stopped, but the full disk did not take the last \(byteCount) bytes of writes; this node "
+            + "has acknowledged none of them. Free some space before the next start"
     }
 }
 

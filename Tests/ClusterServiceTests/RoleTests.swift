@@ -39,7 +39,7 @@ import Testing
         #expect(service(empty).primaryRole.reason == "no slot belongs to this node")
 
         let full = service(.three)
-        full.board.effects.refuseWrites(true)
+        full.board.effects.admit(.stalled)
         #expect(full.primaryRole.reason.contains("disk of the primary is full"))
 
         var alone = ViewDraft.replicated

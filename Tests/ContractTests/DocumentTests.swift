@@ -34,6 +34,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "MigrationSlotList": MigrationSlotListDocument.self,
     "RebalanceRequest": RebalanceRequestDocument.self,
     "Import": ImportDocument.self, "ImportRequest": ImportRequestDocument.self,
+    "SetAsideList": SetAsideListDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,
     "FailoverList": FailoverListDocument.self, "FailoverRequest": FailoverRequestDocument.self,
 ]

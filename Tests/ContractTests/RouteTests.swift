@@ -65,6 +65,7 @@ struct RouteTests {
             Set(unplanned.map(\.id)) == [
                 "transferLeadership", "cancelOperation", "withdrawJoin", "acknowledgeFailover",
                 "verifyShard", "updateMigration", "controlMigration", "cutOverImport",
+                "removeSetAside",
             ])
     }
 

@@ -7,16 +7,22 @@ import ShardReplication
 @testable import Simulator
 
 /// A store whose journal goes to a simulated disk, as one process has them.
-final class KeptStore {
+final class KeptStore: KeyLogHost {
+    /// The disk has failed, or does not take the journal.
+    struct Failure: Error {
+        let message: String
+    }
+
     static let shard = ShardID(high: 1, middle: 2, low: 3)
     /// Slots of all keys that ``write(using:)`` uses.
     static let slots = (0..<3).map { keySlot("t\($0)") }
 
     let volume: SimVolume
     let store: ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
-    private(set) var log: KeyLog<SimDisk>
     let repair: String?
-    private var batch = StoreJournal.Batch()
+    private(set) var writer: KeyLogWriter<SimDisk>
+    private(set) var failure: String?
+    private let signature: JournalWriter
     private let now: Int64 = 1_700_000_000_000
 
     /// Small segments and bases, so that a short run has many.
@@ -34,20 +40,32 @@ final class KeptStore {
     ///   - flushesFirst: Whether effects are acknowledged only when they are flushed.
     init(
         _ volume: SimVolume, at place: BootPlace = BootPlace(rawValue: 1),
-        flushesFirst: Bool = false
+        flushesFirst: Bool = false, acceptsLoss: Bool = false
     ) throws(KeyLogError) {
         self.volume = volume
         let partitions = UnguardedPartitions(
             partitionCount: 2, seed: HashSeed(low: 1, high: UInt64(volume.operationCount)))
         let store = ReplicatedStore(
             keyspace: EmbeddedKeyspace(partitions), log: UnguardedBacklog(byteLimit: 1_000))
-        let recovered = try KeyLog.recover(on: volume.root, settings: Self.settings) {
+        signature = JournalWriter(place: place, flushesFirst: flushesFirst)
+        let recovered = try Self.recover(store, from: volume.root, as: signature, acceptsLoss)
+        self.store = store
+        writer = KeyLogWriter(
+            recovered.log, at: store.offset, on: volume.root, flushesFirst: flushesFirst,
+            Self.settings)
+        repair = recovered.repair
+        store.disk = self
+    }
+
+    private static func recover(
+        _ store: ReplicatedStore<UnguardedPartitions, UnguardedBacklog>, from disk: SimDisk,
+        as signature: JournalWriter, _ acceptsLoss: Bool
+    ) throws(KeyLogError) -> RecoveredKeyLog<SimDisk> {
+        let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
             kind, body throws(LinkEnd) in try store.recover(kind, body)
         }
-        store.endRecovery(as: JournalWriter(place: place, flushesFirst: flushesFirst))
-        self.store = store
-        log = recovered.log
-        repair = recovered.repair
+        store.endRecovery(as: signature, lacking: recovered.loss, acceptsLoss: acceptsLoss)
+        return recovered
     }
 
     func lead(since: Revision, isFollowed: Bool = false) {
@@ -58,24 +76,62 @@ final class KeptStore {
 
     // MARK: The disk
 
-    /// Hands everything to the kernel.
-    func commit() throws(KeyLogError) {
-        if batch.isEmpty {
-            store.log.withBacklog { [end = store.offset] in $0.journal?.take(&batch, end: end) }
-        }
-        if log.needsCut(before: batch) {
-            let cut = log.beginCut(before: &batch)
-            try KeyLog.carryOut(cut, on: volume.root)
-            log.endCut(cut)
-        }
-        try log.write(batch)
-        batch.removeAll()
+    var disk: SimDisk { volume.root }
+    var journal: UnguardedBacklog { store.log }
+    var keyByteCount: Int { store.keyspace.copyByteCount }
+    var log: KeyLog<SimDisk> { writer.log }
+    var kept: UInt64 { writer.state.written }
+    var admission: DiskAdmission { writer.state.admission }
+
+    func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<SimDisk>) -> Result) -> Result {
+        body(&writer)
     }
 
-    func flush() throws(KeyLogError) {
-        guard let flush = log.beginFlush() else { return }
-        try KeyLog.carryOut(flush, on: volume.root)
-        try KeyLog.remove(log.endFlush(flush), from: volume.root)
+    func publish(_ state: KeyDiskState, after old: KeyDiskState) {}
+    func scheduleFlush() {}
+    func didSetAside(_ id: SetAsideID) {}
+    func fail(_ message: String) { failure = message }
+
+    func reload() {
+        reload { () throws(KeyLogError) in
+            store.beginRecovery()
+            return try Self.recover(store, from: disk, as: signature, false).log
+        }
+    }
+
+    /// Hands everything to the kernel.
+    func commit() throws(Failure) {
+        guard failure == nil, writeJournal() else { throw Failure(message: failure ?? "stalled") }
+        writer.checkInvariants()
+    }
+
+    /// What happens once a second.
+    func flush() throws(Failure) {
+        tick()
+        if failure == nil, let flush = beginFlush() { complete(flush) }
+        if let failure { throw Failure(message: failure) }
+        writer.checkInvariants()
+    }
+
+    /// Goes on with a rewrite for as long as the writer wants one, as the data thread does.
+    func rewrite() throws(Failure) {
+        while writer.state.mayRewrite, store.isRewriting || store.beginBase() {
+            for _ in 0..<2_000 where store.copyNext(byteLimit: 10_000) {}
+            try commit()
+        }
+        try flush()
+    }
+
+    var segments: [String] { ((try? disk.list()) ?? []).filter { $0.hasPrefix("keys-") } }
+    var setAside: [SetAsideFiles] { (try? SetAsideFiles.list(on: disk)) ?? [] }
+
+    /// Sets `count` keys of 50 bytes in one slot, and flushes after each ten.
+    func fill(_ count: Int, tag: String = "t0") throws(Failure) {
+        for number in 0..<count {
+            send("SET", "{\(tag)}\(number)", String(repeating: "x", count: 50))
+            try commit()
+            if number % 10 == 9 { try flush() }
+        }
     }
 
     // MARK: Clients

@@ -8,19 +8,11 @@ import Testing
 @testable import Simulator
 
 @Suite struct KeyLogTests {
-    private func fill(_ kept: KeptStore, _ count: Int) throws {
-        for number in 0..<count {
-            kept.send("SET", "{t0}\(number)", String(repeating: "x", count: 50))
-            try kept.commit()
-            if number % 10 == 9 { try kept.flush() }
-        }
-    }
-
     @Test func `the place in the shard's stream is kept with the keys`() throws {
         let volume = SimVolume()
         let first = try KeptStore(volume)
         first.lead(since: 5)
-        try fill(first, 10)
+        try first.fill(10)
         let second = try KeptStore(volume)
         #expect(second.store.place == first.store.place)
         #expect(second.repair == nil)
@@ -34,7 +26,7 @@ import Testing
         let volume = SimVolume()
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
-        for _ in 0..<20 { try fill(kept, 20) }
+        for _ in 0..<20 { try kept.fill(20) }
         let before = kept.log.byteCount
         #expect(kept.log.needsBase(for: 1 << 20))
         #expect(kept.store.beginBase())
@@ -57,7 +49,7 @@ import Testing
             try kept.commit()
             if isFlushed { try kept.flush() }
         }
-        try volume.root.remove(volume.root.list()[0])
+        try volume.root.remove(kept.segments[0])
         if isFlushed {
             #expect(throws: KeyLogError.self) { try KeptStore(volume) }
         } else {
@@ -65,7 +57,7 @@ import Testing
             #expect(next.repair == "nothing was ever flushed")
             #expect(next.store.place == nil)
             next.lead(since: 2)
-            try fill(next, 10)
+            try next.fill(10)
             #expect(try KeptStore(volume).digest == next.digest)
         }
     }
@@ -73,7 +65,7 @@ import Testing
     @Test func `a log that is much larger than the keys is written anew at once`() throws {
         let kept = try KeptStore(SimVolume())
         kept.lead(since: 1)
-        try fill(kept, 100)
+        try kept.fill(100)
         #expect(kept.store.beginBase())
         while kept.store.copyNext(byteLimit: 1_000) {}
         try kept.commit()
@@ -106,7 +98,7 @@ import Testing
         let volume = SimVolume()
         let own = try KeptStore(volume)
         own.lead(since: 1)
-        try fill(own, 20)
+        try own.fill(20)
         let (digest, place) = (own.digest, own.store.place)
         let other = try KeptStore(SimVolume())
         other.lead(since: 2, isFollowed: true)
@@ -138,6 +130,8 @@ import Testing
     /// Takes a part of a copy, as over a link that breaks.
     private func beginCopy(into kept: KeptStore) throws {
         kept.store.follow(primaryOf: KeptStore.shard)
+        kept.store.abandonCopy(in: KeptStore.shard)
+        guard kept.failure == nil else { return }
         kept.store.beginCopy(at: 10)
         let other = try KeptStore(SimVolume())
         for number in 0..<50 { other.send("SET", "{t1}\(number)", "1") }
@@ -156,7 +150,7 @@ import Testing
             let volume = SimVolume()
             let kept = try KeptStore(volume)
             kept.lead(since: 1)
-            try fill(kept, 20)
+            try kept.fill(20)
             let (digest, place, size) = (kept.digest, kept.store.place, kept.log.byteCount)
             volume.operationsUntilCrash = operations == 0 ? nil : operations
             for _ in 0..<10 { try? beginCopy(into: kept) }
@@ -173,7 +167,7 @@ import Testing
         let volume = SimVolume()
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
-        try fill(kept, 20)
+        try kept.fill(20)
         let (digest, place) = (kept.digest, kept.store.place)
         try beginCopy(into: kept)
         // The end of the first copy and the begin of the second are written together.
@@ -197,7 +191,7 @@ import Testing
             let volume = SimVolume()
             let kept = try KeptStore(volume, at: here, flushesFirst: flushesFirst)
             kept.lead(since: 5)
-            try fill(kept, 5)
+            try kept.fill(5)
             if stops { kept.store.noteStop() }
             try kept.commit()
             return try KeptStore(volume, at: place).store.keptBoot
@@ -215,7 +209,7 @@ import Testing
         let elsewhere = BootPlace(rawValue: 2)
         let first = try KeptStore(volume)
         first.lead(since: 5)
-        try fill(first, 5)
+        try first.fill(5)
         #expect(try KeptStore(volume, at: elsewhere).store.keptBoot == .none)
         let second = try KeptStore(volume, at: elsewhere)
         second.store.boot = Boot(epoch: 6, nonce: 1)
@@ -232,8 +226,8 @@ import Testing
         let volume = SimVolume()
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
-        try fill(kept, 100)
-        let name = try volume.root.list().sorted()[1]
+        try kept.fill(100)
+        let name = kept.segments[1]
         let byte = try volume.root.read(name, from: 500, count: 1)
         try volume.root.write([byte[0] ^ 1], to: name, at: 500)
         do {
@@ -257,7 +251,7 @@ import Testing
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
         try kept.commit()
-        let name = try #require(try volume.root.list().max())
+        let name = try #require(kept.segments.last)
         let start = try #require(try volume.root.byteCount(of: name))
         kept.send("SET", "{t0}a", "1")
         try kept.commit()
@@ -267,6 +261,7 @@ import Testing
         let end = try #require(try volume.root.byteCount(of: name))
         try volume.root.write([UInt8](repeating: 0, count: 100), to: name, at: end)
         try volume.root.write([0xFF], to: name, at: start + 33)
+        try volume.root.remove("checkpoint")
         #expect(throws: KeyLogError.self) { _ = try KeptStore(volume) }
     }
 
@@ -274,22 +269,16 @@ import Testing
         let volume = SimVolume()
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
-        try fill(kept, 10)
+        try kept.fill(10)
         volume.byteCountLimit = volume.usedByteCount + 20
         kept.send("SET", "{t0}last", "1")
         for _ in 0..<3 {
-            do {
-                try kept.commit()
-                Issue.record("there was room")
-            } catch {
-                guard case .disk(let cause) = error else {
-                    Issue.record("\(error)")
-                    return
-                }
-                #expect(cause.isRetryable)
-            }
+            #expect(!kept.writeJournal())
+            try kept.flush()
+            #expect(kept.admission == .stalled)
         }
         volume.byteCountLimit = nil
+        try kept.flush()
         try kept.commit()
         #expect(try KeptStore(volume).digest == kept.digest)
     }

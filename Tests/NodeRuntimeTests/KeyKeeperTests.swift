@@ -121,15 +121,15 @@ import WireCodec
         let directory = try DataDirectory(folder("node"))
         let store = try await Store(in: directory)
         try await store.lead(as: Boot(epoch: 1, nonce: 1))
-        let value = String(repeating: "x", count: 1_000)
+        let value = String(repeating: "x", count: 10_000)
+        // Ten megabytes are written, and half of one is left.
         for round in 0..<1_000 {
             store.send("SET", "key\(round % 50)", "\(round)\(value)")
             store.keeper.commit()
         }
-        #expect(store.keeper.status.byteCount > 900_000)
         try await Self.wait("a base has replaced the old files") {
             let status = store.keeper.status
-            return status.byteCount < 300_000 && !status.isBaseUnderWay
+            return status.byteCount < 4_000_000 && !status.isBaseUnderWay
         }
         store.send("SET", "last", "1")
         await store.replication.stop()
@@ -137,7 +137,7 @@ import WireCodec
         let next = try await Store(in: directory)
         try await next.lead(as: Boot(epoch: 2, nonce: 2))
         #expect(next.keyspace.storedKeyCount() == 51)
-        #expect(next.send("GET", "key49").hasPrefix("$1003\r\n999x"))
+        #expect(next.send("GET", "key49").hasPrefix("$10003\r\n999x"))
         await next.replication.stop()
     }
 
@@ -186,49 +186,39 @@ import WireCodec
         await store.replication.stop()
     }
 
-    @Test func `files are not written anew without room, and that is not tried all the time`()
-        async throws
-    {
+    @Test func `files are not written anew without room`() async throws {
         let folder = try TemporaryDirectory()
         let disk = ScriptedDisk(try FileDisk("keys", in: folder))
+        // A little more than the Raft log keeps.
+        disk.leave(68 << 20 + 450_000)
         let store = try await Store(on: disk, .everysec)
         try await store.lead(as: Boot(epoch: 1, nonce: 1))
-        // More than is kept for the node's own state, and not twice as much.
-        disk.leave(100 << 20)
         let value = String(repeating: "x", count: 1_000)
-        for round in 0..<400 { store.send("SET", "key\(round % 50)", "\(round)\(value)") }
-        store.keeper.commit()
-        let keeper = try #require(store.replication.keeper.withLock { $0 })
-        #expect(!keeper.admitsBase(of: 0))
+        for round in 0..<400 { store.send("SET", "key\(round % 200)", "\(round)\(value)") }
+        #expect(store.keeper.commit())
+        let count = disk.lookCount.load(ordering: .relaxed)
+        try await Self.wait("it measures again") {
+            disk.lookCount.load(ordering: .relaxed) >= count + 2
+        }
+        #expect(store.progress.refusesWrites)
         #expect(!store.keeper.status.isBaseUnderWay)
         #expect(store.keeper.status.byteCount > 400_000)
         disk.leave(nil)
         try await Self.wait("a base has replaced the old files") {
-            store.keeper.status.byteCount < 300_000
+            store.keeper.status.byteCount < 300_000 && !store.progress.refusesWrites
         }
-        await store.replication.stop()
+        #expect(await store.replication.stop() == 0)
     }
 
-    @Test func `the part of a base that a full disk does not take is not copied`() async throws {
+    @Test func `a commit and a stop say that the disk has not taken a write`() async throws {
         let folder = try TemporaryDirectory()
         let disk = ScriptedDisk(try FileDisk("keys", in: folder))
         let store = try await Store(on: disk, .everysec)
         try await store.lead(as: Boot(epoch: 1, nonce: 1))
         disk.leave(10 << 20)
         store.send("SET", "a", "1")
-        store.keeper.commit()
-        let keeper = try #require(store.replication.keeper.withLock { $0 })
-        #expect(keeper.isFull)
-        let isAsked = Atomic<Bool>(false)
-        keeper.whenReady { isAsked.store(true, ordering: .relaxed) }
-        let count = disk.lookCount.load(ordering: .relaxed)
-        try await Self.wait("it looks again") {
-            disk.lookCount.load(ordering: .relaxed) >= count + 2
-        }
-        let isEarly = isAsked.load(ordering: .relaxed)
-        #expect(!isEarly)
-        disk.leave(nil)
-        try await Self.wait("the base goes on") { isAsked.load(ordering: .relaxed) }
-        await store.replication.stop()
+        #expect(!store.keeper.commit())
+        #expect(store.progress.diskAdmission == .stalled)
+        #expect(await store.replication.stop() > 0)
     }
 }

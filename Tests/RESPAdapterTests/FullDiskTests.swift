@@ -16,7 +16,7 @@ import Testing
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("SET", "k", "2", is: "+QUEUED\r\n")
             let effects = node.control.board.effects
-            effects.refuseWrites(true)
+            effects.admit(.stalled)
             try await client.expect("EXEC", is: Self.refusal)
             try await client.expect("SET", "k", "3", is: Self.refusal)
             try await client.expect("FLUSHALL", is: Self.refusal)
@@ -25,8 +25,82 @@ import Testing
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("GET", "k", is: "+QUEUED\r\n")
             try await client.expect("EXEC", is: "*1\r\n$1\r\n1\r\n")
-            effects.refuseWrites(false)
+            effects.admit(.unlimited)
             try await client.expect("SET", "k", "4", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `deletions pass when other writes have no room`() async throws {
+        try await withNode { node, client in
+            try await client.expect("MSET", "{k}1", "1", "{k}2", "2", is: "+OK\r\n")
+            node.control.board.effects.admit(
+                DiskAdmission(requestByteLimit: 0, admitsDeletions: true))
+            try await client.expect("SET", "k", "3", is: Self.refusal)
+            try await client.expect("EXPIRE", "{k}1", "100", is: Self.refusal)
+            try await client.expect("DEL", "{k}1", is: ":1\r\n")
+            for (last, reply) in [("INCR", Self.refusal), ("UNLINK", "*2\r\n:0\r\n:1\r\n")] {
+                try await client.expect("MULTI", is: "+OK\r\n")
+                try await client.expect("DEL", "{k}1", is: "+QUEUED\r\n")
+                try await client.expect(last, "{k}2", is: "+QUEUED\r\n")
+                try await client.expect("EXEC", is: reply)
+            }
+            try await client.expect("FLUSHALL", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a write that is too large is refused, or waits for a rewrite`() async throws {
+        try await withNode { node, client in
+            let (effects, large) = (node.control.board.effects, String(repeating: "x", count: 200))
+            effects.admit(DiskAdmission(requestByteLimit: 100, admitsDeletions: true))
+            try await client.expect("SET", "k", "1", is: "+OK\r\n")
+            try await client.expect("SET", "k", large, is: Self.refusal)
+            effects.admit(
+                DiskAdmission(requestByteLimit: 100, admitsDeletions: true, isRewriting: true))
+            try await client.send("PING\r\nSET k \(large)\r\n")
+            try await client.expectReply(is: "+PONG\r\n")
+            let other = try await RESPClient.connect(port: node.server.port)
+            try await other.expect("STRLEN", "k", is: ":1\r\n")
+            effects.admit(.unlimited)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    /// A disk whose kernel takes nothing.
+    private struct RefusingDisk: KeyPersistence {
+        var status: PersistenceStatus { PersistenceStatus(.everysec) }
+        var isDamaged: Bool { false }
+        func commit() -> Bool { false }
+        func listSetAside() async throws(ClusterError) -> [SetAsideData] { [] }
+        func removeSetAside(_ id: String) async throws(ClusterError) -> Bool { false }
+    }
+
+    @Test(arguments: [
+        "SET k 1", "SET k 1\r\nQUIT", "GET k\r\nINCR k\r\nGET k", "MULTI\r\nSET k 1\r\nEXEC",
+        "FLUSHALL", "SET k 1\r\nWAIT 0 0",
+    ])
+    func `no reply leaves for a write that the kernel has not taken`(requests: String) async throws
+    {
+        let node = try await TestNode.start(persistence: RefusingDisk())
+        let client = try await RESPClient.connect(port: node.server.port)
+        try await client.expect("GET", "other", is: "$-1\r\n")
+        try await client.send(requests + "\r\n")
+        await #expect(throws: (any Error).self) { try await client.reply() }
+        await node.server.stop(draining: .seconds(1))
+    }
+
+    @Test func `reads do not wait for a stalled disk, and writes lose their connection`()
+        async throws
+    {
+        try await withNode { node, client in
+            let effects = node.control.board.effects
+            effects.flush(through: 0)
+            effects.write(through: 1)
+            try await client.send("SET k 1\r\n")
+            let reader = try await RESPClient.connect(port: node.server.port)
+            try await reader.wait { effects.hasWaiting }
+            effects.admit(.stalled)
+            await #expect(throws: (any Error).self) { try await client.reply() }
+            try await reader.expect("EXISTS", "other", is: ":0\r\n")
         }
     }
 

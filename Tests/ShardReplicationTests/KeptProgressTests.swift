@@ -9,10 +9,13 @@ import Testing
     /// A disk that keeps what the test lets it keep.
     private final class HeldDisk: StoreDisk {
         var kept: UInt64 = 0
-        var isFull = false
+        var admission = DiskAdmission.unlimited
         var room = Int.max
 
         func hasRoom(for byteCount: Int) -> Bool { byteCount <= room }
+        func setAside(commands: [UInt8], as number: UInt64) -> Bool { true }
+        func reload() { Issue.record("no copy has broken off") }
+        func fail(_ message: String) { Issue.record("\(message)") }
     }
 
     /// A primary, and a replica that has all its keys and gets this disk.
@@ -95,13 +98,50 @@ import Testing
         disk.kept = .max
         let world = shard(disk)
         let replica = world.nodes[1].replicator
-        disk.isFull = true
+        disk.admission = .stalled
         world.cutAll()
         pass(world, 100)
         #expect(replica.primary == nil)
         #expect(replica.ended.map(\.end) == [.disconnected("cut"), .diskFull(waiting: 0)])
         #expect(world.nodes[1].send("DBSIZE") == ":200\r\n")
-        disk.isFull = false
+        disk.admission = .unlimited
         #expect(world.settle(0))
+    }
+
+    @Test func `a primary hears whether its replica has room for writes`() {
+        let disk = HeldDisk()
+        let world = shard(disk)
+        pass(world)
+        #expect(world.nodes[0].replicator.replicas.map(\.hasRoom) == [true])
+        disk.admission = DiskAdmission(requestByteLimit: 0, admitsDeletions: true)
+        pass(world)
+        #expect(world.nodes[0].replicator.replicas.map(\.hasRoom) == [false])
+    }
+
+    @Test func `a primary whose log was cut does not overwrite a replica that has more`() {
+        let world = ShardWorld(nodes: 3)
+        world.lead(0, since: 1)
+        #expect(world.settle(0))
+        world.silent = [1]
+        world.nodes[0].send("SET", "key", "1")
+        pass(world)
+        world.silent = []
+        world.cutAll()
+        world.nodes[1].replicator.store.cutBefore = .max
+        world.lead(1, since: 2)
+        pass(world, 100)
+        #expect(world.nodes[2].send("GET", "key") == "$1\r\n1\r\n")
+        #expect(world.nodes[1].replicator.ended.last?.end == .primaryLostKeys)
+    }
+
+    @Test func `a part of a copy is not served without a disk either`() {
+        let world = ShardWorld(nodes: 2)
+        let value = String(repeating: "v", count: 1_000)
+        for index in 0..<500 { world.nodes[0].send("SET", "key\(index)", value) }
+        world.lead(0, since: 1)
+        for _ in 0..<3 { world.pass(.milliseconds(1), limit: 50_000) }
+        #expect((1..<500).contains(world.nodes[1].keyspace.storedKeyCount()))
+        world.lead(1, since: 2, to: [1])
+        #expect(world.nodes[1].send("DBSIZE") == ":0\r\n")
     }
 }

@@ -12,7 +12,8 @@ import WireCodec
 /// A member that has come back with the data of its disk may lack what others have. It is chosen at
 /// once only if it certainly lacks nothing. Otherwise all nodes of the set are waited for: in
 /// `async` for a while, and in `sync` until an operator gives the missing ones up. If nobody who
-/// answers has any keys, all replicas are waited for, for a while.
+/// answers has any keys, all replicas are waited for, for a while. A member with damaged files is
+/// chosen only by an operator, and nobody with less data is chosen in its place.
 struct FailoverPlan: Equatable, Sendable {
     /// The report of a member. Its data has not changed since.
     struct Answer: Equatable, Sendable {
@@ -66,6 +67,8 @@ struct FailoverPlan: Equatable, Sendable {
     /// The nodes that may have more data than those that have answered. Without them there would be
     /// a successor.
     let awaited: [NodeID]
+    /// Whether the member with the most data has damaged files.
+    private let isDamaged: Bool
 
     init(_ situation: Situation) {
         let shard = situation.shard
@@ -73,8 +76,12 @@ struct FailoverPlan: Equatable, Sendable {
             .filter { $0 != shard.primary || situation.hasReturned }
         let judged = members.map { Judged($0, situation) }.sorted { $0.precedes($1) }
         let first = judged.first { $0.isFit || situation.takesAnybody && $0.isAvailable }
-        let awaited = first == nil ? [] : situation.awaited(by: judged)
-        let best = awaited.isEmpty ? first : nil
+        isDamaged = first?.answer?.report.isDamaged == true && situation.mode != .unsafe
+        let awaited =
+            isDamaged
+            ? judged.filter { $0.answer == nil }.map(\.node)
+            : first == nil ? [] : situation.awaited(by: judged)
+        let best = awaited.isEmpty && !isDamaged ? first : nil
         // The one that is chosen stands first, whatever spoke against it.
         let order = [best].compactMap(\.self) + judged.filter { $0.node != best?.node }
         candidates = order.map {
@@ -105,8 +112,12 @@ struct FailoverPlan: Equatable, Sendable {
 
     /// Why there is no successor.
     var obstacle: String {
+        let names = awaited.map(\.short).joined(separator: ", ")
+        if isDamaged, let damaged = candidates.first {
+            return "node \(damaged.node.short) has damaged key files; waiting for "
+                + (awaited.isEmpty ? "" : "\(names), or for ") + "its start with --repair-keys"
+        }
         if !awaited.isEmpty, let fit = candidates.first {
-            let names = awaited.map(\.short).joined(separator: ", ")
             return "node \(fit.node.short) has restarted and may lack data; waiting for \(names)"
         }
         let reasons = candidates.map { "node \($0.node.short) \($0.verdict.explanation)" }
@@ -185,7 +196,8 @@ private struct Judged {
 
     /// Data of a newer history is better than more data of an older one.
     private var rank: (Int, Revision, UInt64, Revision) {
-        (answer?.report.isComplete == true ? 1 : 0, reachedHistory, offset, history)
+        let hasData = answer.map { $0.report.isComplete || $0.report.isDamaged } ?? false
+        return (hasData ? 1 : 0, reachedHistory, offset, history)
     }
 
     func precedes(_ other: Judged) -> Bool {
@@ -217,7 +229,9 @@ extension FailoverPlan.Situation {
 
     /// The nodes that the shard waits for although some member could lead it.
     fileprivate func awaited(by judged: [Judged]) -> [NodeID] {
-        let isGivenUp = mustHaveAll ? mode == .unsafe : isLate || isRequested
+        // If the primary has lost its files, a silent node may have the only copy.
+        let isOnlyCopy = judged.first?.answer?.report.lacksFiles == true
+        let isGivenUp = mustHaveAll || isOnlyCopy ? mode == .unsafe : isLate || isRequested
         // The best one has at least as much as any other.
         guard !isGivenUp, !judged.contains(where: { $0.isFit && isEnough($0.answer) }) else {
             return []
@@ -301,7 +315,7 @@ extension FailoverCandidate.Verdict {
         switch self {
         case .fit: "is fit"
         case .silent: "does not answer"
-        case .incomplete: "has not finished its first synchronisation"
+        case .incomplete: "has not finished its first synchronisation, or has damaged key files"
         case .otherHistory: "has the data of another primary"
         case .notInSync: "is not in sync"
         case .notNamed: "was not asked for"

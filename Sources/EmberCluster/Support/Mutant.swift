@@ -96,6 +96,11 @@ public enum Mutant: String, CaseIterable, Sendable {
     case keysNotFlushed = "D15-keys-not-flushed"
     case unfinishedBaseCounts = "D15-unfinished-base-counts"
     case oldKeysRemovedEarly = "D15-old-keys-removed-early"
+    case unwrittenAcknowledged = "D15-unwritten-acknowledged"
+    case damageTakenForTornEnd = "D15-damage-taken-for-torn-end"
+    case damagedPrimaryLeads = "D15-damaged-primary-leads"
+    case completeFilesForgotten = "D15-complete-files-forgotten"
+    case divergedWritesDropped = "D15-diverged-writes-dropped"
 
     // Writes that were promised.
     case promiseBroken = "D6-promise-broken"

@@ -29,6 +29,7 @@ struct ControlHandlers: Sendable {
         addReads(to: &router)
         addChanges(to: &router)
         addImports(to: &router)
+        addSetAside(to: &router)
         addProbes(to: &router)
         return router
     }
@@ -141,6 +142,11 @@ struct ControlHandlers: Sendable {
             .put, "/v1/slots/assignments", "assignSlots", body: .json(limit: Self.rangesLimit),
             deferred: assignSlots)
         router.on(.delete, "/v1/slots/assignments", "unassignSlots", deferred: unassignSlots)
+    }
+
+    private func addSetAside(to router: inout Router) {
+        router.on(.get, "/v1/set_aside", "listSetAside", deferred: listSetAside)
+        router.on(.delete, "/v1/set_aside/{id}", "removeSetAside", deferred: removeSetAside)
     }
 
     private func addImports(to router: inout Router) {

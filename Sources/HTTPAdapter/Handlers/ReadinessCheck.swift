@@ -54,7 +54,10 @@ struct ReadinessCheck {
         let view = service.view
         return [
             joined(view), leaderKnown(view), caughtUp(view),
-            keysLoaded(isLoading: service.board.effects.isLoading), threads(service),
+            keysLoaded(
+                isLoading: service.board.effects.isLoading,
+                isDamaged: service.persistence?.isDamaged == true),
+            threads(service),
             lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),
             notSealed(view), takesWrites(service.writeRefusal),
             disk(view, at: service.now()),
@@ -100,8 +103,14 @@ struct ReadinessCheck {
             .caughtUp, lag <= lagLimit, "\(lag) committed entries are not applied")
     }
 
-    private static func keysLoaded(isLoading: Bool) -> ReadinessCheck {
-        ReadinessCheck(
+    private static func keysLoaded(isLoading: Bool, isDamaged: Bool) -> ReadinessCheck {
+        guard !isDamaged else {
+            return ReadinessCheck(
+                .keysLoaded, false,
+                "the key files were damaged, and the node waits for another member of its shard "
+                    + "that has the keys; if there is none, start it once with --repair-keys")
+        }
+        return ReadinessCheck(
             .keysLoaded, !isLoading,
             isLoading ? "the keys are being read from the disk" : "the keys are in memory")
     }

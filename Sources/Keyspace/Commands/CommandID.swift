@@ -1,27 +1,34 @@
 /// Names a command of ``CommandTable``. A subcommand is a command of its own.
 public struct CommandID: Hashable, Sendable {
-    /// Bits 0-13 are the place in the table. The others say what each request needs to know.
+    /// Bits 0-12 are the place in the table. The others say what each request needs to know.
     public let rawValue: UInt16
 
     @usableFromInline static let keyedBit: UInt16 = 1 << 15
     private static let longBit: UInt16 = 1 << 14
+    @usableFromInline static let writeBit: UInt16 = 1 << 13
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    init(place: Int, isKeyed: Bool, mayTakeLong: Bool) {
-        precondition(place < Int(Self.longBit), "command \(place) has no id")
+    init(place: Int, isKeyed: Bool, mayTakeLong: Bool, isWrite: Bool) {
+        precondition(place < Int(Self.writeBit), "command \(place) has no id")
         rawValue =
             UInt16(place) | (isKeyed ? Self.keyedBit : 0) | (mayTakeLong ? Self.longBit : 0)
+            | (isWrite ? Self.writeBit : 0)
     }
 
     package init(_ command: ServerCommand) { rawValue = command.rawValue }
 
-    @inline(__always) var place: Int { Int(rawValue & (Self.longBit &- 1)) }
+    @inline(__always) var place: Int { Int(rawValue & (Self.writeBit &- 1)) }
 
     /// Whether the keyspace executes the command on the keys it names, which are all in one slot;
     /// the keyspace's other commands look at all slots, or at one they name by number.
     public var isKeyed: Bool {
         @inlinable @inline(__always) get { rawValue & Self.keyedBit != 0 }
+    }
+
+    /// Whether the keyspace executes the command, and it may change keys.
+    public var isKeyspaceWrite: Bool {
+        @inlinable @inline(__always) get { rawValue & Self.writeBit != 0 }
     }
 
     /// Whether the command sometimes takes long although its request and its reply are short.

@@ -47,7 +47,9 @@ package struct CommandSpec: Sendable {
 
     func at(place: Int) -> CommandSpec {
         var spec = self
-        spec.id = CommandID(place: place, isKeyed: !keys.isEmpty, mayTakeLong: mayTakeLong)
+        spec.id = CommandID(
+            place: place, isKeyed: !keys.isEmpty, mayTakeLong: mayTakeLong,
+            isWrite: flags.contains(.write))
         return spec
     }
 

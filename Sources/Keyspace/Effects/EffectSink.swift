@@ -54,6 +54,24 @@ package struct EffectHead: Hashable, Sendable {
         bodyByteCount = Int(word & (1 << 40 - 1))
     }
 
+    /// The unit that removes all keys of the slot and its generation.
+    package static func unit(emptying slot: HashSlot) -> [UInt8] {
+        withUnsafeBytes(of: EffectHead(.slotEmptied, slot: slot, bodyByteCount: 0).word) {
+            Array($0)
+        }
+    }
+
+    /// Calls `body` with the head and the body of each whole unit.
+    package static func forEachUnit(
+        in units: UnsafeRawBufferPointer, _ body: (EffectHead, UnsafeRawBufferPointer) -> Void
+    ) {
+        var rest = units
+        while let head = EffectHead(rest), head.unitByteCount <= rest.count {
+            body(head, UnsafeRawBufferPointer(rebasing: rest[byteCount..<head.unitByteCount]))
+            rest = UnsafeRawBufferPointer(rebasing: rest[head.unitByteCount...])
+        }
+    }
+
     var word: UInt64 {
         let number = slot.map { UInt64($0.rawValue) } ?? Self.severalSlots
         return (UInt64(bodyByteCount) | number &<< 40 | UInt64(kind.rawValue) &<< 56).littleEndian

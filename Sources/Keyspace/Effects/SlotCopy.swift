@@ -46,6 +46,10 @@ package struct SlotCursor: Sendable {
 }
 
 extension EmbeddedKeyspace {
+    /// Upper estimate of the bytes of a copy of all slots. A key's command has up to 64 bytes more
+    /// than its memory, and a slot's generation has 16.
+    package var copyByteCount: Int { bytesUsed() + 64 * storedKeyCount() + 16 * HashSlot.count }
+
     /// The digest of the slot's keys, and the sink's offset at which they were so. O(bytes of the
     /// slot), and clients of its partition wait meanwhile.
     package func digest(of slot: HashSlot) -> (digest: SlotDigest, offset: UInt64) {

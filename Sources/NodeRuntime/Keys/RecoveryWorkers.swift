@@ -10,21 +10,27 @@ extension ReplicatedStore where Partitions: Sendable {
     /// Reads what a former process has left. Several threads execute it, and have ended when this
     /// returns.
     ///
-    /// - Parameter isEnded: Whether nobody needs the keys any more.
+    /// - Parameters:
+    ///   - writer: This process, as the next one will judge it.
+    ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
+    ///   - isEnded: Whether nobody needs the keys any more.
     /// - Throws: ``KeyLogError``. If an effect cannot be executed, it names the file, and an offset
     ///   that may be some records behind the effect.
     func recover<Storage: Disk>(
-        from disk: Storage, _ settings: KeyLogSettings, isEnded: () -> Bool
+        from disk: Storage, _ settings: KeyLogSettings, as writer: JournalWriter? = nil,
+        acceptsLoss: Bool = false, isEnded: () -> Bool
     ) throws(KeyLogError) -> RecoveredKeyLog<Storage> {
         let workers = RecoveryWorkers(keyspace)
         defer { workers.end() }
-        return try KeyLog.recover(on: disk, settings: settings) {
+        let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
             kind, body throws(LinkEnd) in
             if isEnded() { throw .roleChanged }
             try recover(kind, body, by: workers.execute)
         } endFile: { () throws(LinkEnd) in
             try workers.finish()
         }
+        endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
+        return recovered
     }
 }
 

@@ -18,18 +18,22 @@ extension ReplicationService {
     /// The node may start meanwhile. It answers for no key, and stands for no shard, until the keys
     /// are there. The process ends if they cannot be read; the log names file and offset then, and
     /// says what to do.
+    ///
+    /// - Parameter acceptsLoss: Whether the operator wants what is left of damaged files to be
+    ///   served.
     package func keep(
         in directory: DataDirectory, _ flushing: PersistenceStatus.Flushing,
-        _ settings: KeyLogSettings = KeyLogSettings()
+        _ settings: KeyLogSettings = KeyLogSettings(), acceptsLoss: Bool = false
     ) throws -> any KeyPersistence {
         let disk = try directory.root.directory(DataDirectory.keysName)
-        return keep(on: disk, at: directory.place, flushing, settings)
+        return keep(on: disk, at: directory.place, flushing, settings, acceptsLoss: acceptsLoss)
     }
 
     /// - Parameter place: Of this process. It tells whether a former one can have lost anything.
     func keep(
         on disk: some Disk & Sendable, at place: BootPlace,
-        _ flushing: PersistenceStatus.Flushing, _ settings: KeyLogSettings
+        _ flushing: PersistenceStatus.Flushing, _ settings: KeyLogSettings,
+        acceptsLoss: Bool = false
     ) -> any KeyPersistence {
         effects.load(true)
         keyspace.takeRecovered(in: nil)
@@ -38,7 +42,7 @@ extension ReplicationService {
         // The loop takes tasks in their order, so those of the control side wait for the keys.
         loop.execute { [self] in
             do throws(KeyLogError) {
-                let keeper = try load(from: disk, as: writer, flushing, settings)
+                let keeper = try load(from: disk, as: writer, flushing, settings, acceptsLoss)
                 keys.loaded(by: keeper)
                 effects.load(false)
             } catch {
@@ -51,51 +55,80 @@ extension ReplicationService {
     }
 
     /// Reads all files twice, which is a small part of the work.
-    private func load(
-        from disk: some Disk & Sendable, as writer: JournalWriter,
-        _ flushing: PersistenceStatus.Flushing, _ settings: KeyLogSettings
+    private func load<Storage: Disk & Sendable>(
+        from disk: Storage, as writer: JournalWriter, _ flushing: PersistenceStatus.Flushing,
+        _ settings: KeyLogSettings, _ acceptsLoss: Bool
     ) throws(KeyLogError) -> any StoreKeeper {
         let start = NodeClock.now()
         let recovering = ReplicatedStore(keyspace: keyspace, log: backlog)
-        let recovered = try recovering.recover(from: disk, settings) {
-            isLoadingEnded.load(ordering: .relaxed)
-        }
-        recovering.endRecovery(as: writer)
+        let recovered = try recovering.recover(
+            from: disk, settings, as: writer, acceptsLoss: acceptsLoss
+        ) { isLoadingEnded.load(ordering: .relaxed) }
         store.value = recovering
         let time = start.duration(to: NodeClock.now())
+        report(recovered, in: time)
+        let ports = KeyKeeper<Storage>.Ports(
+            keyByteCount: { [keyspace] in keyspace.copyByteCount },
+            isReplica: { [weak self] in self?.isReplica.load(ordering: .relaxed) ?? false },
+            send: { [weak self] in self?.send(.disk($0)) },
+            recover: { [unowned self] () throws(KeyLogError) in
+                try reload(from: disk, as: writer, settings)
+            },
+            fail: { [log] message in
+                log.critical("\(message)")
+                // Nothing that waits for this write may ever be acknowledged.
+                _exit(EX_SOFTWARE)
+            })
+        let keeper = KeyKeeper(
+            recovered, in: time, on: disk, backlog, flushing, settings, effects, ports: ports,
+            log: log)
+        self.keeper.withLock { $0 = keeper }
+        keeper.start()
+        return keeper
+    }
+
+    private func reload<Storage: Disk>(
+        from disk: Storage, as writer: JournalWriter, _ settings: KeyLogSettings
+    ) throws(KeyLogError) -> KeyLog<Storage> {
+        guard let store = store.value else { preconditionFailure("no keys were loaded") }
+        let start = NodeClock.now()
+        effects.load(true)
+        defer { effects.load(false) }
+        store.beginRecovery()
+        let recovered = try store.recover(from: disk, settings, as: writer) { false }
+        report(recovered, in: start.duration(to: NodeClock.now()))
+        return recovered.log
+    }
+
+    private func report(_ recovered: RecoveredKeyLog<some Disk>, in time: Duration) {
+        if let (reason, id) = recovered.damage {
+            let next =
+                store.value?.isDamaged == true
+                ? "the node waits for another member of its shard that has the keys; if there is "
+                    + "none, start it once with --repair-keys"
+                : "the node goes on with the keys before the damage"
+            log.error(
+                "the key files are damaged; \(next)",
+                metadata: ["damage": "\(reason)", "set_aside": "\(id)"])
+        }
         if let repair = recovered.repair {
             log.notice("keys repaired after a crash", metadata: ["repair": "\(repair)"])
         }
-        if recovered.recordCount > 0 {
-            log.info(
-                "keys recovered",
-                metadata: [
-                    "keys": "\(keyspace.storedKeyCount())", "bytes": "\(recovered.byteCount)",
-                    "duration_ms": "\(time.wholeMilliseconds)",
-                ])
-        }
-        let log = log
-        let keeper = KeyKeeper(
-            recovered, in: time, on: disk, backlog, flushing, effects, log: log
-        ) { message in
-            log.critical("\(message)")
-            // Nothing that waits for this write may ever be acknowledged.
-            _exit(70)
-        }
-        self.keeper.withLock { $0 = keeper }
-        keeper.start(
-            beginBase: { [weak self] in self?.send(.disk(.rewriteDue)) },
-            keyByteCount: { [keyspace] in keyspace.bytesUsed() },
-            hasFlushed: { [weak self] in self?.hasFlushed() })
-        return keeper
+        guard recovered.recordCount > 0 else { return }
+        log.info(
+            "keys recovered",
+            metadata: [
+                "keys": "\(keyspace.storedKeyCount())", "bytes": "\(recovered.byteCount)",
+                "duration_ms": "\(time.wholeMilliseconds)",
+            ])
     }
 }
 
 /// The keys on the disk, also while they are being read. Nothing is written before that has ended.
 private final class KeysOnDisk: KeyPersistence {
     private final class Loaded: Sendable {
-        let keeper: any StoreKeeper
-        init(_ keeper: any StoreKeeper) { self.keeper = keeper }
+        let keeper: any KeyPersistence
+        init(_ keeper: any KeyPersistence) { self.keeper = keeper }
     }
 
     private let flushing: PersistenceStatus.Flushing
@@ -106,8 +139,22 @@ private final class KeysOnDisk: KeyPersistence {
 
     func loaded(by keeper: any StoreKeeper) { _ = loaded.storeIfNil(Loaded(keeper)) }
 
-    func commit() { loaded.load()?.keeper.commit() }
+    func commit() -> Bool { loaded.load()?.keeper.commit() ?? true }
+    var isDamaged: Bool { loaded.load()?.keeper.isDamaged ?? false }
     var status: PersistenceStatus { loaded.load()?.keeper.status ?? PersistenceStatus(flushing) }
+
+    func listSetAside() async throws(ClusterError) -> [SetAsideData] {
+        try await loadedKeeper().listSetAside()
+    }
+
+    func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
+        try await loadedKeeper().removeSetAside(id)
+    }
+
+    private func loadedKeeper() throws(ClusterError) -> any KeyPersistence {
+        guard let loaded = loaded.load() else { throw .notReady("the keys are being read") }
+        return loaded.keeper
+    }
 }
 
 extension DataDirectory {

@@ -38,7 +38,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         _ replicator: Replicator<Partitions, GuardedBacklog>, effects: EffectProgress,
         keeper: (any StoreKeeper)?, on loop: any EventLoop, outputs: Outputs, log: Logger
     ) {
-        disk = keeper.map { KeyDisk(keeper: $0, enqueue: outputs.enqueue) }
+        disk = keeper
         self.loop = loop
         self.outputs = outputs
         self.log = log
@@ -148,19 +148,5 @@ extension DataLoop: DataPorts {
             if metrics != migrations { outputs.migrations(metrics) }
             migrations = metrics
         }
-    }
-}
-
-/// The thread of the key files, as the driver uses it.
-private struct KeyDisk: KeyDiskPort {
-    let keeper: any StoreKeeper
-    let enqueue: @Sendable (DataTask) -> Void
-
-    var isFull: Bool { keeper.isFull }
-    func commit() { keeper.commit() }
-    func requestFlush() { keeper.flushSoon { [enqueue] in enqueue(.disk(.flushed(through: $0))) } }
-    func admitsRewrite(of byteCount: Int) -> Bool { keeper.admitsBase(of: byteCount) }
-    func requestRewriteStep() {
-        keeper.whenReady { [enqueue] in enqueue(.disk(.rewriteMayContinue)) }
     }
 }

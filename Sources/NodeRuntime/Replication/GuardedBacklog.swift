@@ -59,12 +59,4 @@ package final class GuardedBacklog: BacklogAccess {
 
     /// Bytes that the journal has had so far. Whoever has executed a write sees its effects here.
     var journaled: UInt64 { journalByteCount.load(ordering: .acquiring) }
-
-    /// - Returns: ``journaled`` behind the last record.
-    func takeJournal(_ batch: inout StoreJournal.Batch) -> UInt64 {
-        backlog.withLock { backlog in
-            backlog.journal?.take(&batch, end: backlog.end)
-            return backlog.journal?.byteCount ?? 0
-        }
-    }
 }

@@ -61,7 +61,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     /// Nil when the keys are in memory only.
     let keeper = Mutex<(any StoreKeeper)?>(nil)
     /// Whether a primary may wait for this node's disk.
-    private let isReplica = Atomic<Bool>(false)
+    let isReplica = Atomic<Bool>(false)
     private let published = Mutex<ReplicationStatus?>(nil)
     private let migrated = Mutex(MigrationFigures())
     private let waitCount = Atomic<UInt64>(0)
@@ -100,7 +100,9 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         if !isAccepted { body(nil) }
     }
 
-    package func stop() async {
+    /// - Returns: Bytes of effects that a full disk did not take, and that are lost.
+    @discardableResult
+    package func stop() async -> UInt64 {
         isLoadingEnded.store(true, ordering: .relaxed)
         // The keeper must write what the replication says last.
         await withCheckedContinuation { continuation in
@@ -109,9 +111,10 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
                 continuation.resume()
             }
         }
-        await keeper.withLock { $0 }?.stop()
+        let lost = await keeper.withLock { $0 }?.stop()
         isStopped.withLock { $0 = true }
         try? await group.shutdownGracefully()
+        return lost ?? 0
     }
 
     // MARK: DataSide
@@ -148,10 +151,10 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         onLoop { $0?.driver.handle(task, at: NodeClock.now()) }
     }
 
-    /// The disk has more of what this node may acknowledge.
-    func hasFlushed() { if isReplica.load(ordering: .relaxed) { send(.disk(.keptMore)) } }
-
-    package func probe(_ answer: @escaping @Sendable () -> Void) { onLoop { _ in answer() } }
+    /// A thread that reads the key files again is busy, and not stuck.
+    package func probe(_ answer: @escaping @Sendable () -> Void) {
+        if effects.isLoading { answer() } else { onLoop { _ in answer() } }
+    }
 
     package func accept(_ stream: InboundDataStream) {
         onLoop { core in

@@ -34,6 +34,7 @@ extension RESPConnection {
         else { return writeOrHold(output, context) }
         if lane.state.pointee.dependsOnKeys {
             noteLease()
+            if lane.state.pointee.tellsOfWrite { state.pointee.acknowledgesWrite = true }
             lane.state.pointee.dependsOnKeys = false
         }
         socket.write(output)
@@ -46,12 +47,18 @@ extension RESPConnection {
         }
     }
 
-    /// Lets the written replies go, if this node has held the lease since it composed them. The
-    /// clock is read again for that, because the process may have been stopped in between.
+    /// Lets the written replies go, if the kernel has their writes and this node has held the lease
+    /// since it composed them. The clock is read again for that, because the process may have been
+    /// stopped in between. No reply leaves by another way.
     ///
     /// - Returns: False if the connection was closed.
     @inline(__always) @discardableResult
     func release(_ context: ChannelHandlerContext) -> Bool {
+        if server.persistence?.commit() == false, state.pointee.acknowledgesWrite {
+            closeWithoutReply(context)
+            return false
+        }
+        state.pointee.acknowledgesWrite = false
         if let lease = state.pointee.replyLease {
             state.pointee.replyLease = nil
             guard lane.mayRelease(lease) else {
@@ -88,10 +95,11 @@ extension RESPConnection {
     }
 
     /// The effects that the replies depend on are safe.
-    func writeHeld(_ output: ByteBuffer) {
+    func writeHeld(_ output: ByteBuffer, isOfWrite: Bool) {
         countHeldReply(-1, bytes: -output.readableBytes)
         guard let context = state.pointee.context else { return }
         noteLease()
+        if isOfWrite { state.pointee.acknowledgesWrite = true }
         socket.write(output)
         lane.flushLater(self, on: context.eventLoop)
     }

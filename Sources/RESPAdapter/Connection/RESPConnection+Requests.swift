@@ -127,12 +127,28 @@ extension RESPConnection {
         let shared = lane.state
         let call = KeyspaceCall(
             id, frame, slot: slot, now: shared.pointee.wallMilliseconds)
+        if id.isKeyspaceWrite, frame.byteCount >= shared.pointee.gate.writeByteLimit,
+            !hasRoom(for: id, frame)
+        {
+            return
+        }
         shared.pointee.dependsOnKeys = true
         let mark = shared.pointee.reply.count
         server.keyspace.execute(call, into: &shared.pointee.reply)
-        if shared.pointee.holdsReplies, id.isWrite {
+        if id.isKeyspaceWrite, !shared.pointee.tellsOfWrite {
             noteWrite(shared.pointee.reply.bytes, since: mark)
         }
+    }
+
+    /// Whether the disk has room for the write. If not, it is refused or waits.
+    @inline(never)
+    private func hasRoom(for id: CommandID, _ frame: CommandFrame) -> Bool {
+        switch gate.room(forWriteOf: frame.byteCount, isDeletion: id.isDeletion) {
+        case .enough: return true
+        case .afterRewrite: postpone()
+        case .exhausted: gate.refuseWrite(into: &lane.state.pointee.reply)
+        }
+        return false
     }
 
     /// A write has its reply at `mark`. If that is an error, nothing was written.

@@ -156,7 +156,6 @@ final class RESPConnection: ChannelInboundHandler {
     /// other connections have had their turn.
     @inline(__always)
     private func flush(_ context: ChannelHandlerContext) {
-        server.persistence?.commit()
         state.pointee.isBusy = true
         release(context)
         state.pointee.isBusy = false
@@ -191,7 +190,6 @@ final class RESPConnection: ChannelInboundHandler {
             write(context)
             if pause == .turnOver { giveWay() }
             guard pause == .outputFull else { break }
-            server.persistence?.commit()
             guard release(context) else { break }
             guard canWrite(context) else {
                 state.pointee.isBehind = input.readableBytes > 0

@@ -35,7 +35,7 @@ final class EventLoopLane: @unchecked Sendable {
         /// go on.
         fileprivate var throttled: [RESPConnection] = []
         /// The routing when the first waiting one began to wait for slots. Nil if one waits for a
-        /// lease.
+        /// lease, or for room on the disk.
         fileprivate var routingOfWait: RoutingSnapshot?
 
         /// Whether nothing has changed for those who wait.
@@ -49,9 +49,7 @@ final class EventLoopLane: @unchecked Sendable {
         var wallMilliseconds: Int64 = 0
         /// Whether ``reply`` depends on keys, and so on their effects.
         var dependsOnKeys = false
-        /// Whether replies waited for effects at the start of the batch.
-        fileprivate(set) var holdsReplies = false
-        /// Whether ``reply`` tells of a write. Known only while replies wait for effects.
+        /// Whether ``reply`` tells of a write.
         var tellsOfWrite = false
         /// The lease under which the first command in ``reply`` was executed; nil without one.
         fileprivate(set) var replyLease: ReplyLease?
@@ -71,6 +69,8 @@ final class EventLoopLane: @unchecked Sendable {
         /// - Parameter progress: Number of bytes of this batch so far; 0 before its first command.
         @inline(__always)
         mutating func refresh(_ server: ServerContext, at progress: Int) {
+            // A commit measures the free space again, before more writes are admitted.
+            if server.board.effects.isCommitDue { server.persistence?.commit() }
             gate.look(server.board, at: progress, clock: NodeClock.now) {
                 server.keyspace.follow($0, at: $1)
             }
@@ -79,7 +79,6 @@ final class EventLoopLane: @unchecked Sendable {
             replyLease = gate.replyLease
             primarySince = gate.routing.primarySince
             tellsOfWrite = false
-            holdsReplies = server.board.effects.safeOffset != EffectProgress.unlimited
         }
     }
 
@@ -87,6 +86,7 @@ final class EventLoopLane: @unchecked Sendable {
     fileprivate struct HeldOutput {
         let connection: RESPConnection
         let bytes: ByteBuffer
+        let isOfWrite: Bool
     }
 
     /// Above these a buffer is not kept for the next turn: together, 2 MiB for each loop.
@@ -210,7 +210,7 @@ final class EventLoopLane: @unchecked Sendable {
     func resumeWhenServing(_ connection: RESPConnection) {
         let gate = state.pointee.gate
         state.pointee.waiting.append(connection)
-        if gate.mustWait {
+        if gate.mustWait || gate.disk.isRewriting {
             state.pointee.routingOfWait = nil
         } else if state.pointee.waiting.count == 1 {
             state.pointee.routingOfWait = gate.routing
@@ -271,9 +271,10 @@ extension EventLoopLane {
         // Other threads may have written since. Their effects are a little later than needed, but a
         // reply never waits for too few.
         let offset = state.pointee.dependsOnKeys ? server.board.effects.writtenOffset : 0
+        let isOfWrite = state.pointee.dependsOnKeys && state.pointee.tellsOfWrite
         state.pointee.held.hold(
-            HeldOutput(connection: connection, bytes: bytes), until: offset,
-            isOfWrite: state.pointee.tellsOfWrite, primarySince: state.pointee.primarySince,
+            HeldOutput(connection: connection, bytes: bytes, isOfWrite: isOfWrite), until: offset,
+            isOfWrite: isOfWrite, primarySince: state.pointee.primarySince,
             at: state.pointee.gate.lookedAt)
     }
 
@@ -314,9 +315,11 @@ extension EventLoopLane {
         while true {
             let step = state.pointee.held.next(
                 safeOffset: safeOffset, abandonedAfter: server.board.effects.abandonedAfter,
-                handedOverOffset: server.board.effects.handedOverOffset, state.pointee.gate)
+                handedOverOffset: server.board.effects.handedOverOffset,
+                stalledReadOffset: server.board.effects.stalledReadOffset, state.pointee.gate)
             switch step {
-            case .write(let output): output.connection.writeHeld(output.bytes)
+            case .write(let output):
+                output.connection.writeHeld(output.bytes, isOfWrite: output.isOfWrite)
             case .close(let output): output.connection.closeWithoutReply(output.bytes)
             case .wait: return
             }

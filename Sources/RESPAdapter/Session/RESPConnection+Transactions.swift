@@ -54,6 +54,7 @@ extension RESPConnection {
 
     private func executeTransaction(into reply: inout ReplyWriter) {
         if mustWait, session.transaction?.needsKeys == true { return postpone() }
+        if session.transaction?.room(at: gate) == .afterRewrite { return postpone() }
         if !session.readsCopy(self) { lane.state.pointee.dependsOnKeys = true }
         let hasWrites = session.transaction?.hasWrites == true
         let mark = reply.count

@@ -58,6 +58,8 @@ package protocol Checker: AnyObject {
     func reported(_ report: StreamReport, by node: SimNode, in world: World)
     /// The client of a write hears that it is done. The write ended at this place of the stream.
     func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World)
+    /// The process is gone, and a fault is about to change its flushed key files.
+    func keysWillBeDamaged(at node: SimNode, in world: World)
     /// The run is over, without an objection so far.
     func finished(in world: World)
 }
@@ -92,6 +94,7 @@ extension Checker {
     package func released(under lease: ReplyLease, by node: SimNode, in world: World) {}
     package func reported(_ report: StreamReport, by node: SimNode, in world: World) {}
     package func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {}
+    package func keysWillBeDamaged(at node: SimNode, in world: World) {}
     package func finished(in world: World) {}
 }
 
@@ -104,6 +107,7 @@ package func standardCheckers() -> [any Checker] {
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         StandstillChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
+        KeyFileChecker(),
     ]
 }
 

@@ -21,6 +21,8 @@ final class CopyChecker: Checker {
         else { return }
         // Later histories share the stream up to the fork with this one.
         let offset = replicator.store.offset
+        // What damage has left of a base is at no place of the stream.
+        guard offset > 0 else { return }
         let history = lineage.former.first { $0.end >= offset }?.history ?? lineage.current
         let place = StreamPlace(history: history, offset: offset)
         var digest = SlotDigest()

@@ -69,8 +69,7 @@ final class DataDriverChecker: Checker {
     }
 
     func reported(_ report: StreamReport, by node: SimNode, in world: World) {
-        guard let process = node.process, report != .empty, !process.held.isEmpty,
-            process.keeper?.isFull != true
+        guard let process = node.process, report != .empty, !process.held.isEmpty
         else { return }
         world.fail("D13", "n\(node.index) reports its data while replies wait")
     }

@@ -120,6 +120,10 @@ final class KeyChecker: Checker {
     }
 
     private func beginning(of origin: Origin, _ process: SimProcess, at time: Int64) -> Part {
+        // An operator has accepted what damage has left, which may be the keys of some slots.
+        if process.replicator.store.cutBefore == origin.since {
+            return Part(base: nil, beganEmpty: false, firstReply: time)
+        }
         let record = process.engine.state.failovers[origin.since]
         var base = record?.fork.map {
             (origin: Origin(shard: origin.shard, since: $0.history), end: $0.offset)

@@ -34,6 +34,11 @@ package final class SimDisk: Disk {
     /// Bytes of all files as the cache has them.
     private(set) var byteCount = 0
 
+    /// Size of a device that has this directory alone; nil if it shares that of its volume.
+    var capacity: Int?
+    /// Of the capacity, what somebody else has taken.
+    var foreignByteCount = 0
+
     init(on volume: SimVolume) { self.volume = volume }
 
     // MARK: Disk
@@ -67,7 +72,7 @@ package final class SimDisk: Disk {
         precondition(offset <= file.cached.count, "a hole in \(name)")
         let end = offset + bytes.count
         let growth = max(0, end - file.cached.count)
-        guard volume.hasRoom(for: growth) else {
+        guard volume.hasRoom(for: growth), growth <= space()?.available ?? .max else {
             throw DiskError(.write, file: name, reason: .full)
         }
         file.cached.replaceSubrange(offset..<min(end, file.cached.count), with: bytes)
@@ -119,6 +124,10 @@ package final class SimDisk: Disk {
         unflushedChanges = []
     }
 
+    package func space() -> DiskSpace? {
+        capacity.map { DiskSpace(available: max(0, $0 - byteCount - foreignByteCount), total: $0) }
+    }
+
     // MARK: Faults
 
     /// Loses the writes that were not flushed, as a machine does that starts again.
@@ -167,6 +176,46 @@ package final class SimDisk: Disk {
         file.durable[offset] ^= 1 << UInt8(generator.below(8))
         if offset < file.cached.count { file.cached[offset] = file.durable[offset] }
         return (name, offset)
+    }
+
+    /// Flips one flushed bit of a segment of keys, or cuts the segment there.
+    ///
+    /// - Returns: The place, in words; nil when there is nothing to damage.
+    func damageSegment(using generator: inout SplitMix64) -> String? {
+        let candidates = names.keys.sorted().filter { name in
+            name.hasPrefix("keys-")
+                && names[name].map { min($0.durable.count, $0.cached.count) } ?? 0 > 0
+        }
+        guard !candidates.isEmpty else { return nil }
+        // The end of the log is the place that looks most like a torn write.
+        let name =
+            generator.chance(500) ? candidates[candidates.count - 1] : generator.pick(candidates)
+        guard let file = names[name] else { return nil }
+        let offset = generator.below(min(file.durable.count, file.cached.count))
+        guard generator.chance(300) else {
+            // A bit of the format's version would name a later one.
+            file.durable[offset] ^= offset == 8 ? 1 : 1 << UInt8(generator.below(8))
+            file.cached[offset] = file.durable[offset]
+            return "\(name) at \(offset)"
+        }
+        byteCount -= file.cached.count - offset
+        file.cached.removeSubrange(offset...)
+        file.durable = file.cached
+        return "\(name) cut at \(offset)"
+    }
+
+    func removeAll() { (names, durableNames, unflushedChanges, byteCount) = ([:], [:], [], 0) }
+
+    /// The content that a new process would find, as a separate copy.
+    func snapshot(on volume: SimVolume) -> SimDisk {
+        let copy = SimDisk(on: volume)
+        for (name, file) in names {
+            let content = File()
+            (content.cached, content.durable) = (file.cached, file.cached)
+            copy.names[name] = content
+        }
+        copy.byteCount = byteCount
+        return copy
     }
 
     // MARK: Steps

@@ -33,6 +33,18 @@ package struct Fault: Hashable, Sendable {
         case failFlush(Int)
         /// There is no space left, for the duration.
         case full(Int)
+        /// Somebody takes the free space of the key disk for the duration, but for so many per
+        /// mille of its size.
+        case fillKeys(Int, leaving: Int)
+        /// No write of keys ends for the duration.
+        case hangKeys(Int)
+        /// Flushed keys are damaged while the process is down for the duration.
+        case damageKeys(Int)
+        /// The key files are removed while the process is down for the duration.
+        case loseKeys(Int)
+        /// Meets the next copy of a primary. Each such fault waits for the one before it. The nodes
+        /// are started again after the duration.
+        case interrupt(CopyFailure)
         /// The connections between two nodes are reset.
         case reset(Int, Int)
         /// One bit of the log is flipped while the process is down for the duration.
@@ -145,6 +157,11 @@ extension Fault.Action: CustomStringConvertible {
         case .slow(let node, let microseconds): "slow n\(node) \(microseconds)"
         case .failFlush(let node): "failflush n\(node)"
         case .full(let node): "full n\(node)"
+        case .fillKeys(let node, let permille): "fillkeys n\(node) \(permille)"
+        case .hangKeys(let node): "hangkeys n\(node)"
+        case .damageKeys(let node): "damagekeys n\(node)"
+        case .loseKeys(let node): "losekeys n\(node)"
+        case .interrupt(let failure): "interrupt \(failure.rawValue)"
         case .reset(let first, let second): "reset n\(first) n\(second)"
         case .rot(let node): "rot n\(node)"
         case .wipe(let node): "wipe n\(node)"
@@ -187,6 +204,10 @@ extension Fault.Action: CustomStringConvertible {
                 let step = MoveStep(rawValue: arguments[1])
             else { return nil }
             self = .ambush(party, step)
+        case ("interrupt", 1, 0, 0):
+            guard let failure = CopyFailure(rawValue: arguments[0]) else { return nil }
+            self = .interrupt(failure)
+        case ("fillkeys", 2, 1, 1): self = .fillKeys(nodes[0], leaving: numbers[0])
         case ("loss", 1, 0, 1): self = .loss(numbers[0])
         case ("lag", 1, 0, 1): self = .lag(numbers[0])
         case ("drift", 2, 1, 1): self = .drift(nodes[0], numbers[0])
@@ -212,6 +233,9 @@ extension Fault.Action: CustomStringConvertible {
         case "stalldata": self = .stallData(node)
         case "failflush": self = .failFlush(node)
         case "full": self = .full(node)
+        case "hangkeys": self = .hangKeys(node)
+        case "damagekeys": self = .damageKeys(node)
+        case "losekeys": self = .loseKeys(node)
         case "rot": self = .rot(node)
         case "wipe": self = .wipe(node)
         case "rollback": self = .rollBack(node)

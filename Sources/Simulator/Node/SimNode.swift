@@ -29,6 +29,12 @@ package final class SimNode {
     /// Processes of this node have ended without leaving all keys on the disk. What was written
     /// within these times may be gone.
     package internal(set) var keyLosses: [ClosedRange<Int64>] = []
+    /// Whether a fault has damaged or removed its key files.
+    var hadKeyDamage = false
+    /// Whether the operator starts the next process with `--repair-keys`.
+    var acceptsKeyLoss = false
+    /// The times between which its key disk hangs.
+    var keyHang: ClosedRange<Int64>?
     /// Why it cannot be started any more; such a node counts as lost for good.
     package internal(set) var brokenBy: String?
     /// Its disk was damaged, so that recovery may, and must, refuse it.
@@ -146,10 +152,6 @@ package final class SimProcess {
     var replicas: SimReplicas?
     /// Nil when the keys are in memory only.
     let keeper: SimKeeper?
-    /// The data thread waits until the device has the stream up to here.
-    var awaitedFlush: UInt64?
-    /// Nanoseconds between two steps of a rewrite of the key files.
-    var rewritePauseMean: Int64 = 0
     var duties = NodeDuties()
     let foundKeys: FoundKeys
     var lastWait: UInt64 = 0

@@ -132,7 +132,7 @@ extension World {
         reportThread(of: node, process)
         guard slot != nil else { return answer(request, reply) }
         let place = store.offset > offset ? store.place : nil
-        keep(node, process)
+        process.keeper?.commit()
         guard node.process === process else { return answer(request, .closed) }
         if isSynchronous || hasPromises || persistence == .always {
             return hold(reply, to: request, behind: place, at: node, process)
@@ -151,6 +151,7 @@ extension World {
         guard let process = node.process, node.life == life else {
             return answer(written.request, .closed)
         }
+        guard isKept(written.written, by: process) else { return answer(written.request, .closed) }
         guard let lease = written.lease else { return answer(written.request, written.reply) }
         if !process.gate.mayRelease(lease, at: node.clock.now(at: time)) { look(node, process) }
         guard process.gate.mayRelease(lease, at: node.clock.now(at: time)) else {
@@ -159,6 +160,11 @@ extension World {
         for checker in checkers { checker.released(under: lease, by: node, in: self) }
         noteAcknowledged(written.written, by: node)
         answer(written.request, written.reply)
+    }
+
+    /// Whether the kernel has what a reply depends on, if that is a write.
+    private func isKept(_ written: StreamPlace?, by process: SimProcess) -> Bool {
+        written == nil || process.keeper?.commit() != false
     }
 
     private func noteAcknowledged(_ place: StreamPlace?, by node: SimNode) {
@@ -291,7 +297,7 @@ extension World {
         let call = KeyspaceCall(
             id, frame, slot: slot, now: node.clock.wallMilliseconds(at: time))
         let routing = process.gate.routing
-        guard process.gate.admits(slot) else {
+        guard process.gate.admits(slot, isWrite: id.isWrite) else {
             // As `RESPConnection` does after `READONLY`.
             guard readsCopies, !id.isWrite, !routing.isSealed, routing.isReplicatedHere(slot),
                 process.keyspace.read(call, into: &reply)
@@ -299,6 +305,11 @@ extension World {
                 process.gate.refuse(slot, into: &reply)
                 return nil
             }
+            return nil
+        }
+        let room = process.gate.room(forWriteOf: frame.byteCount, isDeletion: id.isDeletion)
+        guard !id.isWrite || room == .enough else {
+            process.gate.refuseWrite(into: &reply)
             return nil
         }
         for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
@@ -348,16 +359,17 @@ extension World {
         looking: while true {
             let step = process.held.next(
                 safeOffset: safeOffset, abandonedAfter: effects.abandonedAfter,
-                handedOverOffset: effects.handedOverOffset, process.gate)
+                handedOverOffset: effects.handedOverOffset,
+                stalledReadOffset: effects.stalledReadOffset, process.gate)
             switch step {
-            case .write(let held):
+            case .write(let held) where isKept(held.written, by: process):
                 effects.noteWaiting(-1)
                 for checker in checkers {
                     checker.released(since: held.primarySince, by: node, in: self)
                 }
                 noteAcknowledged(held.written, by: node)
                 answer(held.request, held.reply)
-            case .close(let held):
+            case .close(let held), .write(let held):
                 effects.noteWaiting(-1)
                 answer(held.request, .closed)
             case .wait: break looking

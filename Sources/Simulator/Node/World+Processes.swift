@@ -41,15 +41,14 @@ extension World {
             let process = try SimProcess(
                 stored, engine: engine, store: store, seed: node.random.next(),
                 plan: plan, dataThread: SimDataThread(of: node, in: self)
-            ) { [persistence, time] keys throws(KeyLogError) in
+            ) { keys throws(KeyLogError) in
                 guard let persistence else { return nil }
-                return try SimKeeper(
-                    persistence, on: node.volume.keys, at: node.place, for: keys, time: time)
+                node.volume.keys.capacity = plan.keyDiskByteCount
+                return try SimKeeper(persistence, for: keys, of: node, in: self)
             }
             if isSynchronous { attachReplicas(to: process) }
             node.process = process
             observeBacklog(of: node, process)
-            beginLoading(node, process)
             schedule(ThreadTask.expire, of: node, at: time)
             node.identity = stored.identity
             trace(.started, node, stored.boot.epoch) {
@@ -58,6 +57,9 @@ extension World {
             for checker in checkers {
                 checker.started(node, from: opened.recovered, in: self)
             }
+            node.acceptsKeyLoss = false
+            beginLoading(node, process)
+            guard node.process === process else { return }
             tick(node)
             // The first turn publishes the state on disk before any client can ask.
             if process.isTurnDue { takeTurn(of: node) }
@@ -80,7 +82,16 @@ extension World {
 
     private func couldNotStart(_ node: SimNode, _ error: any Error) {
         trace(.stopped, node, 1) { "could not start: \(error)" }
-        switch error as? LogError {
+        var cause = error as? LogError
+        switch error as? KeyLogError {
+        case .disk(let inner): cause = inner
+        case .damaged where node.hadKeyDamage, .missing where node.hadKeyDamage:
+            // The operator reads the message.
+            node.acceptsKeyLoss = true
+            return schedule(.start(node: node.index, life: node.life), at: time + 500_000_000)
+        default: break
+        }
+        switch cause {
         case .diskFull, .disk:
             // A supervisor tries again, and the device may have recovered.
             schedule(.start(node: node.index, life: node.life), at: time + 500_000_000)
@@ -111,7 +122,9 @@ extension World {
         guard let process = node.process else { return }
         trace(.stopped, node, 0) { "\(ending)" }
         if ending == .killed, plan.hasWitness { tellDeath(of: node, process) }
-        if ending == .stopped { try? process.keeper?.stop() }
+        if ending == .stopped { process.keeper?.stop() }
+        // The last flush has failed, and ended the process.
+        guard node.process === process else { return }
         if ending != .stopped { interruptDisk(of: node, process) }
         if let start = process.startOfLoss(by: ending) { node.keyLosses.append(start...time) }
         if ending == .powerLost {
@@ -195,6 +208,7 @@ extension World {
         guard let process = node.process else { return }
         process.isTurnDue = false
         let ports = SimPorts(world: self, node: node, process: process)
+        reportKeyDisk(of: node, process)
         let turn = process.engine.takeTurn(
             whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
             at: node.clock.now(at: time))

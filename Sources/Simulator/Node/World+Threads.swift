@@ -60,7 +60,7 @@ extension World {
         if process.replicator.store.offset > offset {
             trace(.client, node, process.replicator.store.offset) { "expired keys removed" }
             for checker in checkers { checker.moved(node, in: self) }
-            keep(node, process)
+            process.keeper?.commit()
         }
         return end - time + delay.wholeNanoseconds
     }

@@ -73,10 +73,7 @@ final class SimDataThread: DataPorts {
 
     // MARK: Disk and time
 
-    var disk: (any KeyDiskPort)? {
-        guard let process, process.keeper != nil else { return nil }
-        return SimKeyDisk(world: world, node: node, process: process)
-    }
+    var disk: (any KeyDiskPort)? { process?.keeper }
 
     func setTimer(to deadline: Instant) {
         timer += 1
@@ -216,6 +213,7 @@ extension World {
 
     func dataStepped(at node: SimNode, _ process: SimProcess) {
         springAmbush(at: node, process)
+        interruptCopy(at: node, process)
         lookAtHeld(node)
         for checker in checkers { checker.dataStepped(node, in: self) }
     }

@@ -3,30 +3,36 @@ import DurableLog
 import EmberCluster
 import KeyStorage
 import Keyspace
+import NodeDriver
 import ShardReplication
 
 typealias SimStore = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
 
-/// The disk of a simulated node's keys. This is what `KeyKeeper` does in the runtime, with the same
-/// log.
-final class SimKeeper: StoreDisk {
+/// The virtual thread and timer of a node's ``KeyLogWriter``. It does nothing when the process has
+/// ended, which a failing disk can bring about within a step.
+final class SimKeeper: KeyLogHost, KeyDiskPort {
     let flushing: PersistenceStatus.Flushing
-    private let disk: SimDisk
+    let disk: SimDisk
+    let journal: UnguardedBacklog
+    private unowned let world: World
+    private unowned let node: SimNode
     private unowned let store: SimStore
-    private var log: KeyLog<SimDisk>
-    private var batch = StoreJournal.Batch()
-    /// Journal bytes up to the end of the batch.
-    private var taken: UInt64 = 0
-    /// Journal bytes that the kernel has.
-    private var written: UInt64 = 0
-    /// Journal bytes that the device has.
-    private var flushed: UInt64 = 0
-    private var flush: (log: KeyLog<SimDisk>.Flush, end: UInt64, begin: Int64)?
-    /// The device has the stream up to here.
-    private(set) var flushedOffset: UInt64 = 0
+    private let life: Int
+    private let signature: JournalWriter
+    private var writer: KeyLogWriter<SimDisk>
+    private var state = KeyDiskState()
+    private var isFlushPlanned = false
+    /// With the device now, and since when. The number tells its event from an outdated one.
+    private var flush: (work: KeyLogWriter<SimDisk>.Flush, begin: Int64, covers: Int64)?
+    private(set) var flushNumber = 0
     /// The device has everything that was written before this time; 0 while it lacks a part of
     /// another store's copy.
     private(set) var flushedTime: Int64
+    private var copyCount = 0
+    /// Whether this process has written a checkpoint.
+    private(set) var hasFlushed = false
+    /// A base of few keys is whole before a flush ends. One of many takes seconds.
+    private var rewritePauseMean: Int64 = 0
 
     /// Small segments and bases, so that a run has many.
     private static var settings: KeyLogSettings {
@@ -38,96 +44,144 @@ final class SimKeeper: StoreDisk {
 
     /// Reads what former processes have left.
     init(
-        _ flushing: PersistenceStatus.Flushing, on disk: SimDisk, at place: BootPlace,
-        for store: SimStore, time: Int64
+        _ flushing: PersistenceStatus.Flushing, for store: SimStore, of node: SimNode,
+        in world: World
     ) throws(KeyLogError) {
-        flushedTime = time
-        self.flushing = flushing
-        self.disk = disk
-        self.store = store
+        (self.flushing, self.store, self.node, self.world) = (flushing, store, node, world)
+        (disk, journal, life, flushedTime) = (node.volume.keys, store.log, node.life, world.time)
+        signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
         store.keyspace.takeRecovered(in: nil)
-        log = try KeyLog.recover(on: disk, settings: Self.settings) {
-            kind, body throws(LinkEnd) in try store.recover(kind, body)
-        }.log
-        store.endRecovery(as: JournalWriter(place: place, flushesFirst: flushing == .always))
+        let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
+        writer = KeyLogWriter(
+            log, at: store.offset, on: disk, flushesFirst: flushing == .always, Self.settings)
         store.disk = self
     }
 
-    // MARK: StoreDisk
+    private static func recover(
+        _ store: SimStore, from disk: SimDisk, as writer: JournalWriter, _ acceptsLoss: Bool
+    ) throws(KeyLogError) -> KeyLog<SimDisk> {
+        let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
+            kind, body throws(LinkEnd) in try store.recover(kind, body)
+        }
+        store.endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
+        return recovered.log
+    }
 
-    var kept: UInt64 {
-        switch flushing {
-        case .everysec: written
-        case .always: flushed
+    private var process: SimProcess? { node.life == life ? node.process : nil }
+
+    // MARK: KeyLogHost
+
+    var keyByteCount: Int { store.keyspace.copyByteCount }
+
+    func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<SimDisk>) -> Result) -> Result {
+        body(&writer)
+    }
+
+    func publish(_ state: KeyDiskState, after old: KeyDiskState) {
+        self.state = state
+        guard let process else { return }
+        let effects = process.board.effects
+        effects.admit(state.admission, through: state.admittedOffset)
+        if flushing == .always, state.flushedOffset != old.flushedOffset {
+            effects.flush(through: state.flushedOffset)
+        }
+        let isReplica = process.replicator.duty?.isPrimary == false
+        if state.wakesDataThread(after: old, awaitsEachFlush: flushing == .always && isReplica) {
+            world.hand(.task(.disk(.changed)), to: process, of: node)
+        }
+        if state.admission.refusesWrites != old.admission.refusesWrites {
+            world.trace(.disk, node, 4) {
+                "key disk refuses writes: \(state.admission.refusesWrites)"
+            }
         }
     }
 
-    var isFull: Bool { false }
-    func hasRoom(for byteCount: Int) -> Bool { true }
-
-    // MARK: Writing
-
-    /// Hands everything that has happened to the kernel.
-    func write() throws(KeyLogError) {
-        // First what had to wait for a cut.
-        if !batch.isEmpty { try writeBatch() }
-        guard batch.isEmpty else { return }
-        taken = store.log.withBacklog { backlog in
-            backlog.journal?.take(&batch, end: backlog.end)
-            return backlog.journal?.byteCount ?? 0
-        }
-        try writeBatch()
+    func scheduleFlush() {
+        guard !isFlushPlanned else { return }
+        isFlushPlanned = true
+        world.schedule(.keys(.flush, node: node.index, life: life), at: world.time + 10_000)
     }
 
-    private func writeBatch() throws(KeyLogError) {
-        if batch.beginsAnew || store.lineage == nil {
-            (flushedTime, flushedOffset) = (0, 0)
-            flush?.begin = 0
+    func didSetAside(_ id: SetAsideID) { world.trace(.disk, node, 5) { "set aside: \(id)" } }
+
+    // MARK: StoreDisk and KeyDiskPort
+
+    var kept: UInt64 { flushing == .always ? state.flushed : state.written }
+    var flushed: UInt64 { state.flushed }
+    var admission: DiskAdmission { state.admission }
+    var mayRewrite: Bool { state.mayRewrite }
+
+    @discardableResult
+    func commit() -> Bool {
+        guard process != nil else { return false }
+        if store.lineage == nil || copyCount != store.copyCount {
+            (flushedTime, copyCount) = (0, store.copyCount)
+            flush?.covers = 0
         }
-        if log.needsCut(before: batch) {
-            // The flush that is under way may name a file that the cut removes.
-            guard flush == nil else { return }
-            let cut = log.beginCut(before: &batch)
-            try KeyLog.carryOut(cut, on: disk)
-            log.endCut(cut)
-        }
-        try log.write(batch)
-        batch.removeAll()
-        written = taken
+        return writeJournal()
     }
 
-    var isFlushing: Bool { flush != nil }
+    func requestRewriteStep() {
+        if !store.isRewriting {
+            rewritePauseMean = world.copyRandom.pick([1_000, 200_000_000, 200_000_000])
+        }
+        // Writes wait for a rewrite on a small disk.
+        let mean = disk.capacity == nil ? rewritePauseMean : min(rewritePauseMean, 2_000_000)
+        world.schedule(
+            .dataWork(.task(.disk(.rewriteMayContinue)), node: node.index, life: life),
+            at: world.time + world.copyRandom.exponential(mean: mean))
+    }
 
-    /// - Returns: Whether there is anything to flush, and no flush under way.
-    func beginFlush(at time: Int64) -> Bool {
-        guard flush == nil, let begun = log.beginFlush() else { return false }
-        flush = (begun, written, store.lineage == nil ? 0 : time)
+    func reload() {
+        endFlush()
+        guard process != nil else { return }
+        world.trace(.disk, node, 6) { "the former keys are read again" }
+        reload { () throws(KeyLogError) in
+            store.beginRecovery()
+            return try Self.recover(store, from: disk, as: signature, false)
+        }
+    }
+
+    func fail(_ message: String) {
+        guard process != nil else { return }
+        world.trace(.disk, node, 1) { message }
+        // The operator reads the message.
+        if store.isDamaged { node.acceptsKeyLoss = true }
+        world.end(node, .killed)
+        world.schedule(.start(node: node.index, life: node.life), at: world.time + 500_000_000)
+    }
+
+    // MARK: The device
+
+    /// - Returns: Whether the device has got work.
+    func startFlush() -> Bool {
+        isFlushPlanned = false
+        guard let work = beginFlush() else { return false }
+        // A stalled writer has not got the latest effects.
+        let covers = store.lineage == nil ? 0 : admission.isStalled ? flushedTime : world.time
+        flush = (work, world.time, covers)
+        flushNumber += 1
         return true
     }
 
-    /// The device has done what it was asked for.
-    ///
-    /// - Returns: The offset of the stream up to which everything is on the device.
-    func endFlush() throws(KeyLogError) -> UInt64 {
-        guard let (begun, end, begin) = flush else { preconditionFailure("no flush is under way") }
-        flush = nil
-        try KeyLog.carryOut(begun, on: disk)
-        (flushed, flushedTime) = (end, begin)
-        flushedOffset = begin == 0 ? 0 : begun.offset
-        try KeyLog.remove(log.endFlush(begun), from: disk)
-        return begun.offset
+    /// The device has done what it was asked for, if anything.
+    func endFlush() {
+        guard let (work, _, covers) = flush.take() else { return }
+        complete(work)
+        guard process != nil else { return }
+        (flushedTime, hasFlushed) = (covers, true)
     }
+
+    /// When the flush began that clients wait for.
+    var flushBegin: Int64? { flushing == .always ? flush?.begin : nil }
 
     /// The process ends in order.
-    func stop() throws(KeyLogError) {
-        if flush != nil { _ = try endFlush() }
+    func stop() {
+        endFlush()
+        guard process != nil else { return }
         store.noteStop()
-        try write()
-        if beginFlush(at: flushedTime) { _ = try endFlush() }
+        _ = flushForStop()
     }
 
-    // MARK: Bases
-
-    /// Whether the files have grown too large.
-    var isBaseDue: Bool { log.needsBase(for: store.keyspace.bytesUsed()) }
+    func checkInvariants() { writer.checkInvariants() }
 }

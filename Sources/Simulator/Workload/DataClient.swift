@@ -110,7 +110,9 @@ extension World {
             {
                 return follow(request, to: target)
             }
-            let usual: [Substring] = ["-MOVED", "-CLUSTERDOWN", "-LOADING", "-NOREPLICAS"]
+            let usual: [Substring] = [
+                "-MOVED", "-CLUSTERDOWN", "-LOADING", "-NOREPLICAS", "-MISCONF",
+            ]
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
             guard usual.contains(words[0]) || isRefused else {

@@ -34,6 +34,8 @@ package struct Plan: Sendable {
     package var promisingShare = 0
     /// The share of runs with replicas whose nodes have their keys on disks.
     package var keepingShare = 0
+    /// Size of the device that each node has for its keys; nil for one without a limit.
+    package var keyDiskByteCount: Int?
     /// Effects that a primary keeps for its replicas, in bytes.
     package var backlogByteLimit = 1 << 20
     /// Bytes that a connection between replica and primary takes before they are read.

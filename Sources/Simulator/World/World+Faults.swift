@@ -28,6 +28,11 @@ extension World {
         case .full(let index):
             nodes[index].volume.byteCountLimit = nodes[index].volume.usedByteCount
         case .reset(let first, let second): resetLinks(between: first, and: second)
+        case .fillKeys(let index, let permille): fillKeyDisk(of: nodes[index], leaving: permille)
+        case .hangKeys(let index): hangKeyDisk(of: nodes[index], for: fault.duration)
+        case .damageKeys(let index): damageKeys(of: nodes[index])
+        case .loseKeys(let index): removeKeys(of: nodes[index])
+        case .interrupt(let failure): interruptions.append((failure, fault.duration))
         case .rot(let index): rot(nodes[index])
         case .wipe(let index): wipe(nodes[index])
         case .rollBack(let index): rollBack(nodes[index])
@@ -63,7 +68,8 @@ extension World {
         log.add(.fault, node: 0, at: time, UInt64(number) | 1 << 32) { "over: \(fault)" }
         switch fault.action {
         case .kill(let index), .crash(let index), .rot(let index), .wipe(let index),
-            .rollBack(let index), .loseLog(let index), .mislead(let index):
+            .rollBack(let index), .loseLog(let index), .mislead(let index), .damageKeys(let index),
+            .loseKeys(let index):
             start(nodes[index])
         case .pause(let index): resume(nodes[index])
         case .split(let left, let right): forEachPair(left, right) { network.unblock($0, $1) }
@@ -73,6 +79,7 @@ extension World {
         case .slow(let index, let microseconds):
             nodes[index].extraDiskLatency -= Int64(microseconds) * 1_000
         case .full(let index): nodes[index].volume.byteCountLimit = nil
+        case .fillKeys(let index, _): nodes[index].volume.keys.foreignByteCount = 0
         case .move(let index):
             // Something else may have started it in the meantime.
             end(nodes[index], .killed)
@@ -85,7 +92,7 @@ extension World {
             start(nodes[index])
         case .restart, .drift, .jump, .failFlush, .reset, .copy, .join, .remove, .voting, .transfer,
             .meet, .gather, .handOver, .takeOver, .migrate, .cancel, .steer, .ambush, .stall,
-            .stallData:
+            .stallData, .hangKeys, .interrupt:
             break
         }
     }

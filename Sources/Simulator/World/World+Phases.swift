@@ -161,6 +161,7 @@ extension World {
         if node.process?.absence != nil { end(node, .stopped) }
         node.extraDiskLatency = 0
         node.volume.byteCountLimit = nil
+        node.volume.keys.foreignByteCount = 0
         node.volume.failsNextFlush = false
         start(node)
     }
@@ -212,6 +213,8 @@ extension World {
         // The workload goes on for a moment, so that the healed nodes have something to follow.
         run(for: 500_000_000)
         isWorkloadOver = true
+        interruptions = []
+        repairKeys()
         let isDone = run(for: 40_000_000_000) { [self] in
             followLastMember()
             return isConverged && openWork.isEmpty

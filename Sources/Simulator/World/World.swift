@@ -128,6 +128,8 @@ package final class World: @unchecked Sendable {
     private var nodeOfPort: [UInt16: Int] = [:]
     var activeFaults: [Int: Fault] = [:]
     var ambushes: [Ambush] = []
+    /// They wait for copies, with the nanoseconds until the victims are started again.
+    var interruptions: [(failure: CopyFailure, absence: Int64)] = []
     /// The cluster that the warm-up has made.
     package internal(set) var cluster: ClusterID?
     var attacker: (any Attacker)?

@@ -24,6 +24,9 @@ enum Help {
             "  --force-new-configuration",
             "      for disasters, offline: make the node of --data-dir the only voter, and stop;",
             "      only on one node of a cluster",
+            "  --repair-keys",
+            "      for one start: if the key files are damaged, go on with the keys before the",
+            "      damage, and set the rest aside",
         ]
         lines += ["  --version", "      print the version", "  --help", "      print this", ""]
         return lines.joined(separator: "\n")

@@ -43,6 +43,9 @@ struct NodeSettings {
     var allowsReadsWhenDown = false
     var outdatedKeyLifetime = Duration.seconds(60)
     var hasWitness = true
+    /// Whether the node goes on with what is left of damaged key files. It is given on the command
+    /// line only, so that it does not stay set.
+    var repairsKeys = false
     var logLevel = Logger.Level.info
     var logFormat = LogFormat.text
     var engine = EngineSettings()
@@ -66,6 +69,7 @@ struct SettingsReader {
         var settings = NodeSettings()
         readAddresses(into: &settings)
         settings.persistence = readPersistence()
+        settings.repairsKeys = sources.wantsKeyRepair
         settings.maxMemory = readMaxMemory()
         settings.ioThreads = number(.ioThreads, in: 1...64) ?? 1
         settings.maxClients = number(.maxClients, in: 1...1_000_000) ?? 10_000

@@ -15,6 +15,7 @@ struct SettingSources {
     private(set) var wantsHelp = false
     private(set) var wantsVersion = false
     private(set) var wantsForcedConfiguration = false
+    private(set) var wantsKeyRepair = false
 
     /// - Parameters:
     ///   - arguments: Without the program's name.
@@ -43,6 +44,10 @@ struct SettingSources {
             }
             if argument == "--force-new-configuration" {
                 wantsForcedConfiguration = true
+                continue
+            }
+            if argument == "--repair-keys" {
+                wantsKeyRepair = true
                 continue
             }
             if argument == "--version" {

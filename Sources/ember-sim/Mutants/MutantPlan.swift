@@ -42,6 +42,10 @@ enum MutantPlan {
             .promiseBroken, .keysNotFlushed, .reportedDataMoves:
             ["failovers"]
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
+        case .unwrittenAcknowledged: ["full-key-disks"]
+        case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
+        case .completeFilesForgotten: ["broken-copies"]
+        case .divergedWritesDropped: ["broken-copies", "failovers"]
         case .oldHashTold, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]

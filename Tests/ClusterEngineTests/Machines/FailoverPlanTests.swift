@@ -73,6 +73,29 @@ import WireCodec
         #expect(plan([answer(4, 125)], catchUp: rule).successor == nil)
     }
 
+    @Test func `a primary that has lost its files waits for all in sync, however long`() {
+        let lost = answer(1, nil, boot: 2, isRecovered: true)
+        let waiting = plan([lost, answer(3, nil)], hasReturned: true, isLate: true)
+        #expect(waiting.successor == nil)
+        #expect(waiting.awaited == [Self.node(2)])
+        let empty = [2, 3].map { answer($0, nil) }
+        #expect(plan([lost] + empty, hasReturned: true, isLate: true).successor == lost)
+        #expect(plan([lost], mode: .unsafe, hasReturned: true).successor == lost)
+    }
+
+    @Test func `a member with damaged files leads only by an operator's word`() {
+        let damaged = answer(1, 50, isComplete: false, boot: 2, isRecovered: true)
+        let alone = plan([damaged], hasReturned: true, isLate: true)
+        #expect(alone.successor == nil)
+        #expect(alone.awaited == [2, 3, 4].map(Self.node))
+        #expect(alone.obstacle.contains("damaged key files"))
+        let empty = [2, 3, 4].map { answer($0, nil) }
+        #expect(plan([damaged] + empty, hasReturned: true, isLate: true).successor == nil)
+        let healthy = answer(4, 90, boot: 2, isRecovered: true)
+        #expect(plan([damaged, healthy], hasReturned: true, isLate: true).successor == healthy)
+        #expect(plan([damaged], mode: .unsafe, hasReturned: true).successor == damaged)
+    }
+
     @Test func `a loss is known only if the old primary has told where its stream ended`() {
         let replicas = [answer(2, 100, primaryOffset: 130), answer(3, 120)]
         #expect(plan(replicas).lostBytes == nil)

@@ -22,7 +22,8 @@ struct RunningAPI: Sendable {
     static func run(_ body: (RunningAPI) async throws -> Void) async throws {
         let cluster = StubCluster()
         let service = ClusterService(
-            control: cluster, keys: StubKeys(), replicas: StubReplicas())
+            control: cluster, keys: StubKeys(), replicas: StubReplicas(),
+            persistence: StubPersistence())
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         let api = ControlAPI(settings)

@@ -56,16 +56,17 @@ final class TestNode {
     }
 
     /// Starts the process; `start` waits until it serves, too.
-    func launch() throws {
+    func launch(with extra: [String] = []) throws {
         precondition(process?.poll() != nil || process == nil, "node \(door.port) runs already")
         let descriptor = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
         let output = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
         let command = try [Environment.node, "--data-dir", data, "--port", "\(door.port)"]
-        process = try ChildProcess(command + options, in: "/", output: output, errors: output)
+        process = try ChildProcess(
+            command + options + extra, in: "/", output: output, errors: output)
     }
 
-    func start() async throws {
-        try launch()
+    func start(with extra: [String] = []) async throws {
+        try launch(with: extra)
         try await eventually(
             "node \(door.port) answers",
             holds: {

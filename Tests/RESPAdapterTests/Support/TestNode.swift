@@ -57,13 +57,14 @@ struct TestNode {
         _ fixture: ClusterFixture = .alone(),
         keyspace: NodeKeyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2))),
         replicas: any ShardReplicas = NoReplicas(), keyFiles: any KeyFiles = NoKeyFiles(),
+        persistence: (any KeyPersistence)? = nil,
         configure: (inout RESPServerSettings) -> Void = { _ in },
         script: @escaping ScriptedControlPlane.Script = ScriptedControlPlane.agreeing
     ) async throws -> TestNode {
         let control = ScriptedControlPlane(fixture.view, script)
         let service = ClusterService(
             control: control, keys: KeyspaceSlotKeys(keyspace, following: control.board),
-            replicas: replicas, keyFiles: keyFiles)
+            replicas: replicas, keyFiles: keyFiles, persistence: persistence)
         var settings = RESPServerSettings()
         configure(&settings)
         let server = try await RESPServer.start(

@@ -1,0 +1,28 @@
+/// The data that the answering node has set aside.
+public struct SetAsideListDocument: Codable, Hashable, Sendable {
+    public var node_id: String
+    /// By id.
+    public var items: [SetAsideDocument]
+
+    public init(node_id: String, items: [SetAsideDocument]) {
+        self.node_id = node_id
+        self.items = items
+    }
+}
+
+/// Keys or writes that a node does not use any more, and that no other node is known to hold.
+public struct SetAsideDocument: Codable, Hashable, Sendable {
+    public var id: String
+    /// `damaged` or `diverged`.
+    public var reason: String
+    /// Paths relative to the node's data directory.
+    public var files: [String]
+    public var size_bytes: Int
+
+    public init(id: String, reason: String, files: [String], size_bytes: Int) {
+        self.id = id
+        self.reason = reason
+        self.files = files
+        self.size_bytes = size_bytes
+    }
+}

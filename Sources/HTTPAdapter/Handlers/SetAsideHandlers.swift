@@ -1,0 +1,35 @@
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+
+extension ControlHandlers {
+    func listSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let found = try await asking { () throws(ClusterError) in
+            try await service.persistence?.listSetAside() ?? []
+        }
+        let reading = localReading
+        let items = found.map {
+            SetAsideDocument(
+                id: $0.id, reason: $0.reason, files: $0.files, size_bytes: $0.byteCount)
+        }
+        return try reply(
+            SetAsideListDocument(node_id: reading.view.selfID.description, items: items),
+            from: reading)
+    }
+
+    func removeSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let id = request.parameter("id")
+        let isRemoved = try await asking { () throws(ClusterError) in
+            try await service.persistence?.removeSetAside(id) ?? false
+        }
+        guard isRemoved else {
+            throw Problem(
+                .notFound, "This node has set nothing aside under that id; see GET /v1/set_aside.")
+        }
+        return HTTPResponse(status: 204, headers: localReading.headers)
+    }
+}

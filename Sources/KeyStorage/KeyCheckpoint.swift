@@ -1,0 +1,59 @@
+// The file `checkpoint` says how far the key log is flushed. A record proves only the flushes
+// before it, so without this file damage to the last records would look like a torn end. Numbers
+// are little-endian.
+//
+//   offset  bytes
+//        0      8  "EMBRFLSH"
+//        8      8  number of the last flushed record
+//       16      4  1 if the shard has other members, else 0
+//       20      4  CRC32C of bytes 0..<20
+//
+// It is overwritten in place after each flush of the log. An older content is still true, and an
+// unreadable one says nothing.
+
+import DurableLog
+import ShardReplication
+import WireCodec
+
+struct KeyCheckpoint: Hashable, Sendable {
+    private static let name = "checkpoint"
+    private static let byteCount = 24
+
+    /// Records up to this one are on stable storage.
+    let flushed: UInt64
+    /// Whether another node may have the same keys.
+    let hasPeers: Bool
+
+    private var bytes: [UInt8] {
+        var bytes = Array("EMBRFLSH".utf8)
+        bytes.add(flushed)
+        bytes.add(hasPeers ? 1 : 0 as UInt32)
+        bytes.add(bytes.withUnsafeBytes { crc32c($0) })
+        return bytes
+    }
+
+    /// - Returns: Nil if the file is missing or damaged.
+    static func read(from disk: some Disk) throws(KeyLogError) -> KeyCheckpoint? {
+        let bytes = try onDisk { () throws(DiskError) -> [UInt8] in
+            guard try disk.byteCount(of: name) != nil else { return [] }
+            return try disk.read(name, from: 0, count: byteCount)
+        }
+        guard bytes.count == byteCount else { return nil }
+        let number = bytes.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: 8, as: UInt64.self) }
+        let checkpoint = KeyCheckpoint(
+            flushed: UInt64(littleEndian: number), hasPeers: bytes[16] == 1)
+        return checkpoint.bytes == bytes ? checkpoint : nil
+    }
+
+    func write(to disk: some Disk, flushing: Bool) throws(KeyLogError) {
+        try onDisk { () throws(DiskError) in
+            let isNew = try disk.byteCount(of: Self.name) == nil
+            if isNew {
+                try disk.create(Self.name)
+                try disk.flushDirectory()
+            }
+            try disk.write(bytes, to: Self.name, at: 0)
+            if flushing { try disk.flush(Self.name) }
+        }
+    }
+}

@@ -1,0 +1,70 @@
+// How the key log shares a volume (DESIGN D15). The free space is used in this order:
+//
+//   slack              writes of clients
+//   rewrite            room for a new base, so that the log can always be made smaller
+//   deletion reserve   deletions, and writes that were on their way when the slack ended
+//   floor              never: it belongs to the Raft log
+//
+// So a volume holds keys of a little less than half its size. Writes stop before a rewrite becomes
+// impossible, and each deletion gives slack back at once.
+
+import DurableLog
+import EmberCluster
+
+/// The decisions that follow from one measurement of the free space.
+struct KeyDiskBudget: Sendable {
+    /// Bytes that the log may still write.
+    var freeByteCount = Int.max
+    /// Bytes until the next measurement.
+    var checkByteCount: Int
+    var admission = DiskAdmission.unlimited
+    /// Whether a base should begin or go on.
+    var mayRewrite: Bool
+    /// Whether a base is needed and does not fit.
+    var isRewriteBlocked = false
+
+    /// The Raft log refuses changes below its reserve, and needs some bytes above it.
+    static func freeByteCount(of space: DiskSpace) -> Int {
+        space.available - space.reserve - space.reserve / 16
+    }
+
+    static func deletionReserve(of space: DiskSpace) -> Int { space.reserve / 2 }
+
+    /// Before the first measurement.
+    init() { (checkByteCount, mayRewrite) = (0, false) }
+
+    /// - Parameters:
+    ///   - keyByteCount: Upper estimate of a new base.
+    ///   - isFreeing: Whether obsolete segments are being removed.
+    init(
+        _ space: DiskSpace?, for log: KeyLog<some Disk>, keyByteCount: Int, isFreeing: Bool,
+        _ settings: KeyLogSettings
+    ) {
+        let isFreeing = isFreeing || log.freesByFlush
+        let isUnderWay = log.rewrittenByteCount != nil && !log.isCopyUnderWay
+        let mayBegin = !log.isBaseUnderWay && !isFreeing
+        checkByteCount = settings.lookInterval
+        mayRewrite = isUnderWay || mayBegin && log.needsBase(for: keyByteCount)
+        guard let space else { return }
+
+        let (free, reserve) = (Self.freeByteCount(of: space), Self.deletionReserve(of: space))
+        let needed = max(0, keyByteCount - (log.rewrittenByteCount ?? 0))
+        let slack = free - needed - reserve
+        // A base begins at the latest when half of the room for old records is used.
+        // The estimate is high, so a log that has grown gets one before writes are refused.
+        let isTight =
+            log.byteCount - keyByteCount >= max(slack, reserve / 4)
+            || slack <= 0 && log.grownByteCount >= reserve / 4
+        let isWanted = mayRewrite || mayBegin && isTight
+        // A base that is interrupted for lack of room leaves some for deletions.
+        let margin = min(keyByteCount, reserve) / 2
+        mayRewrite = isWanted && free >= needed + (isUnderWay ? margin * 3 / 4 : margin)
+        isRewriteBlocked = isWanted && !mayRewrite
+        freeByteCount = free
+        // A write takes its size twice: in the log, and in the next base.
+        admission = DiskAdmission(
+            requestByteLimit: slack > 0 ? slack / 2 + reserve / 4 : 0,
+            admitsDeletions: free > reserve / 4, isRewriting: mayRewrite || isFreeing)
+        checkByteCount = min(settings.lookInterval, max(slack / 8, reserve / 32))
+    }
+}

@@ -1,0 +1,150 @@
+package import DurableLog
+@_spi(Mutants) import EmberCluster
+package import ShardReplication
+
+/// Gives a ``KeyLogWriter`` a lock, a thread that waits for the device, and a timer. The runtime
+/// and the simulator differ in these only.
+package protocol KeyLogHost: AnyObject, StoreDisk {
+    associatedtype Storage: Disk
+    associatedtype Journal: BacklogAccess
+
+    var disk: Storage { get }
+    var journal: Journal { get }
+    /// Upper estimate of a new base, in bytes. Never called under the lock.
+    var keyByteCount: Int { get }
+
+    /// Calls `body` under the lock.
+    func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<Storage>) -> Result) -> Result
+    /// Called under the lock, so that states arrive in their order.
+    func publish(_ state: KeyDiskState, after old: KeyDiskState)
+    /// Has the disk's thread call ``beginFlush()`` and then ``complete(_:)``.
+    func scheduleFlush()
+    /// Files with this name have come. It is for operators.
+    func didSetAside(_ id: SetAsideID)
+}
+
+extension KeyLogHost {
+    /// Hands the effects of all executed writes to the kernel. Any thread may call this.
+    ///
+    /// - Returns: Whether the kernel has them. If not, no reply to a write may leave.
+    @discardableResult
+    package func writeJournal() -> Bool { write(isRetry: false) }
+
+    /// Call this once a second, and at the start.
+    package func tick() {
+        withWriter { $0.requestPeriodicFlush() }
+        checkSpace()
+        write(isRetry: true)
+    }
+
+    /// Has the journal flushed up to so many bytes.
+    package func requestFlush(through byteCount: UInt64) {
+        update { $0.requestFlush(through: byteCount) }
+        write(isRetry: false)
+    }
+
+    @discardableResult
+    private func write(isRetry: Bool) -> Bool {
+        let (failure, isWritten, isCheckDue) = update { writer -> (KeyLogError?, Bool, Bool) in
+            do throws(KeyLogError) {
+                if isRetry || writer.stall == nil { try writer.write(journal) }
+                return (nil, writer.stall == nil, writer.isSpaceCheckDue)
+            } catch {
+                return (error, false, false)
+            }
+        }
+        if let failure { fail("the keys cannot be written: \(failure)") }
+        if isCheckDue { checkSpace() }
+        if Mutant.unwrittenAcknowledged.isPlanted { return true }
+        return isWritten
+    }
+
+    private func checkSpace() {
+        let count = keyByteCount
+        update { $0.checkSpace(keyByteCount: count) }
+    }
+
+    /// Gives the writer an input, and carries out what follows from it.
+    private func update<Result: Sendable>(
+        _ input: (inout KeyLogWriter<Storage>) -> Result
+    ) -> Result {
+        let (result, wantsFlush) = withWriter { writer in
+            let old = writer.state
+            let result = input(&writer)
+            if writer.state != old { publish(writer.state, after: old) }
+            return (result, writer.wantsFlush)
+        }
+        if wantsFlush { scheduleFlush() }
+        return result
+    }
+
+    // MARK: The disk's thread
+
+    /// - Returns: Nil if there is nothing to flush.
+    package func beginFlush() -> KeyLogWriter<Storage>.Flush? { withWriter { $0.beginFlush() } }
+
+    /// Waits for the device, and removes what a whole base has made obsolete. A failed flush ends
+    /// the process, because the kernel may have dropped what was written.
+    package func complete(_ flush: KeyLogWriter<Storage>.Flush) {
+        do throws(KeyLogError) {
+            try KeyLog.carryOut(flush.log, on: disk)
+            let obsolete = update { $0.endFlush(flush) }
+            guard !obsolete.isEmpty else { return }
+            try KeyLog.remove(obsolete, from: disk)
+            if let id = obsolete.setAside { didSetAside(id) }
+        } catch {
+            return fail("the keys cannot be flushed: \(error)")
+        }
+        let count = keyByteCount
+        update { writer in
+            writer.endRemoval()
+            writer.checkSpace(keyByteCount: count)
+        }
+        write(isRetry: true)
+    }
+
+    /// Writes and flushes everything for the last time. No flush may be under way.
+    ///
+    /// - Returns: Bytes of effects that the disk has refused, and that are lost now.
+    package func flushForStop() -> UInt64 {
+        tick()
+        if let flush = beginFlush() { complete(flush) }
+        let offset = journal.withBacklog { $0.end }
+        return withWriter { $0.unwrittenByteCount(before: offset) }
+    }
+
+    // MARK: The store
+
+    /// Implements ``StoreDisk/reload()``. No flush may be under way.
+    ///
+    /// - Parameter recover: Reads the files into the store.
+    package func reload(by recover: () throws(KeyLogError) -> KeyLog<Storage>) {
+        writeJournal()
+        update { $0.beginReload() }
+        let journaled = journal.withBacklog { $0.journal?.byteCount ?? 0 }
+        do throws(KeyLogError) {
+            let log = try recover()
+            let offset = journal.withBacklog { $0.end }
+            update { $0.endReload(log, journaled: journaled, offset: offset) }
+            checkSpace()
+        } catch {
+            fail("the keys cannot be read again: \(error)")
+        }
+    }
+
+    package func hasRoom(for byteCount: Int) -> Bool {
+        KeyLogWriter.hasRoom(for: byteCount, on: disk)
+    }
+
+    package func setAside(commands: [UInt8], as number: UInt64) -> Bool {
+        guard hasRoom(for: commands.count) else { return false }
+        let id = SetAsideID(.diverged, number)
+        do throws(DiskError) {
+            try SetAsideFiles.write(commands, to: "commands.resp", of: id, on: disk)
+        } catch {
+            return false
+        }
+        didSetAside(id)
+        return true
+    }
+}

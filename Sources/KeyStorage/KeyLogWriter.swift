@@ -1,0 +1,245 @@
+// The policy of the key disk (DESIGN D13, D15): when the journal is written and flushed, when the
+// log is rewritten, and which writes of clients have room.
+//
+//     open → stalled   the kernel refuses a batch, or only the Raft log's reserve is left
+//     stalled → open   a later attempt has written that batch and all that followed it
+//
+// Writes of clients are refused long before a stall, by ``KeyDiskBudget``. Only another user of the
+// volume, or a primary with a larger disk, brings one about.
+
+package import DurableLog
+package import EmberCluster
+import ShardReplication
+
+/// The key disk, as the other threads of a node see it.
+package struct KeyDiskState: Hashable, Sendable {
+    /// Journal bytes that the kernel has.
+    package fileprivate(set) var written: UInt64 = 0
+    /// Journal bytes that the device has.
+    package fileprivate(set) var flushed: UInt64 = 0
+    /// The device has the stream up to this offset.
+    package fileprivate(set) var flushedOffset: UInt64 = 0
+    package fileprivate(set) var admission = DiskAdmission.unlimited
+    /// The admission holds until the stream passes this offset. A commit renews it.
+    package fileprivate(set) var admittedOffset = UInt64.max
+    /// Whether the store should copy keys for a base now.
+    package fileprivate(set) var mayRewrite = false
+    /// Whether a base is needed and does not fit.
+    package fileprivate(set) var isRewriteBlocked = false
+
+    /// Journal bytes that the data thread wants on the device.
+    fileprivate var awaited: UInt64 = 0
+
+    package init() {}
+
+    /// Whether the data thread has work now.
+    ///
+    /// - Parameter awaitsEachFlush: Whether it acknowledges effects when they are flushed.
+    package func wakesDataThread(after old: KeyDiskState, awaitsEachFlush: Bool) -> Bool {
+        flushed != old.flushed && (awaitsEachFlush || old.flushed < awaited)
+            || mayRewrite && !old.mayRewrite || admission.isStalled != old.admission.isStalled
+            || admission.delaysWrites != old.admission.delaysWrites
+    }
+}
+
+extension KeyLogWriter: Sendable where Storage: Sendable {}
+
+/// Takes a store's journal to its ``KeyLog``.
+///
+/// Owner: a ``KeyLogHost``, under its lock. Invariants: `flushed <= written <= taken`; the batch is
+/// empty unless the writer is stalled.
+package struct KeyLogWriter<Storage: Disk> {
+    package struct Flush: Sendable {
+        let log: KeyLog<Storage>.Flush
+        /// Journal bytes that are durable when it is done.
+        fileprivate let end: UInt64
+        fileprivate let offset: UInt64
+    }
+
+    /// A base is written in portions of this size, each flushed before the next one. Otherwise the
+    /// flushes that clients wait for would take long.
+    private static var portionByteCount: Int { 16 << 20 }
+
+    package private(set) var log: KeyLog<Storage>
+    package private(set) var state = KeyDiskState()
+    /// Why the writer is stalled; nil while it is open.
+    package private(set) var stall: String?
+    private let disk: Storage
+    private let settings: KeyLogSettings
+    /// Whether effects are flushed before they are acknowledged.
+    private let flushesFirst: Bool
+    /// Taken from the journal and not written.
+    private var batch = StoreJournal.Batch()
+    /// Journal bytes up to the end of the batch.
+    private var taken: UInt64 = 0
+    /// The kernel has the stream up to this offset.
+    private var writtenOffset: UInt64
+    private var budget = KeyDiskBudget()
+    private var isFlushing = false
+    private var isRemoving = false
+    /// Whether the next flush is the periodic one, which includes the checkpoint.
+    private var isTickDue = false
+    /// Whether the store reads the files again. The journal is void meanwhile.
+    private var isReloading = false
+
+    /// - Parameter offset: Of the stream, behind the last recovered record.
+    package init(
+        _ log: KeyLog<Storage>, at offset: UInt64, on disk: Storage, flushesFirst: Bool,
+        _ settings: KeyLogSettings
+    ) {
+        self.log = log
+        self.disk = disk
+        self.flushesFirst = flushesFirst
+        self.settings = settings
+        writtenOffset = offset
+        state.flushedOffset = offset
+    }
+
+    // MARK: Writing
+
+    /// Hands the journal to the kernel. A stalled writer tries again.
+    ///
+    /// - Throws: An error after which nobody knows what is on the disk.
+    mutating func write(_ journal: some BacklogAccess) throws(KeyLogError) {
+        guard !isReloading else { return }
+        defer { updateState() }
+        do throws(KeyLogError) {
+            if !batch.isEmpty { try writeBatch() }
+            taken = journal.takeJournal(&batch)
+            try writeBatch()
+            stall = nil
+        } catch {
+            guard error.isRetryable else { throw error }
+            stall = error.fault
+        }
+    }
+
+    private mutating func writeBatch() throws(KeyLogError) {
+        if !batch.isEmpty {
+            try checkFloor()
+            try log.write(batch)
+            budget.freeByteCount -= batch.byteCount
+            budget.checkByteCount -= batch.byteCount
+            writtenOffset = batch.end
+            batch.removeAll()
+        }
+        state.written = taken
+    }
+
+    /// Refuses a batch that would take the reserve of the Raft log.
+    private mutating func checkFloor() throws(KeyLogError) {
+        guard stall != nil || batch.byteCount > min(budget.freeByteCount, budget.checkByteCount),
+            let space = disk.space(), batch.byteCount > KeyDiskBudget.freeByteCount(of: space)
+        else { return }
+        let file = log.segments.last?.name ?? KeySegment.name(log.nextNumber)
+        throw .disk(.diskFull(DiskError(.write, file: file, reason: .full)))
+    }
+
+    // MARK: Space
+
+    var isSpaceCheckDue: Bool { budget.checkByteCount <= 0 && stall == nil }
+
+    /// - Parameter keyByteCount: Upper estimate of a new base.
+    mutating func checkSpace(keyByteCount: Int) {
+        budget = KeyDiskBudget(
+            disk.space(), for: log, keyByteCount: keyByteCount, isFreeing: isRemoving, settings)
+        updateState()
+    }
+
+    /// Whether so many bytes fit beside all files and the reserves.
+    package static func hasRoom(for byteCount: Int, on disk: Storage) -> Bool {
+        guard let space = disk.space() else { return true }
+        let free = KeyDiskBudget.freeByteCount(of: space)
+        return byteCount <= free - KeyDiskBudget.deletionReserve(of: space)
+    }
+
+    private mutating func updateState() {
+        state.admission = stall == nil ? budget.admission : .stalled
+        state.admittedOffset =
+            stall == nil ? writtenOffset + UInt64(max(0, budget.checkByteCount)) : .max
+        // The base is done, and the next measurement decides about another one.
+        if log.freesByFlush { budget.mayRewrite = false }
+        state.mayRewrite =
+            budget.mayRewrite && stall == nil && !isReloading
+            && log.unflushedByteCount < Self.portionByteCount
+        state.isRewriteBlocked = budget.isRewriteBlocked
+    }
+
+    // MARK: Flushing
+
+    /// Whether the disk's thread has work.
+    var wantsFlush: Bool {
+        guard !isFlushing, !isReloading else { return false }
+        if isTickDue || log.freesByFlush { return true }
+        return log.isFlushDue && (flushesFirst || state.flushed < state.awaited)
+            || budget.mayRewrite && log.unflushedByteCount >= Self.portionByteCount
+    }
+
+    mutating func requestPeriodicFlush() { isTickDue = true }
+
+    /// - Parameter byteCount: Of the journal.
+    mutating func requestFlush(through byteCount: UInt64) {
+        state.awaited = max(state.awaited, byteCount)
+    }
+
+    /// Everybody who waits shares one flush.
+    mutating func beginFlush() -> Flush? {
+        guard wantsFlush else { return nil }
+        defer { isTickDue = false }
+        guard let flush = log.beginFlush(withCheckpoint: isTickDue) else { return nil }
+        isFlushing = true
+        return Flush(log: flush, end: state.written, offset: writtenOffset)
+    }
+
+    mutating func endFlush(_ flush: Flush) -> KeyLog<Storage>.Obsolete {
+        precondition(isFlushing, "a flush ends that has not begun")
+        let obsolete = log.endFlush(flush.log)
+        (state.flushed, state.flushedOffset) = (flush.end, flush.offset)
+        (isFlushing, isRemoving) = (!obsolete.isEmpty, !obsolete.isEmpty)
+        updateState()
+        return obsolete
+    }
+
+    /// The obsolete segments are gone.
+    mutating func endRemoval() { (isFlushing, isRemoving) = (false, false) }
+
+    // MARK: Reloading
+
+    /// The store gives up a copy that did not reach its end. No flush may be under way.
+    mutating func beginReload() {
+        precondition(!isFlushing, "the files are read again during a flush")
+        isReloading = true
+        batch.removeAll()
+        updateState()
+    }
+
+    /// - Parameters:
+    ///   - journaled: Bytes that the journal had when its records were dropped.
+    ///   - offset: Of the stream, behind the last recovered record.
+    mutating func endReload(_ log: KeyLog<Storage>, journaled: UInt64, offset: UInt64) {
+        self.log = log
+        (taken, state.written, state.flushed) = (journaled, journaled, journaled)
+        (writtenOffset, state.flushedOffset) = (offset, offset)
+        (isReloading, stall, budget) = (false, nil, KeyDiskBudget())
+        updateState()
+    }
+
+    // MARK: Queries
+
+    /// Bytes of the stream up to this offset that the kernel has refused.
+    func unwrittenByteCount(before offset: UInt64) -> UInt64 {
+        // An unfinished copy is dropped anyway.
+        stall == nil || log.isCopyUnderWay ? 0 : offset - min(offset, writtenOffset)
+    }
+
+    /// Stops the process if the writer contradicts itself.
+    package func checkInvariants() {
+        log.checkInvariants()
+        precondition(state.flushed <= state.written, "\(state.flushed) bytes flushed unwritten")
+        precondition(state.written <= taken, "\(state.written) of \(taken) bytes are written")
+        precondition(stall != nil || batch.isEmpty, "a batch waits, and writes are admitted")
+        precondition(state.admission.isStalled == (stall != nil), "a stall is not published")
+        precondition(isFlushing || !isRemoving, "segments are removed outside a flush")
+        precondition(!state.mayRewrite || stall == nil, "a base is copied into memory")
+    }
+}

@@ -1,0 +1,127 @@
+// How a store gets its keys from its files: at the start of a process, and when it falls back from
+// a copy that did not reach its end.
+
+import EmberCluster
+import Keyspace
+
+/// What the records of a journal say, as far as they are read.
+struct Recovery {
+    /// The last one; nil before the first.
+    var place: JournalPlace?
+    /// The slot of the last copy of keys. The slots before it are complete.
+    var copiedSlot = 0
+    /// Whether a base has begun that is not whole. Its copies only repeat earlier records.
+    var skipsCopies = false
+    /// Bytes that the journal of this process has had before.
+    var journaled: UInt64 = 0
+}
+
+extension ReplicatedStore {
+    static var loneDamageMessage: String {
+        "the key files were damaged, and the shard has no other member to repair them from; "
+            + "restore the folder 'keys' from a backup, or start the node once with --repair-keys "
+            + "to go on with the keys that are left"
+    }
+
+    /// Empties the store and drops its journal, so that the files can be read again.
+    package func beginRecovery() {
+        forget()
+        keyspace.takeRecovered(in: nil)
+        recovery = Recovery(journaled: journaled)
+        log.withBacklog { backlog in
+            backlog.journal = nil
+            backlog.restart(at: 0)
+        }
+        (fallback, isCopying, cluster) = (nil, false, nil)
+    }
+
+    /// Executes a record of the journal that is on the disk. The store was empty before the first
+    /// one.
+    ///
+    /// - Parameter others: Executes whole units instead of this thread, and returns their number of
+    ///   bytes. It may do so later, but keeps the order of effects on one partition.
+    package func recover(
+        _ kind: StoreJournal.Kind, _ body: UnsafeRawBufferPointer,
+        by others: ((UnsafeRawBufferPointer) throws(LinkEnd) -> Int)? = nil
+    ) throws(LinkEnd) {
+        switch kind {
+        case .effects, .copy:
+            if kind == .copy {
+                EffectHead.forEachUnit(in: body) { head, _ in
+                    if let slot = head.slot { recovery?.copiedSlot = slot.index }
+                }
+                if recovery?.skipsCopies == true { return }
+            }
+            let count = if let others { try others(body) } else { try execute(body) }
+            guard count == body.count else { throw .malformed("a unit that is cut") }
+            if kind == .effects { _ = log.withBacklog { $0.append(body) } }
+        case .place, .restart, .base, .whole:
+            let place = try JournalPlace(body)
+            if kind == .base, recovery?.place != nil {
+                recovery?.skipsCopies = true
+                recovery?.copiedSlot = 0
+            }
+            recovery?.place = place
+            (lineage, cluster) = (place.lineage, place.cluster)
+            if place.offset != offset { log.withBacklog { $0.restart(at: place.offset) } }
+        }
+    }
+
+    /// From now on everything goes to the disk. Clients and timers change nothing before the log
+    /// says what this node is, unless the store is new.
+    ///
+    /// - Parameters:
+    ///   - writer: This process, as the next one will judge it. Nil: nobody does.
+    ///   - acceptsLoss: Whether an operator wants damaged keys to be served as they are.
+    package func endRecovery(
+        as writer: JournalWriter? = nil, lacking loss: JournalLoss = .nothing,
+        acceptsLoss: Bool = false
+    ) {
+        guard let found = recovery.take() else { preconditionFailure("no recovery has begun") }
+        self.writer = writer
+        judge(found.place, lacking: loss)
+        let isAccepted = isDamaged && acceptsLoss
+        if isAccepted { isDamaged = false }
+        let journal = StoreJournal(at: journalPlace, byteCount: found.journaled)
+        log.withBacklog { $0.journal = journal }
+        hasUntoldChanges = false
+        (isRecovered, hasFoundNothing) = (lineage != nil, lineage == nil && !acceptsLoss)
+        if found.skipsCopies, lineage != nil { nextCopy = (found.copiedSlot, SlotCursor()) }
+        let isNew = lineage == nil && cluster == nil && !isDamaged
+        if !isNew { keyspace.takeRecovered(in: cluster) }
+        if loss == .slots {
+            endBase(before: found.copiedSlot)
+        } else if loss != .nothing || isAccepted {
+            // The next process finds no trace of the cut in the files.
+            note(.place)
+        }
+        keyspace.setSink(log)
+        guard isNew else { return }
+        // A new store takes writes at once. It may know its slots already.
+        keyspace.take(.primary)
+        tellCluster()
+    }
+
+    /// Finds out what the store may lack.
+    private func judge(_ last: JournalPlace?, lacking loss: JournalLoss) {
+        (isDamaged, cutBefore) = (last?.isDamaged ?? false, last?.cutBefore ?? 0)
+        if loss == .flushed || loss == .slots { (isDamaged, cutBefore) = (true, .max) }
+        guard lineage != nil, !isDamaged, let writer, let former = last?.writer else { return }
+        // The kernel has not kept what it had taken, so only a flush counts.
+        keptBoot = former.boot(keptAt: loss == .unflushed ? .unknown : writer.place)
+    }
+
+    /// Makes a base whole that damage has cut. The slots from this one on would have only parts of
+    /// their keys and values, so they are emptied.
+    private func endBase(before first: Int) {
+        let units = (first..<HashSlot.count).compactMap { HashSlot($0) }
+            .flatMap(EffectHead.unit(emptying:))
+        units.withUnsafeBytes { units in
+            let count = try? execute(units)
+            precondition(count == units.count, "the slots from \(first) on cannot be emptied")
+            log.withBacklog { $0.journal?.append(.copy, units) }
+        }
+        log.withBacklog { $0.restart(at: 0) }
+        note(.whole)
+    }
+}

@@ -1,0 +1,72 @@
+// Plans in which the disks of the keys fail.
+
+import ClusterEngine
+import EmberCluster
+
+extension Plan {
+    /// Three shards, two of them with replicas, and all keys on disks.
+    static func keepingKeys(_ random: inout SplitMix64) -> Plan {
+        var plan = Plan(nodeCount: 3)
+        plan.vary(&random)
+        plan.drawReplicas(&random)
+        plan.keepingShare = 1_000
+        plan.hasWitness = random.chance(700)
+        return plan
+    }
+
+    /// The clients fill such a disk several times in a run. Others fill it too, and it hangs.
+    mutating func addFullKeyDisks(_ random: inout SplitMix64) {
+        keyDiskByteCount = (3 + random.below(4)) << 20
+        add(count: 8, lasting: 500...6_000, &random) { node, random in
+            .fillKeys(node, leaving: random.pick([0, 0, 100, 170, 250, 300]))
+        }
+        add(count: 2, lasting: 200...7_000, &random) { node, _ in .hangKeys(node) }
+        addFaults([.crash], count: 3, &random)
+    }
+
+    /// Sometimes the other members of the shard are away meanwhile.
+    mutating func addKeyDamage(_ random: inout SplitMix64) {
+        settings.restartWait = .seconds(1)
+        add(count: 4, lasting: 50...1_500, &random) { node, _ in .damageKeys(node) }
+        add(count: 5, lasting: 500...4_000, &random) { node, _ in .kill(node) }
+    }
+
+    /// Replicas fall behind the backlog, and something else fails while they are copied.
+    mutating func addInterruptedCopies(_ random: inout SplitMix64) {
+        backlogByteLimit = 1
+        connectionRoom = random.pick([300, 20_000])
+        let replicas = (nodeCount + spareCount - replicaCount)..<(nodeCount + spareCount)
+        let everybody: UInt64 = 1 << UInt64(nodeCount + spareCount) - 1
+        var faults = schedule.faults
+        for number in 0..<4 {
+            let at = Int64(number) * 5_000_000_000
+            let replica = replicas.lowerBound + random.below(replicas.count)
+            let mask: UInt64 = 1 << UInt64(replica)
+            let absence = Int64(50 + random.below(2_000)) * 1_000_000
+            faults += [
+                Fault(at: at, .interrupt(random.pick(CopyFailure.allCases)), for: absence),
+                Fault(
+                    at: at, random.chance(500) ? .kill(replica) : .split(mask, everybody & ~mask),
+                    for: Int64(2_000 + random.below(2_000)) * 1_000_000),
+            ]
+        }
+        schedule = Schedule(faults)
+        faultDuration = 22_000_000_000
+        addFaults([.partition], count: 3, &random)
+    }
+
+    /// - Parameter lasting: Milliseconds.
+    private mutating func add(
+        count: Int, lasting: ClosedRange<Int>, _ random: inout SplitMix64,
+        _ action: (_ node: Int, inout SplitMix64) -> Fault.Action
+    ) {
+        var faults = schedule.faults
+        for _ in 0..<count {
+            let at = Int64(random.below(Int(faultDuration / 1_000))) * 1_000
+            let duration = Int64(lasting.lowerBound + random.below(lasting.count)) * 1_000_000
+            let node = random.below(nodeCount + spareCount)
+            faults.append(Fault(at: at, action(node, &random), for: duration))
+        }
+        schedule = Schedule(faults)
+    }
+}

@@ -1,0 +1,27 @@
+import ClusterService
+import EmberCluster
+
+/// The key files of the stub: it has set the writes of one failover aside.
+struct StubPersistence: KeyPersistence {
+    static let id = "diverged-5be0cd19137e2179"
+
+    var status: PersistenceStatus { PersistenceStatus(.everysec) }
+    var isDamaged: Bool { false }
+
+    func commit() -> Bool { true }
+
+    func listSetAside() async throws(ClusterError) -> [SetAsideData] {
+        let file = "keys/aside-\(Self.id).commands.resp"
+        return [SetAsideData(id: Self.id, reason: "diverged", files: [file], byteCount: 1_420)]
+    }
+
+    func removeSetAside(_ id: String) async throws(ClusterError) -> Bool { id == Self.id }
+}
+
+extension Exchanges {
+    static let setAside = [
+        Exchange("listSetAside", 200, .get("/v1/set_aside")),
+        Exchange("removeSetAside", 204, .delete("/v1/set_aside/\(StubPersistence.id)")),
+        Exchange("removeSetAside", 404, .delete("/v1/set_aside/damaged-0000000000000001")),
+    ]
+}

@@ -1,0 +1,113 @@
+import Foundation
+import Glibc
+import Testing
+
+extension RealProcesses {
+    /// Key files that are damaged, and disks that fill up.
+    @Suite struct KeyDisks {
+        /// Whether this machine lets us mount a small file system. Asked once.
+        private static let mayMount =
+            "unshare -m mount -t tmpfs x /mnt >/dev/null 2>&1"
+            .withCString { Glibc.system($0) } == 0
+
+        private func shell(_ line: String) async throws -> String {
+            try await run(["bash", "-c", line]).line
+        }
+
+        /// - Returns: The number of writes that got `+OK`.
+        @discardableResult
+        private func fill(_ door: NodeDoor, count: Int, size: Int) async throws -> Int {
+            let lines = #"seq \#(count) | awk '{printf "SET k%d %0\#(size)d\n",$1,$1}'"#
+            return Int(try await shell("\(lines) | redis-cli -p \(door.port) | grep -c ^OK")) ?? 0
+        }
+
+        /// Flips a byte in the middle of the last segment.
+        private func damage(_ node: TestNode) async throws {
+            _ = try await shell(
+                """
+                f=$(ls \(node.data)/keys/keys-* | tail -1)
+                printf X | dd of=$f bs=1 seek=$(($(stat -c %s $f) / 2)) conv=notrunc
+                """)
+        }
+
+        private func waitForKeys(_ count: Int, at door: NodeDoor) async throws {
+            try await eventually(
+                "node \(door.port) has \(count) keys",
+                holds: { try await door.redis("DBSIZE") == "\(count)" })
+        }
+
+        @Test func `a lone node stops at damage, and goes on when its operator says so`()
+            async throws
+        {
+            try await withNodes(1) { nodes in
+                let (node, door) = (nodes[0], nodes[0].door)
+                try await Cluster.bootstrap([door])
+                try await waitForPrimary(among: nodes)
+                try await fill(door, count: 100, size: 1_000)
+                #expect(try await node.terminate() == .exited(0))
+                try await damage(node)
+                try node.launch()
+                #expect(try await eventually("the node ends") { node.ending } != .exited(0))
+                #expect(node.logText.contains("keys-0000000000000001 is damaged"))
+                try await node.start(with: ["--repair-keys"])
+                try await waitForPrimary(among: nodes)
+                #expect((40...60).contains(Int(try await door.redis("DBSIZE")) ?? 0))
+                let items = try await door.get("/v1/set_aside").json["items"].list
+                #expect(items.map(\.["reason"].string) == ["damaged"])
+                let path = "/v1/set_aside/\(items.first?["id"].string ?? "")"
+                #expect(try await door.send("DELETE", path).status == 204)
+                #expect(try await door.send("DELETE", path).status == 404)
+            }
+        }
+
+        @Test func `a damaged primary waits for its replicas, and gets its keys from them`()
+            async throws
+        {
+            try await withShard(options: ["--restart-wait-ms", "100"]) { nodes in
+                try await fill(nodes[0].door, count: 100, size: 1_000)
+                for node in nodes { try await waitForKeys(100, at: node.door) }
+                for node in nodes.reversed() { _ = try await node.terminate() }
+                try await damage(nodes[0])
+                // The second node only makes a quorum.
+                try FileManager.default.removeItem(atPath: nodes[1].data + "/keys")
+                for node in nodes[..<2] { try await node.start() }
+                try await eventually(
+                    "the shard says that it waits",
+                    holds: {
+                        try await nodes[0].door.get("/v1/failovers").text.contains("no_candidate")
+                    })
+                #expect(try await nodes[0].door.get("/readyz").text.contains("damaged"))
+                try await nodes[2].start()
+                #expect(try await waitForPrimary(among: nodes) === nodes[2])
+                for node in nodes { try await waitForKeys(100, at: node.door) }
+            }
+        }
+
+        @Test(.enabled(if: mayMount, "needs `mount -t tmpfs` as root"))
+        func `a full primary keeps what it has acknowledged, and hands its shard over`()
+            async throws
+        {
+            try await withShard { nodes in
+                // The first node comes back as a replica, on a small disk.
+                let (small, folder) = (nodes[0], nodes[0].data + "/keys")
+                _ = try await small.terminate()
+                _ = try await shell("mount -t tmpfs -o size=8m x \(folder)")
+                defer { _ = umount2(folder, Int32(MNT_DETACH)) }
+                try await small.start()
+                try await waitUntilReady(small.door)
+                try await eventually(
+                    "the small node leads",
+                    holds: {
+                        _ = try await small.door.redis("CLUSTER", "FAILOVER")
+                        return try await small.door.redis("EXISTS", "k") == "0"
+                    })
+                let count = try await fill(small.door, count: 500, size: 10_000)
+                #expect((100..<500).contains(count))
+                let next = try await waitForPrimary(among: nodes[1...])
+                try await waitForKeys(count, at: next.door)
+                #expect(try await next.door.redis("SET", "more", "1") == "OK")
+                #expect(try await small.terminate() == .exited(0))
+            }
+        }
+    }
+}

@@ -1,0 +1,116 @@
+import DurableLog
+import EmberCluster
+import KeyStorage
+import Keyspace
+import Testing
+
+@testable import ShardReplication
+@testable import Simulator
+
+/// Wrong bytes before the last flush are no torn end (DESIGN D15).
+@Suite struct DamageTests {
+    enum Harm: CaseIterable { case bit, cut, lastFile, allFiles }
+
+    private let volume = SimVolume()
+
+    /// A primary whose last record was flushed, with no write after it.
+    private func primary(isFollowed: Bool = false) throws -> KeptStore {
+        let kept = try KeptStore(volume)
+        kept.lead(since: 1, isFollowed: isFollowed)
+        try kept.fill(100)
+        return kept
+    }
+
+    private func apply(_ harm: Harm, to kept: KeptStore) throws {
+        let name = try #require(kept.segments.last)
+        let size = try #require(try volume.root.byteCount(of: name))
+        switch harm {
+        case .bit: try volume.root.write([0xFF], to: name, at: size - 5)
+        case .cut: try volume.root.truncate(name, to: size - 5)
+        case .lastFile: try volume.root.remove(name)
+        case .allFiles: for name in kept.segments { try volume.root.remove(name) }
+        }
+        for name in kept.segments { try volume.root.flush(name) }
+        try volume.root.flushDirectory()
+    }
+
+    private func contents() throws -> [[UInt8]] {
+        try volume.root.list().map { try volume.root.read($0, from: 0, count: 1 << 20) }
+    }
+
+    @Test(arguments: Harm.allCases)
+    func `a lone node stops, names the file and changes nothing`(harm: Harm) throws {
+        try apply(harm, to: primary())
+        let before = try contents()
+        let error = #expect(throws: KeyLogError.self) { try KeptStore(volume) }
+        #expect(error?.description.hasPrefix("keys-0") == true)
+        #expect(error?.description.contains("--repair-keys") == true)
+        #expect(try contents() == before)
+    }
+
+    @Test func `an operator goes on with the keys before the damage, and the rest is kept`() throws
+    {
+        let first = try primary()
+        try volume.root.write([0xFF], to: first.segments[1], at: 500)
+        let size = first.log.byteCount
+        let repaired = try KeptStore(volume, acceptsLoss: true)
+        #expect(!repaired.store.isDamaged)
+        #expect(repaired.store.keptBoot == .none)
+        #expect(repaired.setAside.map(\.id.reason) == [.damaged])
+        #expect(repaired.setAside[0].byteCount + repaired.log.byteCount == size)
+        repaired.lead(since: 2)
+        #expect((10..<30).contains(repaired.store.keyspace.storedKeyCount()))
+        try repaired.flush()
+        #expect(try KeptStore(volume).digest == repaired.digest)
+        try repaired.setAside[0].remove(from: volume.root)
+        #expect(repaired.setAside == [])
+    }
+
+    @Test(arguments: Harm.allCases)
+    func `a member with peers starts, and knows of the damage whenever it crashes`(harm: Harm)
+        throws
+    {
+        try apply(harm, to: primary(isFollowed: true))
+        var generator = SplitMix64(seed: 3)
+        for operations in 0..<30 {
+            volume.operationsUntilCrash = operations
+            try? KeptStore(volume).flush()
+            volume.losePower(using: &generator)
+            volume.operationsUntilCrash = nil
+            #expect(try KeptStore(volume.platter()).store.isDamaged, "after \(operations)")
+        }
+        let kept = try KeptStore(volume)
+        kept.lead(since: 2)
+        #expect(kept.failure?.contains("--repair-keys") == true)
+        #expect(kept.send("GET", "{t0}1").hasPrefix("-LOADING"))
+    }
+
+    @Test func `of a damaged base only whole slots are left`() throws {
+        let kept = try primary()
+        for tag in ["t1", "t2"] { try kept.fill(100, tag: tag) }
+        #expect(kept.store.beginBase())
+        while kept.store.copyNext(byteLimit: 1_000) {
+            if kept.store.waitingByteCount > 0 { try kept.commit() }
+        }
+        try kept.flush()
+        let name = kept.segments[kept.segments.count / 2]
+        try volume.root.write([0xFF], to: name, at: 100)
+        let repaired = try KeptStore(volume, acceptsLoss: true)
+        let counts = KeptStore.slots.sorted().map { repaired.store.keyspace.keyCount(in: $0) }
+        #expect(counts == [100, 0, 0])
+        #expect(repaired.store.offset == 0)
+        try repaired.flush()
+        #expect(try KeptStore(volume).digest == repaired.digest)
+    }
+
+    @Test func `a torn end is repaired, and the node knows that it may lack writes`() throws {
+        let kept = try primary()
+        kept.send("SET", "{t0}unflushed", "1")
+        try kept.commit()
+        try apply(.cut, to: kept)
+        let next = try KeptStore(volume)
+        #expect(next.repair?.contains("was cut") == true)
+        #expect(!next.store.isDamaged && next.setAside == [])
+        #expect(next.store.keptBoot == .none)
+    }
+}

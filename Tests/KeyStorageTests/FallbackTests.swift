@@ -1,0 +1,114 @@
+import DurableLog
+import EmberCluster
+import KeyStorage
+import Keyspace
+import Testing
+
+@testable import ShardReplication
+@testable import Simulator
+
+/// The last good copy is never destroyed (DESIGN D15).
+@Suite struct FallbackTests {
+    private let own: KeptStore
+
+    /// A former primary with 20 keys.
+    init() throws {
+        own = try KeptStore(SimVolume())
+        own.lead(since: 1, isFollowed: true)
+        try own.fill(20)
+    }
+
+    /// Of a primary that has taken over at this offset.
+    private func successor(at offset: UInt64) throws -> Lineage {
+        var lineage = try #require(own.store.lineage)
+        lineage.fork(to: History(shard: KeptStore.shard, since: 7, boot: 9), at: offset)
+        return lineage
+    }
+
+    private func beginCopy(from primary: Lineage) throws {
+        own.store.follow(primaryOf: primary.current.shard)
+        try own.store.prepareCopy(from: primary, byteCount: 1_000)
+        own.store.beginCopy(at: 1_000_000)
+        let other = try KeptStore(SimVolume())
+        other.send("SET", "{t1}new", "1")
+        var (copy, cursor) = ([UInt8](), SlotCursor())
+        _ = other.store.keyspace.copyKeys(
+            of: keySlot("t1"), from: &cursor, byteLimit: .max, withGeneration: true, into: &copy)
+        _ = try copy.withUnsafeBytes { bytes throws(LinkEnd) in try own.store.apply(copy: bytes) }
+        try own.flush()
+    }
+
+    private func copy(from primary: Lineage) throws {
+        try beginCopy(from: primary)
+        own.store.endCopy(primary)
+        try own.flush()
+    }
+
+    @Test(arguments: [false, true])
+    func `a replica stands for its files during a copy, and goes back to them`(leads: Bool) throws {
+        let (digest, place) = (own.digest, own.store.place)
+        try beginCopy(from: successor(at: own.store.offset))
+        #expect(own.store.completeData(of: KeptStore.shard)?.place == place)
+        if leads { own.lead(since: 8) } else { own.store.abandonCopy(in: KeptStore.shard) }
+        #expect(own.digest == digest)
+        #expect(own.send("GET", "{t0}1").hasPrefix("$50"))
+        own.store.checkInvariants()
+        try own.flush()
+        #expect(try KeptStore(own.volume).digest == digest)
+    }
+
+    @Test func `a part of a first copy is not served, and what it replaces is set aside`() throws {
+        let other = History(shard: ShardID(high: 4, middle: 5, low: 6), since: 7, boot: 9)
+        own.store.follow(primaryOf: KeptStore.shard)
+        try beginCopy(from: Lineage(other))
+        own.store.lead(History(shard: other.shard, since: 8, boot: 1), isFollowed: true)
+        #expect(own.store.keyspace.storedKeyCount() == 0)
+        try own.flush()
+        #expect(try KeptStore(own.volume).store.keyspace.storedKeyCount() == 0)
+        #expect(own.setAside.count == 1)
+    }
+
+    @Test func `nothing is set aside that the primary has had`() throws {
+        try copy(from: successor(at: own.store.offset))
+        #expect(own.setAside == [])
+        #expect(own.store.keyspace.storedKeyCount() == 1)
+    }
+
+    @Test func `writes behind the fork are set aside as commands`() throws {
+        let fork = own.store.offset
+        own.send("SET", "{t0}a", "1")
+        try own.commit()
+        try copy(from: successor(at: fork))
+        let name = try #require(own.setAside.first?.names.first)
+        let bytes = try own.disk.read(name, from: 0, count: 1_000)
+        #expect(bytes == Array("*3\r\n$3\r\nSET\r\n$5\r\n{t0}a\r\n$1\r\n1\r\n".utf8))
+    }
+
+    @Test func `files of a history that the primary does not know are set aside whole`() throws {
+        let digest = own.digest
+        try beginCopy(from: Lineage(History(shard: KeptStore.shard, since: 7, boot: 9)))
+        own.store.endCopy(Lineage(History(shard: KeptStore.shard, since: 7, boot: 9)))
+        try own.commit()
+        // The process ends before it has renamed them.
+        let next = try KeptStore(own.volume)
+        try next.flush()
+        let restored = SimVolume()
+        for name in try #require(next.setAside.first).names {
+            let former = String(name.split(separator: ".")[1])
+            try restored.root.create(former)
+            try restored.root.write(
+                next.disk.read(name, from: 0, count: 1 << 20), to: former, at: 0)
+        }
+        #expect(try KeptStore(restored).digest == digest)
+    }
+
+    @Test func `a copy that cannot fit does not begin`() throws {
+        own.disk.capacity = 1 << 20
+        own.store.follow(primaryOf: KeptStore.shard)
+        let primary = try successor(at: own.store.offset)
+        #expect(throws: LinkEnd.noRoom(for: 900_000)) {
+            try own.store.prepareCopy(from: primary, byteCount: 900_000)
+        }
+        #expect(own.send("GET", "{t0}1").hasPrefix("$50"))
+    }
+}

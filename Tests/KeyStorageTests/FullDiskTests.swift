@@ -1,0 +1,80 @@
+import DurableLog
+import EmberCluster
+import KeyStorage
+import Keyspace
+import ShardReplication
+import Testing
+
+@testable import Simulator
+
+/// The key log on a disk of 16 MiB (DESIGN D15).
+@Suite struct FullDiskTests {
+    private let volume = SimVolume()
+    private let value = String(repeating: "x", count: 50_000)
+
+    private func primary(since: Revision = 1) throws -> KeptStore {
+        volume.root.capacity = 16 << 20
+        let kept = try KeptStore(volume)
+        kept.lead(since: since)
+        try kept.flush()
+        return kept
+    }
+
+    /// Writes as a client would: it waits for a rewrite.
+    ///
+    /// - Returns: False if the write is refused.
+    private func set(_ number: Int, in kept: KeptStore) throws -> Bool {
+        if kept.admission.delaysWrites { try kept.rewrite() }
+        guard kept.admission.requestByteLimit > value.utf8.count else { return false }
+        kept.send("SET", "key\(number)", value)
+        try kept.commit()
+        #expect(volume.root.space()?.isShort == false)
+        return true
+    }
+
+    @Test func `keys of a third of the disk are overwritten for ever`() throws {
+        let kept = try primary()
+        for round in 0..<1_000 { try #require(try set(round % 110, in: kept), "write \(round)") }
+    }
+
+    @Test func `writes end while deletions still pass, and those bring them back`() throws {
+        let kept = try primary()
+        var count = 0
+        while count < 1_000, try set(count, in: kept) { count += 1 }
+        #expect((110..<160).contains(count))
+        #expect(kept.admission.refusesWrites && kept.admission.admitsDeletions)
+        for number in 0..<count / 2 { kept.send("DEL", "key\(number)") }
+        try kept.rewrite()
+        for number in 0..<count / 3 { try #require(try set(number, in: kept)) }
+    }
+
+    @Test func `the next process goes on with a rewrite, for which no second one has room`() throws
+    {
+        let first = try primary()
+        var round = 0
+        while round < 1_000, !first.admission.delaysWrites, try set(round % 110, in: first) {
+            round += 1
+        }
+        #expect(first.store.beginBase())
+        for _ in 0..<12_000 where first.store.copyNext(byteLimit: 10_000) {}
+        try first.commit()
+        #expect(!first.hasRoom(for: first.keyByteCount))
+        let second = try primary(since: 2)
+        try second.rewrite()
+        #expect(second.log.byteCount < 6 << 20)
+        let third = try KeptStore(volume)
+        #expect(third.store.keyspace.storedKeyCount() == 110)
+    }
+
+    @Test func `the reserve of the Raft log is left, and a stop says what is lost`() throws {
+        let kept = try primary()
+        volume.root.foreignByteCount = 14 << 20
+        try kept.flush()
+        #expect(kept.flushForStop() == 0)
+        let before = kept.store.offset
+        kept.send("SET", "late", value)
+        #expect(!kept.writeJournal())
+        #expect(kept.admission == .stalled)
+        #expect(kept.flushForStop() == kept.store.offset - before)
+    }
+}
