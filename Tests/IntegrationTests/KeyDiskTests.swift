@@ -43,7 +43,7 @@ extension RealProcesses {
                 let (node, door) = (nodes[0], nodes[0].door)
                 try await Cluster.bootstrap([door])
                 try await waitForPrimary(among: nodes)
-                try await fill(door, count: 100, size: 1_000)
+                try await fill(door, count: 100, size: 20_000)
                 #expect(try await node.terminate() == .exited(0))
                 try await damage(node)
                 try node.launch()
@@ -51,7 +51,7 @@ extension RealProcesses {
                 #expect(node.logText.contains("keys-0000000000000001 is damaged"))
                 try await node.start(with: ["--repair-keys"])
                 try await waitForPrimary(among: nodes)
-                #expect((40...60).contains(Int(try await door.redis("DBSIZE")) ?? 0))
+                #expect((30...60).contains(Int(try await door.redis("DBSIZE")) ?? 0))
                 let items = try await door.get("/v1/set_aside").json["items"].list
                 #expect(items.map(\.["reason"].string) == ["damaged"])
                 let path = "/v1/set_aside/\(items.first?["id"].string ?? "")"

@@ -129,6 +129,8 @@ import Testing
 
     /// Takes a part of a copy, as over a link that breaks.
     private func beginCopy(into kept: KeptStore) throws {
+        // A process ends when its disk fails.
+        guard kept.failure == nil else { return }
         kept.store.follow(primaryOf: KeptStore.shard)
         kept.store.abandonCopy(in: KeptStore.shard)
         guard kept.failure == nil else { return }
