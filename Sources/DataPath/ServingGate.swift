@@ -137,6 +137,16 @@ package struct ServingGate {
         mayRead && (routing.isPaused(slot) || routing.isClaimed(slot))
     }
 
+    /// Whether a command or a transaction waits for slots that change hands.
+    ///
+    /// - Parameter writesAllKeys: As `FLUSHALL` does. It waits for every slot, because it could not
+    ///   remove keys that the other shard has by now.
+    package func isPaused(_ route: KeyRouting, writesAllKeys: Bool) -> Bool {
+        guard mayRead, routing.hasPausedSlots || !routing.claimed.isEmpty else { return false }
+        guard case .slot(let slot) = route else { return writesAllKeys }
+        return writesAllKeys || isPaused(slot)
+    }
+
     /// Whether a client that accepts old data may read the slot here. The store must have a whole
     /// copy, too.
     package func mayReadCopy(of slot: HashSlot) -> Bool {

@@ -26,6 +26,8 @@ package struct Transaction {
     package private(set) var hasWrites = false
     /// Whether all its writes are deletions.
     private var onlyDeletes = true
+    /// Whether a command writes keys without naming them.
+    package private(set) var writesAllKeys = false
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
     /// Bytes of the compressed values that the commands restore.
@@ -98,6 +100,7 @@ package struct Transaction {
         }
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
         if id.isCostly { costlyCount += 1 }
+        writesAllKeys = writesAllKeys || id.touchesAllKeys && id.isWrite
         hasWrites = hasWrites || id.isWrite
         if id.isWrite, !id.isDeletion { onlyDeletes = false }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory

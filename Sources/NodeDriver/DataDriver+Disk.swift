@@ -15,9 +15,9 @@ struct FlushProgress {
 
 extension DataDriver {
     /// One step of a rewrite ends at either limit, after about a millisecond.
-    private static var rewriteStepLimit: (parts: Int, bytes: UInt64) { (2_048, 512 << 10) }
-    /// Clients of a partition wait while so much is copied.
-    private static var rewritePartByteCount: Int { 64 << 10 }
+    private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
+        (2_048, 8 * UInt64(store.partByteLimit))
+    }
 
     /// - Returns: Whether the event may have consequences for the links.
     func handle(_ event: KeyDiskEvent) -> Bool {
@@ -38,10 +38,10 @@ extension DataDriver {
 
     /// Copies the next keys to the disk, between the effects of clients.
     private func continueRewrite() {
-        let limit = Self.rewriteStepLimit
+        let limit = rewriteStepLimit
         let end = store.journaled + limit.bytes
         for _ in 0..<limit.parts {
-            let goesOn = store.copyNext(byteLimit: min(chunkByteCount, Self.rewritePartByteCount))
+            let goesOn = store.copyNext(byteLimit: min(chunkByteCount, store.partByteLimit))
             guard goesOn, store.journaled < end else { break }
         }
         ports.disk?.commit()

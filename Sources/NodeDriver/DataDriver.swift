@@ -61,7 +61,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     ///   - ports: The caller keeps them for as long as the driver.
     package init(
         _ replicator: Replicator<Partitions, Log>, effects: EffectProgress,
-        chunkByteCount: Int = 128 << 10, ports: any DataPorts
+        chunkByteCount: Int = 128 << 10, migration: MigrationSettings = MigrationSettings(),
+        ports: any DataPorts
     ) {
         let replies = ReplyRelease(effects)
         self.replies = replies
@@ -69,7 +70,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         self.ports = ports
         flow = FlowControl(backlogByteLimit: replicator.store.log.withBacklog { $0.byteLimit })
         member = ShardMember(replicator) { replies.apply($0) }
-        mover = SlotMover(replicator.store, node: replicator.node)
+        mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
     }
 
     // MARK: Inputs
@@ -290,6 +291,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Stops the process if the data plane contradicts itself. To be called between two inputs.
     package func checkInvariants() {
         member.checkInvariants()
+        mover.checkInvariants()
         waiters.checkInvariants()
         guard !isStopped else { return }
         precondition(!isStepping, "a step has not ended")

@@ -204,7 +204,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         switch phase {
         case .greeting: return false
         case .copying(let slot):
-            copyNext(slot, of: store.keyspace)
+            copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
             return true
         case .following: return try writeEffects(into: &output, upTo: .max, from: store.log)
         }
@@ -239,7 +239,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     }
 
     private mutating func copyNext<Partitions>(
-        _ number: Int, of keyspace: EmbeddedKeyspace<Partitions>
+        _ number: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int
     ) {
         guard let slot = HashSlot(number) else {
             // A slot that was empty when it was read may have had keys before that. So the copy is
@@ -250,7 +250,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         }
         var part: [UInt8] = []
         copied = keyspace.copyKeys(
-            of: slot, from: &cursor, byteLimit: LinkMessage.bodyByteLimit, withGeneration: true,
+            of: slot, from: &cursor, byteLimit: byteLimit, withGeneration: true,
             into: &part)
         if cursor.isAtEnd {
             phase = .copying(slot: number + 1)

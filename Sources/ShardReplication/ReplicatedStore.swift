@@ -23,6 +23,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package internal(set) var keptBoot = Boot.none
     /// The process that has the store. Its ``Replicator`` sets this.
     package var boot = Boot.none
+    /// Clients of a partition wait while about so many bytes of its keys are copied: for a replica,
+    /// another shard or the disk.
+    package var partByteLimit = LinkMessage.bodyByteLimit
     /// Nil when the keys are in memory only.
     package var disk: (any StoreDisk)?
     /// Whether damage has cut the log, and neither a primary nor an operator has vouched for the

@@ -239,6 +239,7 @@ package struct Scenario: Sendable {
             plan.addFaults([.crash, .pause, .partition, .network, .clock], count: 8, &random)
             plan.addHandovers(&random)
             plan.hasWitness = random.chance(700)
+            plan.workload = Workload(drawnBy: &random)
             return plan
         },
         Scenario(name: "stuck-threads", summary: "threads of the data path stop for seconds") {
@@ -266,6 +267,7 @@ package struct Scenario: Sendable {
             plan.drawReplicas(&random)
             plan.keepingShare = 1_000
             plan.addPowerCuts(&random)
+            plan.workload = Workload(drawnBy: &random)
             return plan
         },
         Scenario(name: "full-key-disks", summary: "the disks of the keys fill up and hang") {
@@ -302,6 +304,13 @@ package struct Scenario: Sendable {
             plan.hasWitness = random.chance(700)
             return plan
         },
+        Scenario(name: "busy-copies", summary: "keys change in every way while they are copied") {
+            .busyCopies(&$0)
+        },
+        Scenario(name: "full-memory", summary: "clients and moves meet the memory limits of nodes")
+        {
+            .fullMemory(&$0)
+        },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
             random in
             var plan = Plan(nodeCount: 3)
@@ -334,6 +343,30 @@ extension Plan {
             [.crash, .pause, .partition, .network, .clock], count: random.below(8), &random)
         if random.chance(500) { plan.addHandovers(&random) }
         plan.hasWitness = random.chance(700)
+        plan.workload = Workload(drawnBy: &random)
+        return plan
+    }
+
+    /// Slow copies of all kinds meet every kind of request.
+    fileprivate static func busyCopies(_ random: inout SplitMix64) -> Plan {
+        var plan = moving(&random) { $0.addMigrations(count: 10 + $1, &$2) }
+        plan.thinkTime = 15_000_000
+        plan.connectionRoom = random.pick([300, 2_000])
+        plan.workload.flushShare = random.pick([5, 30])
+        plan.workload.multiKeyShare = 150
+        plan.workload.watchShare = 100
+        plan.workload.expiryShare = 200
+        plan.workload.largeValueShare = 300
+        plan.workload.migrationRate = random.pick([5_000, 20_000])
+        return plan
+    }
+
+    /// Clients and moves fill nodes with limits of their own.
+    fileprivate static func fullMemory(_ random: inout SplitMix64) -> Plan {
+        var plan = moving(&random) { $0.addMigrations(count: 10 + $1, &$2) }
+        plan.connectionRoom = max(plan.connectionRoom, 20_000)
+        plan.workload.migrationRate = 200_000
+        plan.workload.memoryByteLimit = random.pick([20_000, 150_000])
         return plan
     }
 }

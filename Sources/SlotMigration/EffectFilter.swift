@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import Keyspace
 
 /// Picks the effects on some slots out of a node's stream, which may be cut anywhere.
@@ -83,6 +83,8 @@ struct EffectFilter: Sendable {
         var reader = EffectReader()
         let units = gathered.withUnsafeBytes { reader.divide($0, over: slots) }
         gathered = []
+        if Mutant.moveMissesWideUnits.isPlanted, units != nil { return }
+        if Mutant.moveIgnoresFlush.isPlanted, units == nil { return }
         if let units { output += units } else { isVoid = true }
     }
 }

@@ -1,5 +1,4 @@
 package import EmberCluster
-import ShardReplication
 
 /// The moves of slots that the log asks of a shard's primary.
 package struct MigrationDuty: Hashable, Sendable {
@@ -142,8 +141,6 @@ package struct MigrationSettings: Sendable {
     /// of more slots wait at the same time.
     package var lightSlotLimit = 1_024
     package var lightByteLimit: UInt64 = 256 << 10
-    /// Clients of a partition wait while about so many bytes of its keys are copied.
-    package var partByteLimit = LinkMessage.bodyByteLimit
 
     package init() {}
 }

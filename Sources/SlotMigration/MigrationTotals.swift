@@ -7,6 +7,8 @@ package struct MigrationTotals: Hashable, Sendable {
     /// Bytes that this node has sent to targets, also in vain.
     package internal(set) var byteCount = 0
     package internal(set) var failureCount = 0
+    /// How often the keys that had arrived here differed from their source's. Only a bug does that.
+    package internal(set) var mismatchCount = 0
     package private(set) var pauseCount = 0
     /// For how long clients had to wait for paused slots.
     package private(set) var pauseTime = Duration.zero

@@ -33,7 +33,8 @@ extension SlotMover {
                 SlotReceiver.Settlement(number: number, offset: store.offset))
         case .sample(let sample):
             guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
-                throw .refused("the keys of slot \(sample.slot) are not the same here")
+                throw mismatch(
+                    "the keys of slot \(sample.slot) are not the same here", in: sample.slot)
             }
         case .complete(let finished): try finish(finished, from: index)
         case .sign: break
@@ -44,18 +45,25 @@ extension SlotMover {
 
     private func finish(_ finished: FinishedSlots, from index: Int) throws(LinkEnd) {
         let slots = finished.slots
-        guard !slots.isEmpty, slots.subtracting(receivers[index].batch).isEmpty,
+        guard let first = slots.ranges.first?.start,
+            slots.subtracting(receivers[index].batch).isEmpty,
             receivers[index].isBetweenUnits
         else { throw .malformed("the end of slots that have not begun") }
         let count = keyCount(in: slots)
         guard count == finished.keyCount else {
-            throw .refused("\(count) of \(finished.keyCount) keys have come")
+            throw mismatch("\(count) of \(finished.keyCount) keys have come", in: first)
         }
         guard store.keyspace.endArrival(in: slots, as: finished.pause) else {
             throw .refused("some of the keys are not here any more")
         }
         receivers[index].finish(slots)
         takeovers.add(finished, at: store.offset)
+    }
+
+    /// `FLUSHALL` at this node ends all arrivals, so their keys may be missing.
+    private func mismatch(_ reason: String, in slot: HashSlot) -> LinkEnd {
+        if store.keyspace.isArriving(slot) { totals.mismatchCount += 1 }
+        return .refused(reason)
     }
 
     private func begin(_ slots: SlotSet, from index: Int) throws(LinkEnd) {

@@ -34,7 +34,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package private(set) var sender: SlotSender?
     package internal(set) var receivers: [SlotReceiver] = []
     package internal(set) var takeovers = Takeovers()
-    package private(set) var totals = MigrationTotals()
+    package internal(set) var totals = MigrationTotals()
     /// Why the last link has ended; nil when all has gone well since.
     package private(set) var lastFailure: LinkEnd?
 
@@ -273,8 +273,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         let offer = MoveOffer(
             node: node, source: duty.shard, sourceSince: duty.since, target: move.target,
             targetSince: move.targetSince)
-        sender = SlotSender(
-            id: lastLink, for: move, offer, partByteLimit: settings.partByteLimit, at: now)
+        sender = SlotSender(id: lastLink, for: move, offer, at: now)
         beginBatch(of: move)
         effects.append(.connect(lastLink, to: move.node))
     }

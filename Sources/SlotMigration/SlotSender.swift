@@ -62,14 +62,8 @@ package struct SlotSender: Identifiable, Sendable {
     /// These bytes are sent first.
     private var output: [UInt8] = []
     private var input = LinkInput()
-    /// ``MigrationSettings/partByteLimit``.
-    private let partByteLimit: Int
 
-    init(
-        id: LinkID, for move: MigrationDuty.Move, _ offer: MoveOffer, partByteLimit: Int,
-        at now: Instant
-    ) {
-        self.partByteLimit = partByteLimit
+    init(id: LinkID, for move: MigrationDuty.Move, _ offer: MoveOffer, at now: Instant) {
         self.id = id
         self.move = move
         heard = now
@@ -231,7 +225,7 @@ package struct SlotSender: Identifiable, Sendable {
         switch phase {
         case .copying(let slot):
             guard !allowance.isUsedUp else { return try forward(into: &output, from: store) }
-            copyNext(slot, of: store.keyspace)
+            copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
             return true
         case .settling, .ready, .pausing, .calming:
             return try forward(into: &output, from: store)
@@ -294,12 +288,12 @@ package struct SlotSender: Identifiable, Sendable {
     }
 
     private mutating func copyNext<Partitions>(
-        _ position: Int, of keyspace: EmbeddedKeyspace<Partitions>
+        _ position: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int
     ) {
         guard position < slots.count else { return settle(inRound: 0) }
         var bytes: [UInt8] = []
         let offset = keyspace.copyKeys(
-            of: slots[position], from: &cursor, byteLimit: partByteLimit, into: &bytes)
+            of: slots[position], from: &cursor, byteLimit: byteLimit, into: &bytes)
         slotByteCount += bytes.count
         if cursor.isAtEnd {
             phase = .copying(slot: position + 1)

@@ -59,6 +59,26 @@ import Testing
         #expect(replica.keyspace.storedKeyCount() == 21)
     }
 
+    @Test func `a replica that takes over counts what its primary has told`() throws {
+        let primary = StoreHarness()
+        let tape = EffectTape()
+        primary.keyspace.setSink(tape)
+        _ = primary.send("SET", "{a}", String(repeating: "v", count: 1 << 20))
+
+        let replica = StoreHarness()
+        replica.keyspace.limitMemory(to: replica.keyspace.bytesUsed() + 1 << 20)
+        replica.keyspace.take(.replica)
+        var reader = EffectReader()
+        _ = try tape.bytes.withUnsafeBytes { try reader.apply($0, to: replica.keyspace) }
+        replica.keyspace.take(.primary)
+        let layout = replica.keyspace.layout
+        let other = try #require(
+            (0..<100).first {
+                layout.partition(of: keySlot("\($0)")) != layout.partition(of: keySlot("a"))
+            })
+        #expect(fill(replica) { _ in "{\(other)}" } == 0)
+    }
+
     @Test func `a store without a limit has none`() {
         let store = StoreHarness()
         #expect(store.keyspace.hasMemory(for: .max))

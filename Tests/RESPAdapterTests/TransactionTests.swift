@@ -30,6 +30,23 @@ import Testing
         }
     }
 
+    @Test func `a transaction with FLUSHALL waits for every slot that changes hands`() async throws
+    {
+        try await withNode { node, client in
+            let other = try await node.client()
+            try await other.expect("SET", "kept", "1", is: "+OK\r\n")
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("SET", "foo", "1", is: "+QUEUED\r\n")
+            try await client.expect("FLUSHALL", is: "+QUEUED\r\n")
+            node.control.board.claim(SlotSet(keySlot("bar")))
+            try await client.send(words: ["EXEC"])
+            for _ in 0..<50 { try await other.expect("GET", "kept", is: "$1\r\n1\r\n") }
+            node.control.board.claim(SlotSet())
+            #expect(try await client.reply() == "*2\r\n+OK\r\n+OK\r\n")
+            #expect(node.keyspace.totalKeyCount() == 0)
+        }
+    }
+
     @Test func `nothing of a transaction is executed without a lease`() async throws {
         try await withNode { node, client in
             try await client.expect("MULTI", is: "+OK\r\n")

@@ -91,6 +91,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case commitBeforeFlush = "D7-commit-before-flush"
     case commitBeforeReplicas = "D7-commit-before-replicas"
     case targetRedirects = "D7-target-redirects"
+    case moveIgnoresFlush = "D7-move-ignores-flush"
+    case moveMissesWideUnits = "D7-move-misses-wide-units"
+    case arrivalsIgnoreMemory = "D7-arrivals-ignore-memory"
+
+    // The store.
+    case piecesMix = "D19-pieces-mix"
+    case piecesLoseExpiry = "D19-pieces-lose-expiry"
+    case replicaShowsExpired = "D12-replica-shows-expired"
+    case watchIgnored = "D12-watch-ignored"
+    case memoryLimitIgnored = "D11-memory-limit-ignored"
 
     // Keys on disk.
     case keysNotFlushed = "D15-keys-not-flushed"

@@ -1,7 +1,7 @@
 // Keys of one slot as they are at one point of the effect stream: for a new replica, a migration, a
 // snapshot; and a digest, to compare two stores there.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import RESPCodec
 
 /// A sum over the keys of a slot. Two stores with the same keys, values and expiry times have the
@@ -174,6 +174,9 @@ extension StorePartition {
         }
         // The stream tells that the key is gone.
         guard let entry else { return }
+        if Mutant.piecesMix.isPlanted, value.position < entry.valueCount {
+            value.watch = watch(entry.key, in: slot, now: .min)
+        }
         if let watch = value.watch, !isUnchanged(watch, now: .min) {
             value.wastedByteCount += value.position
             (value.position, value.watch) = (0, nil)
@@ -187,6 +190,7 @@ extension StorePartition {
         if value.position == 0 {
             value.watch = watch(entry.key, in: slot, now: .min)
             commands.set(entry.key, to: piece, expiry: contents.expiries.when(entry))
+            if Mutant.piecesLoseExpiry.isPlanted { commands.set(entry.key, to: piece, expiry: nil) }
         } else {
             commands.append(piece, to: entry.key)
         }

@@ -99,6 +99,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Follows another store from now on, or nobody.
     package func take(_ role: StoreRole) {
         guard role == .primary else { return withUnit(.allSlots) { $0.take(role) } }
+        divideMemory()
         // A primary tells the generation of each slot that has changed hands, in a unit of its own.
         for index in 0..<layout.partitionCount {
             partitions.withPartition(index) { $0.take(role) }

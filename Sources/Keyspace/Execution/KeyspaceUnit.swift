@@ -3,7 +3,7 @@
 // Locks are taken in the order of the partitions. Everything else takes one lock at a time, so no
 // two threads can wait for each other.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 package import RESPCodec
 
 /// The slots that the commands of a unit touch.
@@ -114,7 +114,8 @@ package struct KeyspaceUnit: ~Copyable {
 
     /// Whether the key is as it was when the watch began. The unit must have been made with it.
     package func isUnchanged(_ key: WatchedKey, now: Int64) -> Bool {
-        keyspace.partitions.withPartition(keyspace.layout.partition(of: key.slot)) {
+        if Mutant.watchIgnored.isPlanted { return true }
+        return keyspace.partitions.withPartition(keyspace.layout.partition(of: key.slot)) {
             $0.isUnchanged(key, now: now)
         }
     }

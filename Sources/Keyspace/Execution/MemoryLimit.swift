@@ -7,7 +7,7 @@
 // Only commands of clients are checked. What a primary tells, and what is read from the disk, is
 // always executed. The target of a migration asks for room before it executes what arrives.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 public import RESPCodec
 
 /// The part of a store's memory limit that a partition may use; `Int.max` without a limit.
@@ -41,6 +41,12 @@ extension EmbeddedKeyspace {
         for index in 0..<layout.partitionCount {
             partitions.withPartition(index) { $0.memory.limitOfStore = byteCount }
         }
+        _ = hasMemory(for: 0)
+    }
+
+    /// Effects of another store and of the disk are in no partition's share. Call this before
+    /// clients write after them.
+    func divideMemory() {
         _ = hasMemory(for: 0)
     }
 
@@ -78,24 +84,25 @@ extension EmbeddedKeyspace {
     /// many dropped keys as that takes.
     package func makeRoom(forArrivalOf byteCount: Int) -> Bool {
         guard let limit = arrivalLimit, let room = roomForArrivals() else { return true }
-        guard byteCount <= room else { return false }
         var freed = 1
-        while freed > 0, byteCount > limit - bytesUsed() {
+        while freed > 0, byteCount <= room, byteCount > limit - bytesUsed() {
             freed = (0..<layout.partitionCount).reduce(0) { count, index in
                 count + partitions.withPartition(index) { $0.contents.freeDropped(128) }
             }
         }
         // Keys that have arrived are in no partition's share yet.
-        return hasMemory(for: byteCount)
+        return hasMemory(for: byteCount) && byteCount <= room
     }
 
     private var arrivalLimit: Int? {
+        if Mutant.arrivalsIgnoreMemory.isPlanted { return nil }
         let limit = partitions.withPartition(0) { $0.memory.limitOfStore }
         return limit == .max ? nil : limit - limit / 10
     }
 
     @usableFromInline
     func executeBeyondShare(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        if Mutant.memoryLimitIgnored.isPlanted { return executeKeyed(call, into: &reply) }
         guard hasMemory(for: call.neededByteCount) else {
             return reply.error("OOM command not allowed when used memory > 'maxmemory'.")
         }

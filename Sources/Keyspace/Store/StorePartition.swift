@@ -3,7 +3,7 @@
 // No lock in here. Whoever owns a partition guards it: the runtime keeps each in a mutex, the
 // simulator and the tests own theirs outright (see `PartitionAccess`).
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 
 /// One partition of the embedded store, and what it takes to run one key's commands on it.
 ///
@@ -181,6 +181,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         var place = Place(
             table: table, hash: hash, location: contents.tables[table].find(key, hash: hash))
         if let entry = place.entry, entry.expires, isExpired(entry, now: now) {
+            if Mutant.replicaShowsExpired.isPlanted, role == .replica { return place }
             place.location = nil
             guard role == .primary else { return place }
             remove(entry)

@@ -9,8 +9,6 @@ import RESPCodec
 
 extension RESPConnection {
     /// Whether the command would read or change keys of a paused slot.
-    ///
-    /// `FLUSHALL` waits too. It could not remove keys that the other shard has by now.
     func mustWaitForSlots(_ id: CommandID, _ frame: CommandFrame) -> Bool {
         let gate = lane.state.pointee.gate
         guard gate.routing.hasPausedSlots || !gate.routing.claimed.isEmpty, gate.mayRead else {
@@ -18,8 +16,7 @@ extension RESPConnection {
         }
         let transaction = id.server == .exec ? state.pointee.session?.transaction : nil
         let route = transaction?.routing ?? CommandTable.standard.routing(of: frame, for: id)
-        if case .slot(let slot) = route { return gate.isPaused(slot) }
-        return transaction.map { $0.touchesAllKeys && $0.hasWrites }
-            ?? (id.touchesAllKeys && id.isWrite)
+        let writesAllKeys = transaction?.writesAllKeys ?? (id.touchesAllKeys && id.isWrite)
+        return gate.isPaused(route, writesAllKeys: writesAllKeys)
     }
 }

@@ -42,6 +42,12 @@ package protocol Checker: AnyObject {
     func executed(
         _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
         in world: World)
+    /// The node has refused commands of a client for lack of memory.
+    func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World)
+    /// The node has answered the `GET` that came with a client's `WATCH`, or the transaction after
+    /// it. ``executed(_:_:since:by:in:)`` follows.
+    func watched(
+        _ watch: ClientWatch, of client: Int, _ reply: [UInt8], by node: SimNode, in world: World)
     /// Effects of clients or of a primary have changed the node's store.
     func moved(_ node: SimNode, in world: World)
     /// The slots of this pause are at the node with all their keys. Its possible successors have
@@ -87,6 +93,10 @@ extension Checker {
         _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
         in world: World
     ) {}
+    package func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World) {}
+    package func watched(
+        _ watch: ClientWatch, of client: Int, _ reply: [UInt8], by node: SimNode, in world: World
+    ) {}
     package func moved(_ node: SimNode, in world: World) {}
     package func secured(_ pause: Revision, by node: SimNode, in world: World) {}
     package func unlinked(_ node: SimNode, in world: World) {}
@@ -107,7 +117,7 @@ package func standardCheckers() -> [any Checker] {
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         StandstillChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
-        KeyFileChecker(),
+        KeyFileChecker(), WatchChecker(), MemoryChecker(),
     ]
 }
 

@@ -4,6 +4,7 @@ import EmberCluster
 import NodeDriver
 import RaftConsensus
 import ShardReplication
+import SlotMigration
 
 /// Follows every key over all nodes that serve it.
 ///
@@ -38,11 +39,14 @@ final class KeyChecker: Checker {
         var target: Origin { Origin(shard: pause.move.target, since: pause.targetSince) }
     }
 
-    private enum Content: Equatable {
-        /// Nobody knows what the primary had when it began.
-        case unknown
-        case nothing
-        case text([UInt8])
+    /// A `FLUSHALL`, with the slots as its thread saw them.
+    private struct Flush {
+        /// Behind its effect.
+        let offset: UInt64
+        let served: SlotSet
+        let generations: SlotGenerations
+        /// The pauses whose keys had all reached their targets.
+        let whole: Set<Revision>
     }
 
     private struct Part {
@@ -51,7 +55,8 @@ final class KeyChecker: Checker {
         /// Whether it had nothing then. Without a base, nobody knows otherwise.
         let beganEmpty: Bool
         /// Ascending.
-        var versions: [Stay: [(offset: UInt64, content: Content)]] = [:]
+        var versions: [Stay: [(offset: UInt64, content: KeyContent)]] = [:]
+        var flushes: [Flush] = []
         /// Behind the last write of a client.
         var end: UInt64 = 0
         var firstReply: Int64
@@ -83,31 +88,16 @@ final class KeyChecker: Checker {
         let origin = Origin(shard: place.history.shard, since: place.history.since)
         if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
         if case .primary = duty.role { compareAge(of: origin, since: begin, node, in: world) }
-        guard let replies = Self.split(reply, count: commands.count) else {
+        guard let steps = KeyStep.steps(of: commands, reply) else {
             return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
         }
-        // All commands are for one slot.
-        let slot = keySlot(commands[0][1])
-        let generation = process.gate.routing.owned.generations[slot]
-        let arrival = arrivals[generation] == nil ? 0 : generation
-        if case .primary = duty.role {
+        // All keys are of one slot.
+        let slot = steps.compactMap(\.key).first.map { keySlot($0) }
+        let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
+        if case .primary = duty.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
         }
-        var contents: [Stay: Content] = [:]
-        for (command, reply) in zip(commands, replies) where reply.first != UInt8(ascii: "-") {
-            let key = Stay(key: command[1], arrival: arrival)
-            var content = contents[key] ?? find(key, in: origin, upTo: place.offset)
-            let before = content
-            let expected = Self.execute(command, on: &content, hearing: Array(reply))
-            if let expected, expected != Array(reply) {
-                let request = Self.text(Array(command.joined(separator: [32])))
-                world.fail(
-                    "W4",
-                    "n\(node.index) answers \(request) with \(Self.text(reply)), not "
-                        + "\(Self.text(expected)), at \(place.offset) since \(origin.since)")
-            }
-            if content != before || command[0] != Array("GET".utf8) { contents[key] = content }
-        }
+        let contents = check(steps, of: arrival, in: origin, at: place.offset, node, in: world)
         for (key, content) in contents {
             // A replica may be read that is behind.
             let versions = parts[origin]?.versions[key] ?? []
@@ -116,7 +106,64 @@ final class KeyChecker: Checker {
                 (place.offset, content), at: position)
         }
         let end = parts[origin]?.end ?? 0
-        if !contents.isEmpty { parts[origin]?.end = max(end, place.offset) }
+        if !contents.isEmpty || steps.contains(where: { !$0.isRead }) {
+            parts[origin]?.end = max(end, place.offset)
+        }
+    }
+
+    /// Compares the replies of one unit, which ends at this offset, with those of a correct store.
+    ///
+    /// - Returns: The keys that it has changed, or of which more is known now.
+    private func check(
+        _ steps: [KeyStep], of arrival: Revision, in origin: Origin, at offset: UInt64,
+        _ node: SimNode, in world: World
+    ) -> [Stay: KeyContent] {
+        let now = node.clock.wallMilliseconds(at: world.time)
+        let latest = world.nodes.reduce(now) {
+            max($0, $1.clock.latestWallMilliseconds(at: world.time))
+        }
+        var contents: [Stay: KeyContent] = [:]
+        var isFlushed = false
+        for step in steps {
+            if step.name == "FLUSHALL", let process = node.process {
+                noteFlush(by: process, in: origin, at: offset)
+                (contents, isFlushed) = ([:], true)
+            }
+            guard let key = step.key.map({ Stay(key: $0, arrival: arrival) }) else { continue }
+            let before =
+                contents[key] ?? (isFlushed ? .nothing : find(key, in: origin, upTo: offset))
+            var content = before
+            if let expected = step.check(on: &content, now: now, latest: latest) {
+                world.fail(
+                    "W4",
+                    "n\(node.index) answers \(step.name) \(Self.text(key.key)) with "
+                        + "\(Self.text(step.reply)), not \(Self.text(expected)), at \(offset) "
+                        + "since \(origin.since)")
+            }
+            if content != before || !step.isRead { contents[key] = content }
+        }
+        return contents
+    }
+
+    private func noteFlush(by process: SimProcess, in origin: Origin, at offset: UInt64) {
+        let owned = process.gate.routing.owned
+        var whole = Set(securedOffsets.keys)
+        for takeover in process.mover.takeovers.open { whole.insert(takeover.id) }
+        let flush = Flush(
+            offset: offset, served: owned.slots ?? SlotSet(), generations: owned.generations,
+            whole: whole)
+        guard var part = parts[origin] else { return }
+        part.flushes.append(flush)
+        // The offset stands still while nobody listens to a store's effects.
+        for key in Array(part.versions.keys) where removes(flush, key, in: origin) {
+            part.versions[key]?.removeAll { $0.offset == offset }
+        }
+        parts[origin] = part
+    }
+
+    /// ``Stay/arrival`` of the keys of a slot.
+    private func stay(of slot: HashSlot, by generations: SlotGenerations) -> Revision {
+        arrivals[generations[slot]] == nil ? 0 : generations[slot]
     }
 
     private func beginning(of origin: Origin, _ process: SimProcess, at time: Int64) -> Part {
@@ -156,12 +203,16 @@ final class KeyChecker: Checker {
                 + "\(next) has served")
     }
 
-    private func find(_ key: Stay, in origin: Origin, upTo end: UInt64) -> Content {
+    private func find(_ key: Stay, in origin: Origin, upTo end: UInt64) -> KeyContent {
         let arrival = arrivals[key.arrival].flatMap { $0.target == origin ? $0 : nil }
         // A replica may be read that does not have the keys yet.
         if let arrival, end < arrival.offset { return .unknown }
         let version = parts[origin]?.versions[key]?.last { $0.offset <= end }
-        if let version, version.offset >= arrival?.offset ?? 0 { return version.content }
+        let flush = parts[origin]?.flushes.last { $0.offset <= end && removes($0, key, in: origin) }
+        if let version, version.offset >= max(arrival?.offset ?? 0, flush?.offset ?? 0) {
+            return version.content
+        }
+        if flush != nil { return .nothing }
         if let arrival {
             let former = Stay(key: key.key, arrival: arrival.former[keySlot(key.key)] ?? 0)
             // The source has written nothing in these slots since.
@@ -172,41 +223,15 @@ final class KeyChecker: Checker {
         return find(key, in: base.origin, upTo: min(base.end, end))
     }
 
-    /// The reply of a correct store; nil when any answer is right.
-    private static func execute(
-        _ command: [[UInt8]], on content: inout Content, hearing reply: [UInt8]
-    ) -> [UInt8]? {
-        var text: [UInt8]?
-        if case .text(let bytes) = content { text = bytes }
-        let isKnown = content != .unknown
-        switch String(decoding: command[0], as: UTF8.self) {
-        case "SET":
-            // Nobody here knows when a value has expired.
-            content = command.count > 3 ? .unknown : .text(command[2])
-            return Array("+OK\r\n".utf8)
-        case "DEL":
-            content = .nothing
-            return isKnown ? Array((text == nil ? ":0\r\n" : ":1\r\n").utf8) : nil
-        case "INCR":
-            let heard = Int(String(decoding: reply.dropFirst().dropLast(2), as: UTF8.self)) ?? 0
-            let last = text.flatMap { Int(String(decoding: $0, as: UTF8.self)) } ?? 0
-            let next = isKnown ? last + 1 : heard
-            content = .text(Array("\(next)".utf8))
-            return Array(":\(next)\r\n".utf8)
-        case "APPEND":
-            guard isKnown else { return nil }
-            let next = (text ?? []) + command[2]
-            content = .text(next)
-            return Array(":\(next.count)\r\n".utf8)
-        case "GET":
-            guard isKnown else {
-                content = reply == Array("$-1\r\n".utf8) ? .nothing : .text(value(in: reply))
-                return nil
-            }
-            guard let text else { return Array("$-1\r\n".utf8) }
-            return Array("$\(text.count)\r\n".utf8) + text + Array("\r\n".utf8)
-        default: preconditionFailure("\(Self.text(command[0])) is unknown here")
+    /// Whether the `FLUSHALL` has removed the key: its slot was served, or was whole and waited for
+    /// the log. The move then counts as having come first.
+    private func removes(_ flush: Flush, _ key: Stay, in origin: Origin) -> Bool {
+        let slot = keySlot(key.key)
+        if flush.served.contains(slot) {
+            return stay(of: slot, by: flush.generations) == key.arrival
         }
+        guard let arrival = arrivals[key.arrival], arrival.target == origin else { return false }
+        return key.arrival > flush.generations[slot] && flush.whole.contains(key.arrival)
     }
 
     // MARK: The log
@@ -289,29 +314,6 @@ final class KeyChecker: Checker {
     }
 
     // MARK: Replies
-
-    /// The replies to the commands of a transaction, or to a single one.
-    private static func split(_ reply: [UInt8], count: Int) -> [ArraySlice<UInt8>]? {
-        guard count > 1 else { return [reply[...]] }
-        let head = Array("*\(count)\r\n".utf8)
-        guard reply.starts(with: head) else { return nil }
-        var rest = reply[head.count...]
-        var replies: [ArraySlice<UInt8>] = []
-        while let end = rest.firstIndex(of: 10) {
-            var next = end + 1
-            let line = String(decoding: rest[(rest.startIndex + 1)..<(end - 1)], as: UTF8.self)
-            if rest.first == UInt8(ascii: "$"), let size = Int(line), size >= 0 { next += size + 2 }
-            replies.append(rest[..<next])
-            rest = rest[next...]
-        }
-        return replies.count == count ? replies : nil
-    }
-
-    /// Of a bulk string.
-    private static func value(in reply: [UInt8]) -> [UInt8] {
-        guard let end = reply.firstIndex(of: 10) else { return [] }
-        return Array(reply[(end + 1)...].dropLast(2))
-    }
 
     private static func text(_ bytes: some Collection<UInt8>) -> String {
         String(decoding: bytes.prefix(100), as: UTF8.self)

@@ -10,7 +10,8 @@ import SlotMigration
 /// Watches slots that change hands. ``KeyChecker`` follows their keys.
 ///
 /// M2: the next primary of a target has the moved keys, if a node that had to keep them could be
-/// chosen. M7: a primary has arriving keys only while a link brings them. M8: slots move only
+/// chosen. M3: a target never finds other keys than its source has; the product would only try
+/// again. M7: a primary has arriving keys only while a link brings them. M8: slots move only
 /// between the primaries that have copied them. M9: a target sends no client back to the source.
 final class MoveChecker: Checker {
     /// A target has asked the log for slots.
@@ -76,6 +77,9 @@ final class MoveChecker: Checker {
             let lineage = process.replicator.store.lineage
         else { return }
         checkStaging(at: node, process, in: world)
+        if process.mover.totals.mismatchCount > 0 {
+            world.fail("M3", "n\(node.index) has got other keys than their source has")
+        }
         for claim in claims where claim.isGranted && claim.history.shard == lineage.current.shard {
             if claim.history == lineage.current {
                 checkRedirects(of: claim, at: node, process, in: world)

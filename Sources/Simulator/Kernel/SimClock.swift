@@ -6,7 +6,8 @@ package struct SimClock: Sendable {
     /// Parts per million by which the node's second is shorter than a true one.
     package private(set) var drift: Int64 = 0
     /// Milliseconds that the wall clock is wrong by.
-    package var wallError: Int64 = 0
+    package var wallError: Int64 = 0 { didSet { wallErrorMax = max(wallErrorMax, wallError) } }
+    private var wallErrorMax: Int64 = 0
     private var trueOrigin: Int64 = 0
     private var localOrigin: Int64
 
@@ -23,6 +24,11 @@ package struct SimClock: Sendable {
 
     package func wallMilliseconds(at time: Int64) -> Int64 {
         Self.wallOrigin + time / 1_000_000 + wallError
+    }
+
+    /// The wall clock has shown no later time than this so far.
+    func latestWallMilliseconds(at time: Int64) -> Int64 {
+        wallMilliseconds(at: time) - wallError + wallErrorMax
     }
 
     /// The true time at which this clock shows the instant or a little more.

@@ -155,6 +155,8 @@ package final class SimProcess {
     var duties = NodeDuties()
     let foundKeys: FoundKeys
     var lastWait: UInt64 = 0
+    /// `--max-memory`, in bytes.
+    var memoryLimit: Int?
     /// The last node that got slots of this one, and how many slots have gone in all.
     var lastTarget: NodeID?
     var movedSlotCount = 0
@@ -198,12 +200,20 @@ package final class SimProcess {
             UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: seed, high: ~seed)))
         let keys = ReplicatedStore(
             keyspace: keyspace, log: UnguardedBacklog(byteLimit: plan.backlogByteLimit))
+        if plan.workload.largeValueShare > 0 { keys.partByteLimit = Workload.partByteLimit }
+        if let room = plan.workload.memoryByteLimit {
+            let limit = (keyspace.bytesUsed() + Int(seed % UInt64(room))) * 10 / 9
+            memoryLimit = limit
+            keyspace.limitMemory(to: limit)
+        }
         keeper = try keep(keys)
         foundKeys = FoundKeys(keys)
         self.dataThread = dataThread
+        var migration = MigrationSettings()
+        if !plan.workload.hasLargeBatches { migration.lightSlotLimit = 0 }
         driver = DataDriver(
             Replicator(keys, node: stored.identity.node, boot: stored.boot), effects: board.effects,
-            chunkByteCount: plan.connectionRoom, ports: dataThread)
+            chunkByteCount: plan.connectionRoom, migration: migration, ports: dataThread)
     }
 
     /// Clients are gone before a node says goodbye.

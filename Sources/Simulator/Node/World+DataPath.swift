@@ -98,7 +98,11 @@ extension World {
 
     /// For a lease, for a slot that changes hands, or for links that have too much to send.
     private func mustWait(_ request: DataRequest, _ gate: ServingGate) -> Bool {
-        gate.mustWait && !request.readsCopies || gate.isPaused(History.watchedSlots[request.key])
+        let isKeyed = request.commands.contains { $0.count > 1 }
+        return gate.mustWait && !request.readsCopies
+            || gate.isPaused(
+                isKeyed ? .slot(History.watchedSlots[request.key]) : .anywhere,
+                writesAllKeys: request.commands.contains([Array("FLUSHALL".utf8)]))
             || gate.isThrottled && request.commands.contains(where: isWrite)
     }
 
@@ -234,20 +238,32 @@ extension World {
         into reply: inout ReplyWriter
     ) -> HashSlot? {
         let offset = process.replicator.store.offset
+        let watch = continueWatch(of: request, at: node, process)
         let slot =
             request.commands.count > 1
-            ? executeTransaction(request.commands, at: node, process, into: &reply)
+            ? executeTransaction(
+                request.commands, in: watch?.session, at: node, process, into: &reply)
             : withCommandFrame(request.commands[0]) { frame in
                 execute(frame, readsCopies: request.readsCopies, at: node, process, into: &reply)
             }
+        if reply.bytes.first == UInt8(ascii: "-"), DataReply.isOutOfMemory(Array(reply.bytes)) {
+            for checker in checkers {
+                checker.refusedForMemory(request.commands, by: node, in: self)
+            }
+        }
         guard plan.replicaCount > 0, reply.bytes.first != UInt8(ascii: "-") else { return slot }
         trace(.client, node, process.replicator.store.offset) {
             request.commands.map(text).joined(separator: "; ")
                 + " -> \(text([Array(reply.bytes)])) at \(process.replicator.store.offset)"
         }
+        let bytes = Array(reply.bytes)
         for checker in checkers {
-            checker.executed(
-                request.commands, Array(reply.bytes), since: request.begin, by: node, in: self)
+            if let watch {
+                checker.watched(watch, of: request.client.number, bytes, by: node, in: self)
+            }
+            // A watched key has changed, so nothing was executed.
+            if bytes == Array("*-1\r\n".utf8) { continue }
+            checker.executed(request.commands, bytes, since: request.begin, by: node, in: self)
         }
         if process.replicator.store.offset > offset {
             for checker in checkers { checker.moved(node, in: self) }
@@ -257,15 +273,40 @@ extension World {
         return slot
     }
 
-    /// `MULTI`, the commands and `EXEC` come in one batch.
-    private func executeTransaction(
-        _ commands: [[[UInt8]]], at node: SimNode, _ process: SimProcess,
-        into reply: inout ReplyWriter
-    ) -> HashSlot? {
-        let lane = SimLane(
+    private func lane(of node: SimNode, _ process: SimProcess) -> SimLane {
+        SimLane(
             gate: process.gate, keyspace: process.keyspace,
             wallMilliseconds: node.clock.wallMilliseconds(at: time))
-        let session = ClientSession()
+    }
+
+    /// Executes the `WATCH` of a request, if it has one.
+    ///
+    /// - Returns: The watch of the request, if it is in force at this process.
+    private func continueWatch(
+        of request: DataRequest, at node: SimNode, _ process: SimProcess
+    ) -> ClientWatch? {
+        guard let watch = request.watch else { return nil }
+        if request.commands.count == 1, watch.process == nil {
+            var reply = ReplyWriter(capacity: 64)
+            withCommandFrame([Array("WATCH".utf8), watch.key]) {
+                watch.session.watch($0, lane(of: node, process), into: &reply)
+            }
+            if reply.bytes.first == UInt8(ascii: "+") { watch.process = (node.index, node.life) }
+        } else {
+            // A client that is redirected or refused has lost its watch.
+            request.watch = nil
+        }
+        return watch.process.map { $0 == (node.index, node.life) } == true ? watch : nil
+    }
+
+    /// `MULTI`, the commands and `EXEC` come in one batch.
+    private func executeTransaction(
+        _ commands: [[[UInt8]]], in session: ClientSession?, at node: SimNode,
+        _ process: SimProcess,
+        into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        let lane = lane(of: node, process)
+        let session = session ?? ClientSession()
         session.begin(into: &reply)
         reply.removeAll()
         var slot: HashSlot?
@@ -291,9 +332,10 @@ extension World {
         _ frame: CommandFrame, readsCopies: Bool, at node: SimNode, _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
-        guard let id = CommandTable.standard.resolve(frame, into: &reply),
-            case .slot(let slot) = CommandTable.standard.routing(of: frame, for: id)
-        else { return nil }
+        guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
+        guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: id) else {
+            return executeOnAllKeys(id, frame, at: node, process, into: &reply)
+        }
         let call = KeyspaceCall(
             id, frame, slot: slot, now: node.clock.wallMilliseconds(at: time))
         let routing = process.gate.routing
@@ -320,6 +362,26 @@ extension World {
         if isSynchronous, process.board.effects.writtenOffset > written {
             replicate(from: node, process)
         }
+        return slot
+    }
+
+    /// Returns any slot if the command was admitted.
+    private func executeOnAllKeys(
+        _ id: CommandID, _ frame: CommandFrame, at node: SimNode, _ process: SimProcess,
+        into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        guard process.gate.admitsAnySlot(isWrite: id.isWrite) else {
+            process.gate.refuseAnySlot(into: &reply)
+            return nil
+        }
+        guard process.gate.room(forWriteOf: frame.byteCount, isDeletion: id.isDeletion) == .enough
+        else {
+            process.gate.refuseWrite(into: &reply)
+            return nil
+        }
+        for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
+        let (slot, now) = (History.watchedSlots[0], node.clock.wallMilliseconds(at: time))
+        process.keyspace.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
         return slot
     }
 

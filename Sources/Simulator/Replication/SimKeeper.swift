@@ -124,6 +124,8 @@ final class SimKeeper: KeyLogHost, KeyDiskPort {
     func requestRewriteStep() {
         if !store.isRewriting {
             rewritePauseMean = world.copyRandom.pick([1_000, 200_000_000, 200_000_000])
+            // Each piece of a large value is a step.
+            if world.plan.workload.largeValueShare > 0 { rewritePauseMean /= 40 }
         }
         // Writes wait for a rewrite on a small disk.
         let mean = disk.capacity == nil ? rewritePauseMean : min(rewritePauseMean, 2_000_000)

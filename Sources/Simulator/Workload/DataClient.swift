@@ -12,6 +12,8 @@ final class DataRequest {
     let commands: [[[UInt8]]]
     /// The client has said `READONLY`.
     let readsCopies: Bool
+    /// With one command, `WATCH` comes before it. A transaction is sent on that connection.
+    var watch: ClientWatch?
     var redirects = 0
     /// When the executing thread took it.
     var begin: Int64 = 0
@@ -34,6 +36,12 @@ enum DataReply {
     case notServed
     /// The connection ended before the reply. The command may have been executed.
     case closed
+
+    /// Whether a command or a transaction was refused for lack of memory.
+    static func isOutOfMemory(_ reply: [UInt8]) -> Bool {
+        reply.first == UInt8(ascii: "-")
+            && String(decoding: reply, as: UTF8.self).contains("OOM command not allowed")
+    }
 }
 
 final class DataClient {
@@ -42,6 +50,8 @@ final class DataClient {
     /// Where each key was served last.
     var nodeOfKey: [Int]
     var lastValue = 0
+    /// The next request is its transaction.
+    var watch: ClientWatch?
 
     init(number: Int, random: SplitMix64) {
         self.number = number
@@ -115,7 +125,7 @@ extension World {
             ]
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
-            guard usual.contains(words[0]) || isRefused else {
+            guard usual.contains(words[0]) || isRefused || DataReply.isOutOfMemory(bytes) else {
                 return fail("E2", "a data command was answered with \(words)")
             }
             giveUp(request, .refused(nil))

@@ -1,53 +1,172 @@
 // The clients of shards with replicas. The keys are chosen so that an effect which is lost,
 // repeated or out of order shows: counters, texts that grow, values that expire, and large units.
 
+import DataPath
 import EmberCluster
+
+/// A connection on which a client has sent `WATCH`. Confined to the thread that runs the world.
+package final class ClientWatch {
+    /// Index of the watched slot.
+    let place: Int
+    let key: [UInt8]
+    let session = ClientSession()
+    /// The process that has accepted the `WATCH`; nil before that.
+    var process: (node: Int, life: Int)?
+
+    init(_ key: [UInt8], at place: Int) {
+        self.key = key
+        self.place = place
+    }
+}
 
 extension World {
     func takeShardTurn(_ client: DataClient) {
-        let place = client.random.below(DataClient.keys.count)
-        // A tag in braces names the slot.
-        let tag = Array("{".utf8) + DataClient.keys[place] + Array("}".utf8)
-        let isCopyRead = client.random.chance(100)
-        var commands = [isCopyRead ? client.drawRead(tag) : client.drawCommand(tag)]
-        if !isCopyRead, client.random.chance(200) {
-            for _ in 0...client.random.below(3) { commands.append(client.drawCommand(tag)) }
-        }
-        if !isCopyRead, client.random.chance(40) { commands = client.drawLargeUnit(tag) }
-        let target = isCopyRead ? client.random.below(nodes.count) : client.nodeOfKey[place]
-        let request = DataRequest(
-            client: client, operation: nil, key: place, commands: commands,
-            readsCopies: isCopyRead)
+        let request = client.finishWatch() ?? client.drawRequest(of: plan.workload)
+        let target =
+            request.readsCopies ? client.random.below(nodes.count) : client.nodeOfKey[request.key]
         schedule(.request(request, node: target), at: time + drawClientLatency(client))
     }
 }
 
 extension DataClient {
-    private func words(_ words: String, _ key: [UInt8], _ name: String) -> [[UInt8]] {
+    private typealias Command = [[UInt8]]
+
+    /// Whether clients give this key times of expiry.
+    static func mayExpire(_ key: [UInt8]) -> Bool {
+        ["fleeting", "blob"].contains { key.suffix($0.utf8.count).elementsEqual($0.utf8) }
+    }
+
+    /// A tag in braces names the slot.
+    private static func key(_ name: String, at place: Int) -> [UInt8] {
+        Array("{".utf8) + keys[place] + Array("}\(name)".utf8)
+    }
+
+    private func words(_ words: String, _ place: Int, _ name: String) -> Command {
         let parts = words.split(separator: " ").map { Array($0.utf8) }
-        return [parts[0], key + Array(name.utf8)] + parts[1...]
+        return [parts[0], Self.key(name, at: place)] + parts[1...]
     }
 
-    fileprivate func drawRead(_ key: [UInt8]) -> [[UInt8]] {
-        words("GET", key, random.pick(["text", "count", "value"]))
-    }
-
-    fileprivate func drawCommand(_ key: [UInt8]) -> [[UInt8]] {
+    /// No two values of a run are the same.
+    private func nextValue() -> Int {
         lastValue += 1
-        let value = number * 1_000_000 + lastValue
+        return number * 1_000_000 + lastValue
+    }
+
+    fileprivate func drawRequest(of workload: Workload) -> DataRequest {
+        let place = random.below(Self.keys.count)
+        let isCopyRead = random.chance(100)
+        let watches = !isCopyRead && random.chance(workload.watchShare)
+        let commands =
+            if isCopyRead {
+                [drawRead(place, of: workload)]
+            } else if watches {
+                [words("GET", place, "value")]
+            } else {
+                drawCommands(place, of: workload)
+            }
+        let request = DataRequest(
+            client: self, operation: nil, key: place, commands: commands, readsCopies: isCopyRead)
+        if watches { watch = ClientWatch(Self.key("value", at: place), at: place) }
+        request.watch = watch
+        return request
+    }
+
+    /// The transaction of an accepted `WATCH`.
+    fileprivate func finishWatch() -> DataRequest? {
+        guard let watch = watch.take(), watch.process != nil else { return nil }
+        let commands = ["GET", "SET \(nextValue())"].map { words($0, watch.place, "value") }
+        let request = DataRequest(
+            client: self, operation: nil, key: watch.place, commands: commands)
+        request.watch = watch
+        return request
+    }
+
+    /// Several are a transaction.
+    private func drawCommands(_ place: Int, of workload: Workload) -> [Command] {
+        var commands = [drawCommand(place, of: workload)]
+        if random.chance(200) {
+            for _ in 0...random.below(3) { commands.append(drawCommand(place, of: workload)) }
+            // The effects of such a transaction are one unit for all slots.
+            if random.chance(2 * workload.multiKeyShare) { commands.append([Array("DBSIZE".utf8)]) }
+        }
+        if random.chance(40) { commands = drawLargeUnit(place) }
+        guard random.chance(workload.flushShare) else { return commands }
+        if random.chance(600) { commands = [] }
+        commands.insert([Array("FLUSHALL".utf8)], at: random.below(commands.count + 1))
+        return commands
+    }
+
+    private func drawRead(_ place: Int, of workload: Workload) -> Command {
+        if random.chance(workload.largeValueShare) { return words("GET", place, "blob") }
+        if random.chance(workload.expiryShare) { return words("GET", place, "fleeting") }
+        return words("GET", place, random.pick(["text", "count", "value"]))
+    }
+
+    private func drawCommand(_ place: Int, of workload: Workload) -> Command {
+        if random.chance(workload.largeValueShare) { return drawOnLargeValue(place) }
+        if random.chance(workload.expiryShare) { return drawOnExpiry(place, "fleeting") }
+        if random.chance(workload.multiKeyShare) { return drawOnSeveralKeys(place) }
+        if workload.memoryByteLimit != nil, random.chance(200) { return drawOnBallast(place) }
+        let value = nextValue()
         switch random.below(19) {
-        case 0..<5: return drawRead(key)
-        case 5..<9: return words("SET \(value)", key, "value")
-        case 9..<13: return words("INCR", key, "count")
-        case 13..<17: return words("APPEND \(value % 1_000),", key, "text")
-        case 17: return words("DEL", key, random.pick(["text", "count", "value"]))
-        default: return words("SET \(value) PX \(20 + random.below(2_000))", key, "fleeting")
+        case 0..<5: return drawRead(place, of: workload)
+        case 5..<9: return words("SET \(value)", place, "value")
+        case 9..<13: return words("INCR", place, "count")
+        case 13..<17: return words("APPEND \(value % 1_000),", place, "text")
+        case 17: return words("DEL", place, random.pick(["text", "count", "value"]))
+        default: return words("SET \(value) PX \(drawLifetime())", place, "fleeting")
         }
     }
 
+    /// In milliseconds.
+    private func drawLifetime() -> Int { 20 + random.below(2_000) }
+
+    private func drawOnExpiry(_ place: Int, _ name: String) -> Command {
+        switch random.below(10) {
+        case 0..<3: words("SET \(nextValue()) PX \(drawLifetime())", place, name)
+        case 3: words("PEXPIRE \(drawLifetime())", place, name)
+        case 4: words("PERSIST", place, name)
+        case 5: words("APPEND \(nextValue())", place, name)
+        case 6, 7: words("PTTL", place, name)
+        default: words("GET", place, name)
+        }
+    }
+
+    /// Pieces of two such values make none of them.
+    private func drawText(byteCount: Int) -> [UInt8] {
+        let unit = Array("\(nextValue()),".utf8)
+        return Array(repeatElement(unit, count: byteCount / unit.count).joined())
+    }
+
+    private func drawOnLargeValue(_ place: Int) -> Command {
+        switch random.below(10) {
+        case 0..<4: words("SET", place, "blob") + [drawText(byteCount: 1_200 + random.below(1_500))]
+        case 4, 5: words("APPEND \(nextValue())", place, "blob")
+        case 6: drawOnExpiry(place, "blob")
+        case 7: words("PEXPIRE \(drawLifetime())", place, "blob")
+        default: words("GET", place, "blob")
+        }
+    }
+
+    private func drawOnSeveralKeys(_ place: Int) -> Command {
+        guard random.chance(500) else {
+            return words("MGET", place, "value") + ["twin", "text"].map { Self.key($0, at: place) }
+        }
+        let value = nextValue()
+        return words("MSET \(value)", place, "value")
+            + [Self.key("twin", at: place), Array("\(value)".utf8)]
+    }
+
+    /// Values that fill a node's memory, and leave it again.
+    private func drawOnBallast(_ place: Int) -> Command {
+        let name = "ballast\(random.below(3))"
+        guard random.chance(700) else { return words("DEL", place, name) }
+        return words("SET", place, name) + [drawText(byteCount: 5_000 + random.below(45_000))]
+    }
+
     /// Large in the stream, and nothing afterwards.
-    fileprivate func drawLargeUnit(_ key: [UInt8]) -> [[[UInt8]]] {
+    private func drawLargeUnit(_ place: Int) -> [Command] {
         let large = [UInt8](repeating: UInt8(ascii: "x"), count: random.below(200_000))
-        return [words("SET", key, "large") + [large], words("DEL", key, "large")]
+        return [words("SET", place, "large") + [large], words("DEL", place, "large")]
     }
 }

@@ -42,6 +42,7 @@ package struct Plan: Sendable {
     package var connectionRoom = 64 << 10
     /// Mean pause of a client between two requests, in nanoseconds.
     package var thinkTime: Int64 = 150_000_000
+    package var workload = Workload()
     package var schedule = Schedule()
     /// Nanoseconds for which faults and workload go on after the warm-up.
     package var faultDuration: Int64 = 12_000_000_000

@@ -249,6 +249,7 @@ extension World {
         guard let contact = anyMember(but: node), let id = node.identity?.node, let range else {
             return
         }
+        let rate = plan.workload.migrationRate
         spawn(on: contact) { door in
             if range.start == range.end {
                 try? await door.service.bring(SlotSet([range]), to: id, createdBy: "simulator")
@@ -267,6 +268,7 @@ extension World {
                 else { return }
                 plan = even
             }
+            plan.options.rateLimit = rate ?? plan.options.rateLimit
             _ = try? await door.service.startMigration(
                 plan, createdBy: "simulator", idempotencyKey: nil)
         }

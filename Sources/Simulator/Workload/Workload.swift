@@ -1,0 +1,39 @@
+import EmberCluster
+
+/// What the clients of shards with replicas do beside `GET`, `SET`, `DEL`, `INCR`, `APPEND` and
+/// `MULTI`, and the limits that it meets. Shares are in permille of all requests.
+package struct Workload: Sendable {
+    /// `FLUSHALL`, alone or in a transaction.
+    package var flushShare = 0
+    /// `MSET` and `MGET`, also in transactions that hold all slots.
+    package var multiKeyShare = 0
+    /// `WATCH` and `GET`; the client's next request is the transaction.
+    package var watchShare = 0
+    /// Commands that set, change, remove and read times of expiry.
+    package var expiryShare = 0
+    /// Commands on values of some kilobytes. With these, copies take such values in pieces.
+    package var largeValueShare = 0
+    /// Each node has a memory limit that leaves up to so many bytes for keys from other shards.
+    /// Clients write values that use it up. Nil: no limits.
+    package var memoryByteLimit: Int?
+    /// Bytes per second of migrations with several slots. A slow copy meets many writes.
+    package var migrationRate: UInt64?
+    /// Whether slots with few keys change hands in large batches, as in the product. Otherwise a
+    /// few hundred slots take several batches.
+    package var hasLargeBatches = false
+
+    /// A copy reads parts of this size, so values of more than a kilobyte go in pieces.
+    static let partByteLimit = 16
+
+    package init() {}
+
+    /// Each kind of request is left out of half the runs: one kind can hide the faults of another.
+    init(drawnBy random: inout SplitMix64) {
+        flushShare = random.pick([0, 0, 2, 20])
+        multiKeyShare = random.pick([0, 100])
+        watchShare = random.pick([0, 100])
+        expiryShare = random.pick([0, 200])
+        largeValueShare = random.pick([0, 300])
+        hasLargeBatches = random.chance(500)
+    }
+}
