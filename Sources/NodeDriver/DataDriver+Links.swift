@@ -83,17 +83,20 @@ extension DataDriver {
     }
 
     /// Has clients wait while links have too much to send. The sources of arriving slots are
-    /// writers, too.
+    /// writers, too. They wait for replicas only, or two shards that exchange slots would wait for
+    /// each other.
     func limitWriters(at now: Instant) {
-        var readers = member.readers
-        if let sender = mover.sender, !sender.isComplete {
-            readers.append(.init(sent: sender.sent))
-        }
         let end = store.offset
-        let limits = flow.limits(for: readers, end: end, delayLimit: member.delayLimit, at: now)
+        let replicas = flow.replicas.limits(
+            for: member.readers, end: end, delayLimit: member.delayLimit, at: now)
         for id in mover.receivers.map(\.id) {
-            ports.setReading(end < limits.writeLimit, on: DataLink(.migration, id))
+            ports.setReading(end < replicas.writeLimit, on: DataLink(.migration, id))
         }
+        let sender = mover.sender.flatMap {
+            $0.isComplete ? nil : FlowControl.Reader(sent: $0.sent)
+        }
+        let limits = replicas.combined(
+            with: flow.migration.limits(for: sender.map { [$0] } ?? [], end: end, at: now))
         guard limits != flowLimits else { return }
         flowLimits = limits
         store.log.withBacklog { $0.retainedFrom = limits.retainedFrom }
@@ -101,7 +104,12 @@ extension DataDriver {
     }
 
     func sendHeartbeats() {
-        for id in replicator.replicas.map(\.id) where ports.isWritable(DataLink(.replication, id)) {
+        for id in replicator.replicas.map(\.id) {
+            guard ports.isWritable(DataLink(.replication, id)) else {
+                // The next chunk of a saturated link tells the end of the stream.
+                replicator.askReplicas()
+                continue
+            }
             var heartbeat: [UInt8] = []
             replicator.writeSign(id, into: &heartbeat)
             if !heartbeat.isEmpty { ports.send(heartbeat, on: DataLink(.replication, id)) }

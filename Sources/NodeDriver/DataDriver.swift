@@ -38,7 +38,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var pauses: [PauseRequest] = []
     var resumeCount = 0
     var flush = FlushProgress()
-    var flow: FlowControl
+    var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
     var isRewriteStepDue = false
     /// When a primary with a full disk may ask for a handover; nil while it has room.
@@ -68,7 +68,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         self.replies = replies
         self.chunkByteCount = chunkByteCount
         self.ports = ports
-        flow = FlowControl(backlogByteLimit: replicator.store.log.withBacklog { $0.byteLimit })
+        let byteLimit = replicator.store.log.withBacklog { $0.byteLimit }
+        flow = (FlowControl(backlogByteLimit: byteLimit), FlowControl(backlogByteLimit: byteLimit))
         member = ShardMember(replicator) { replies.apply($0) }
         mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
     }
@@ -150,6 +151,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         updateInSync(at: now)
         guard needsTicks else { return }
         let margin = Duration.milliseconds(1)
+        timers.cancel(.retry)
         timers.set(.retry, to: now.advanced(by: replicator.settings.retryDelay + margin))
         timers.cancel(.absence)
         timers.set(.absence, to: now.advanced(by: InSyncSettings.sync.absenceLimit + margin))

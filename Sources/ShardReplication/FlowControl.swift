@@ -29,6 +29,14 @@ package struct FlowControl: Sendable {
 
         /// Nobody waits, and the backlog keeps only its usual size.
         package init() {}
+
+        /// The limits that satisfy both.
+        package func combined(with other: Limits) -> Limits {
+            var limits = self
+            limits.retainedFrom = min(retainedFrom, other.retainedFrom)
+            limits.writeLimit = min(writeLimit, other.writeLimit)
+            return limits
+        }
     }
 
     /// A reader whose oldest unsent effect is older than this does not keep up. Lower: a short
@@ -60,10 +68,13 @@ package struct FlowControl: Sendable {
             clock.note(end, at: now)
             nextSample = now.advanced(by: Self.sampleInterval)
         }
-        for reader in readers
-        where reader.isAwaited || clock.lag(of: reader.sent, at: now) <= delayLimit {
-            // A copy goes on only when the effects before its next part are sent.
-            let window = reader.isCopying ? max(1, windowByteCount / 16) : windowByteCount
+        for reader in readers {
+            let lag = clock.lag(of: reader.sent, at: now)
+            guard reader.isAwaited || lag <= delayLimit else { continue }
+            // A copy goes on only when the effects before its next part are sent. One that has
+            // stalled gains nothing from a short queue.
+            let isShort = reader.isCopying && lag <= Self.sampleInterval * 3
+            let window = isShort ? max(1, windowByteCount / 16) : windowByteCount
             limits.retainedFrom = min(limits.retainedFrom, reader.sent)
             limits.writeLimit = min(limits.writeLimit, reader.sent + window)
         }

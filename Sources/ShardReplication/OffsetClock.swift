@@ -16,7 +16,8 @@ package struct OffsetClock: Sendable {
 
     /// Time must not go back.
     package mutating func note(_ offset: UInt64, at now: Instant) {
-        if let last = samples.last, last.offset == offset { samples.removeLast() }
+        // The first sample stays, because it bounds the lag of all earlier offsets.
+        if samples.count > 1, samples.last?.offset == offset { samples.removeLast() }
         samples.append(Sample(offset: offset, time: now))
         samples.removeFirst(max(0, samples.count - Self.sampleLimit))
     }

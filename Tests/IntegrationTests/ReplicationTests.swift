@@ -62,12 +62,9 @@ extension RealProcesses {
         }
 
         @Test func `a replica whose link is up takes over at once`() async throws {
-            try await withShard { nodes in
-                let (voter, rule) = (try await nodes[2].door.id, #"{"promotion_rule":"must_not"}"#)
-                #expect(
-                    try await nodes[0].door.send("PATCH", "/v1/nodes/\(voter)", rule).status == 200)
+            try await withShard(replicaCount: 1) { nodes in
                 #expect(try await nodes[0].door.redis("SET", "a", "1") == "OK")
-                #expect(try await nodes[0].door.redis("WAIT", "2", "30000") == "2")
+                #expect(try await nodes[0].door.redis("WAIT", "1", "30000") != "0")
                 for (primary, replica) in [(0, 1), (1, 0), (0, 1)] {
                     try await eventually(
                         "the link of node \(replica) is up",

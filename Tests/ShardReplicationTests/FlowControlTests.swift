@@ -34,6 +34,14 @@ import Testing
         #expect(freed == (isAwaited ? nil : 2_100))
     }
 
+    @Test func `a link that begins far behind and stalls is given up, too`() {
+        var flow = FlowControl(backlogByteLimit: 3_200)
+        let freed = stride(from: 0, to: 10_000, by: 100).first {
+            flow.limits(for: [.init(sent: 400)], end: 3_000, at: time($0)).writeLimit == .max
+        }
+        #expect(freed == 2_100)
+    }
+
     @Test func `a link that keeps up paces a burst of any length`() {
         var flow = FlowControl(backlogByteLimit: 3_200)
         for step in 0..<UInt64(200) {

@@ -55,6 +55,7 @@ extension ClusterEngine {
         view.nodes = state.nodes
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         if duties.failovers.isDeciding(shard.id, since: shard.primarySince) { view.state = state }
+        view.missingSince = missingSince(of: shard)
         view.streamEnd = streamEnds[shard.id].flatMap {
             $0.history == shard.primarySince ? $0 : nil
         }
@@ -91,6 +92,15 @@ extension ClusterEngine {
         guard state.settings.durability == .sync else { return false }
         guard let report = granter.report(of: shard.id) else { return true }
         return report.applied >= state.settings.revision
+    }
+
+    /// See ``FailoverController/View/missingSince``.
+    private func missingSince(of shard: Shard) -> Instant? {
+        guard state.settings.durability == .async, state.featureLevel >= .third,
+            process(of: shard.primary) == nil,
+            shard.replicas.contains(where: { process(of: $0) != nil })
+        else { return nil }
+        return gossip.report(of: shard.primary)?.since
     }
 
     /// How far the data of the present primary was; nil if this leader has not heard it.

@@ -57,6 +57,9 @@ struct FailoverController: Sendable {
         var endedAt: Instant?
         /// The applied log, while an attempt is under way.
         var state: ClusterState?
+        /// Since when the primary has been missing, if a replica lives that may meet the
+        /// ``CatchUpRule``.
+        var missingSince: Instant?
     }
 
     private struct Return {
@@ -225,7 +228,8 @@ struct FailoverController: Sendable {
         guard attempts[id] == nil, pauses[id].map({ $0 <= now }) ?? true else { return }
         if returned[id] != nil {
             start(view, .forced, .restarted, now)
-        } else if let fence = fence(in: view, at: now), view.shard.hasOtherInSync,
+        } else if let fence = fence(in: view, at: now),
+            view.shard.hasOtherInSync || view.missingSince != nil,
             view.restraint(behind: fence) == nil
         {
             start(view, .forced, .leaseExpired, now)
@@ -350,7 +354,8 @@ struct FailoverController: Sendable {
                 fork: view.fork, nodes: view.nodes, leastOffset: view.leastOffset,
                 lastHeard: view.streamEnd ?? view.lastHeard, streamEnd: view.streamEnd,
                 catchUp: view.state.flatMap {
-                    let silence = (view.trail?.last ?? attempt.since).duration(to: now)
+                    let noticed = min(attempt.start.at, view.missingSince ?? now)
+                    let silence = (view.trail?.last ?? noticed).duration(to: now)
                     return CatchUpRule(for: shard.id, in: $0, silence: silence)
                 }))
         if !plan.awaited.isEmpty, waiting[shard.id] == nil {

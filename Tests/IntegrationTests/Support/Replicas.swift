@@ -11,12 +11,15 @@ func withReplicas(_ body: ([TestNode]) async throws -> Void) async throws {
     }
 }
 
-/// One shard that has all slots: its primary, then two replicas in sync. All three vote.
-func withShard(options: [String] = [], _ body: ([TestNode]) async throws -> Void) async throws {
+/// One shard that has all slots: its primary, then its replicas in sync. Three nodes vote.
+func withShard(
+    replicaCount: Int = 2, options: [String] = [], _ body: ([TestNode]) async throws -> Void
+) async throws {
     try await withNodes(3, options: options) { nodes in
         let doors = nodes.map(\.door)
         #expect(try await doors[0].redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
-        for door in doors[1...] { try await add(door, asReplicaOf: doors[0]) }
+        for door in doors[1...replicaCount] { try await add(door, asReplicaOf: doors[0]) }
+        for door in doors.dropFirst(1 + replicaCount) { try await add(door, through: doors[0]) }
         try await Cluster.waitUntilHealthy(doors)
         for door in doors { try await waitUntilReady(door) }
         try await eventually(
@@ -26,10 +29,14 @@ func withShard(options: [String] = [], _ body: ([TestNode]) async throws -> Void
     }
 }
 
-private func add(_ door: NodeDoor, asReplicaOf primary: NodeDoor) async throws {
+private func add(_ door: NodeDoor, through member: NodeDoor) async throws {
     let body = #"{"address":"\#(door.address)"}"#
-    let reply = try await primary.send("POST", "/v1/nodes?wait=30s", body)
+    let reply = try await member.send("POST", "/v1/nodes?wait=30s", body)
     #expect(reply.status == 200, "\(reply.text)")
+}
+
+private func add(_ door: NodeDoor, asReplicaOf primary: NodeDoor) async throws {
+    try await add(door, through: primary)
     let id = try await primary.id
     try await eventually(
         "node \(door.port) becomes a replica",
