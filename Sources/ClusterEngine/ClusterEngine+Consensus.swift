@@ -87,9 +87,12 @@ extension ClusterEngine {
     ) {
         // A node that was removed and is back replays its former membership, which is not its own.
         let wasMember = state.nodes[identity.node]?.raftID == identity.raftID.rawValue
-        let paused = state.pausedSlots
+        let (paused, open) = (state.pausedSlots, state.openSlots)
         let outcome = state.apply(command, at: entry.index.rawValue)
-        if raft.isLeader { informOfEnds(of: paused, at: now) }
+        if raft.isLeader {
+            informOfEnds(of: paused, at: now)
+            informOfChanges(to: open, at: now)
+        }
         // A repeat has the outcome of the entry that made the change.
         let maker =
             command.stamp.flatMap { state.proposals.record(of: $0)?.index } ?? entry.index.rawValue

@@ -90,7 +90,7 @@ extension ClusterState {
         }
     }
 
-    /// A pause can always lead to a move.
+    /// A pause can always lead to a move, and so can an open slot.
     private func checkPauses() {
         var paused = SlotSet()
         for pause in pausedSlots {
@@ -101,6 +101,12 @@ extension ClusterState {
             precondition(remaining(of: move) == move.slots, "\(move.source) lacks paused slots")
             precondition(paused.intersection(move.slots).isEmpty, "\(move.slots) are paused twice")
             paused = paused.union(move.slots)
+        }
+        for open in openSlots {
+            precondition(!paused.contains(open.slot), "slot \(open.slot) is open and paused")
+            precondition(jobs[open.job]?.status == .running, "slot \(open.slot) has no job")
+            precondition(slots.owner(of: open.slot) == open.source, "\(open.source) lacks a slot")
+            precondition(shards[open.target] != nil, "slot \(open.slot) is open to nobody")
         }
     }
 

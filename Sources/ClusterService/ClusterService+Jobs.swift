@@ -54,6 +54,7 @@ extension ClusterService {
     }
 
     /// Cancels a job. Completed steps stay: a node that has joined can be removed separately.
+    /// The job of an open slot goes on until its keys are back at the source.
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)`` when the job has already ended in another way.
     package func cancelJob(_ text: String) async throws(ClusterError) -> Job {
@@ -64,8 +65,11 @@ extension ClusterService {
         if !(try self.job(text)).status.isEnded {
             try await commit(.endJob(job.id, .cancelled, at: control.wallMilliseconds()))
         }
+        await waitForReturn(by: job.id)
         let ended = try self.job(text)
-        guard ended.status == .cancelled else { throw .jobEnded(job.id) }
+        guard ended.status == .cancelled || ended.status == .running else {
+            throw .jobEnded(job.id)
+        }
         return ended
     }
 
@@ -102,16 +106,20 @@ extension ClusterService {
         expecting condition: Precondition? = nil
     ) async throws(ClusterError) -> Job {
         try Self.check(idempotencyKey)
-        var generator = SystemRandomNumberGenerator()
-        let time = control.wallMilliseconds()
-        let job = Job(
-            id: JobID(at: time, using: &generator), kind: kind, createdAt: time,
-            createdBy: createdBy, idempotencyKey: idempotencyKey)
+        let job = makeJob(kind, createdBy: createdBy, idempotencyKey: idempotencyKey)
         guard case .job(let id) = try await commit(.createJob(job).expecting(condition)) else {
             throw .internal("a job was made without an id")
         }
         // This node may have been taken into another cluster in the meantime.
         return view.state.jobs[id] ?? job
+    }
+
+    func makeJob(_ kind: Job.Kind, createdBy: String, idempotencyKey: String? = nil) -> Job {
+        var generator = SystemRandomNumberGenerator()
+        let time = control.wallMilliseconds()
+        return Job(
+            id: JobID(at: time, using: &generator), kind: kind, createdAt: time,
+            createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     static func check(_ idempotencyKey: String?) throws(ClusterError) {

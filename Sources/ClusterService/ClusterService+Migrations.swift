@@ -251,7 +251,7 @@ extension ClusterService {
 
     /// The slots may have moved a moment ago. The leader ends such a job a little later, and until
     /// then it stands in the way of the next one.
-    private func waitForEnd(ofMovesOf slots: SlotSet) async {
+    func waitForEnd(ofMovesOf slots: SlotSet) async {
         _ = await control.board.view(by: deadline(.seconds(1))) { view in
             !view.state.jobs.contains { job in
                 guard !job.status.isEnded, case .migration(let plan) = job.kind else {

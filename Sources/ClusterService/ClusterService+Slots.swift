@@ -29,6 +29,8 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/slotUnassigned(_:)`` for the first slot that nobody owns.
     package func unassign(_ slots: SlotSet) async throws(ClusterError) {
+        // `redis-cli --cluster fix` sends this right behind `SETSLOT STABLE`.
+        await waitForReturn(of: slots)
         let state = try await settledState()
         if let free = state.slots.unassigned.intersection(slots).ranges.first {
             throw .slotUnassigned(free.start)
@@ -70,9 +72,13 @@ extension ClusterService {
     ///
     /// Other transactions take several entries: a slot that was taken from another shard must stay
     /// free until that shard has stopped to serve it.
-    package func changeSlotsHere(_ changes: [SlotChange]) async -> [SlotChange.Result] {
-        var results: [SlotChange.Result] = []
-        for change in changes {
+    ///
+    /// - Parameter author: Who asks, for the record.
+    package func changeSlotsHere(
+        _ changes: [SlotChange], createdBy author: String = "resp"
+    ) async -> [SlotChange.Result] {
+        var results = await takeOver(by: changes, createdBy: author)
+        for change in changes.dropFirst(results.count) {
             let result = await result(of: change)
             results.append(result)
             guard case .failure(let error) = result, error.isOfCluster else { continue }
@@ -83,11 +89,34 @@ extension ClusterService {
         return results
     }
 
+    /// For a slot with keys on both sides, `redis-cli --cluster fix` makes the node with more keys
+    /// the owner, by `DELSLOTS` and `ADDSLOTS`. It counts on the other one's keys to stay valid.
+    /// So the slot comes with its keys if its owner is alive.
+    ///
+    /// - Returns: The results of the two commands; none for other transactions.
+    private func takeOver(
+        by changes: [SlotChange], createdBy author: String
+    ) async -> [SlotChange.Result] {
+        guard changes.count >= 2, case .remove(let slots) = changes[0],
+            case .add(slots) = changes[1],
+            slots.count == 1, let slot = slots.ranges.first?.start,
+            let owner = view.state.slots.owner(of: slot), !view.absentShards.contains(owner)
+        else { return [] }
+        do throws(ClusterError) {
+            await waitForReturn(of: slots)
+            try await bring(slots, to: view.selfID, createdBy: author)
+            return [.success(.done), .success(.done)]
+        } catch {
+            return [.failure(error), .failure(error)]
+        }
+    }
+
     private func result(of change: SlotChange) async -> SlotChange.Result {
         do throws(ClusterError) {
             switch change {
             case .add(let slots): try await addSlotsHere(slots)
             case .remove(let slots): try await unassign(slots)
+            case .stabilize(let slot): try await setSlot(slot, .stable, createdBy: "")
             case .bumpEpoch:
                 let state = try await settledState()
                 let epoch = state.shards[try shardHere()]?.configEpoch ?? 0
@@ -122,6 +151,8 @@ package enum SlotChange: Sendable {
     case add(SlotSet)
     /// As ``ClusterService/unassign(_:)``.
     case remove(SlotSet)
+    /// `SETSLOT STABLE`.
+    case stabilize(HashSlot)
     case bumpEpoch
 }
 

@@ -35,19 +35,9 @@ package protocol SlotKeys: Sendable {
     func keys(in slot: HashSlot, limit: Int) -> [[UInt8]]
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
-    /// Whether so many bytes of keys fit into the memory of this node.
-    func hasMemory(for byteCount: Int) -> Bool
-    /// The keys of these slots leave together. Scripts that look for keys to move find none.
-    func expectMove(of slots: SlotSet)
-    /// The slots have left, or stay.
-    func endMove(of slots: SlotSet)
 }
 
 extension SlotKeys {
-    package func hasMemory(for byteCount: Int) -> Bool { true }
-    package func expectMove(of slots: SlotSet) {}
-    package func endMove(of slots: SlotSet) {}
-
     /// Counts the keys in this node's store, even if another node serves the slot.
     package func keyCount(in slot: HashSlot) -> Int { load(of: slot).keyCount }
 }

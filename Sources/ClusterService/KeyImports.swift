@@ -28,6 +28,8 @@ package protocol KeyImports: Sendable {
 package protocol KeyTarget: Sendable {
     /// Returns when the server has accepted the request.
     func send(_ request: [UInt8]) async throws(ImportError)
+    /// The answer to `CLUSTER MYID`; nil for a server that is in no cluster.
+    func nodeID() async throws(ImportError) -> NodeID?
     func close()
 }
 

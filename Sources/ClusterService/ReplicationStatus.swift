@@ -1,4 +1,5 @@
 package import EmberCluster
+package import Keyspace
 
 /// The replication of a node's shard at one moment, as the node sees it.
 package struct ReplicationStatus: Hashable, Sendable {
@@ -141,6 +142,14 @@ package protocol ShardReplicas: Sendable {
 
     /// Compares the store with those of all replicas that have a whole copy.
     func compare() async -> ReplicaComparison?
+
+    /// Moves keys to the target of their open slot. Returns when the replicas and the disks of both
+    /// shards have the change, or the time is over.
+    func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome
+}
+
+extension ShardReplicas {
+    package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome { .stopped }
 }
 
 /// For nodes and tests without replication.

@@ -4,6 +4,7 @@
 // A command is checked twice: when it is queued, so that the client learns early where its keys
 // are, and at `EXEC`, because this node may have lost the slot or the lease in between.
 
+import ClusterEngine
 import EmberCluster
 package import Keyspace
 package import RESPCodec
@@ -48,7 +49,7 @@ package final class ClientSession {
             return abort()
         }
         let mark = reply.count
-        guard let route = admit(id, frame, lane, into: &reply) else { return abort() }
+        guard let route = admit(id, frame, lane, into: &reply) else { return }
         reply.simple("QUEUED")
         // A copy of the transaction in a variable would make `append` copy all its commands.
         guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
@@ -97,47 +98,77 @@ package final class ClientSession {
     ) {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
         // The transaction is over, so its commands see none.
-        let watched = watched
+        let (watched, byteCount) = (watched, watchedBytes)
         (self.transaction, self.watched, watchedBytes) = (nil, [], 0)
-        defer { lane.keyspace.release(watched) }
-        guard admit(transaction, lane, into: &reply) else { return }
-        guard !transaction.isAborted else {
-            return reply.error("EXECABORT Transaction discarded because of previous errors.")
+        let admission = execute(transaction, watching: watched, lane, isOverdue, into: &reply)
+        guard admission == .postponed else {
+            return lane.keyspace.release(watched)
         }
-        guard !transaction.changesSlots else {
-            return Self.hasChanges(watched, lane)
-                ? reply.nullArray() : lane.changeSlots(transaction, into: &reply)
+        (self.transaction, self.watched, watchedBytes) = (transaction, watched, byteCount)
+        lane.postpone()
+    }
+
+    private func execute(
+        _ transaction: Transaction, watching watched: [WatchedKey], _ lane: some CommandLane,
+        _ isOverdue: () -> Bool, into reply: inout ReplyWriter
+    ) -> Admission {
+        let open = Self.openRoute(transaction.routing, isWrite: transaction.hasWrites, lane)
+        guard open != nil || admit(transaction, lane, into: &reply) else { return .refused }
+        guard mayExecute(transaction, watching: watched, lane, into: &reply) else {
+            return .refused
         }
-        guard transaction.room(at: lane.gate) == .enough else {
-            return lane.gate.refuseWrite(into: &reply)
-        }
-        guard !transaction.mayNeedMemory || hasMemory(for: transaction, lane) else {
-            return reply.error(
-                """
-                EXECABORT Transaction discarded because of: OOM command not allowed when used \
-                memory > 'maxmemory'.
-                """)
-        }
+        let copied = open == nil ? copiedSlot(of: transaction, lane) : nil
         let now = lane.wallMilliseconds
-        let copied = copiedSlot(of: transaction, lane)
         var run = TransactionRun(transaction, reply)
-        lane.keyspace.withUnit(transaction.scope, watching: watched) { unit in
+        defer { run.executeOthers(lane, isOverdue: isOverdue, into: &reply) }
+        return lane.keyspace.withUnit(transaction.scope, watching: watched) { unit in
             if let copied, !unit.isCopy(of: copied), !lane.gate.mayReadWhenDown(copied) {
-                return lane.gate.refuse(copied, into: &reply)
+                lane.gate.refuse(copied, into: &reply)
+                return .refused
             }
-            guard watched.allSatisfy({ unit.isUnchanged($0, now: now) }) else {
-                return reply.nullArray()
+            if let open {
+                let admission = lane.gate.admit(
+                    OpenSlotRequest(transaction, in: open.id, isAsking: lane.isAsking), by: open,
+                    in: unit, now: now, into: &reply)
+                guard admission == .admitted else { return admission }
             }
-            guard !transaction.hasWrites || !unit.lacksReplicas else {
-                return reply.error(
+            if !watched.allSatisfy({ unit.isUnchanged($0, now: now) }) {
+                reply.nullArray()
+            } else if transaction.hasWrites, unit.lacksReplicas {
+                reply.error(
                     """
                     EXECABORT Transaction discarded because of: NOREPLICAS Not enough good \
                     replicas to write.
                     """)
+            } else {
+                run.executeOnKeys(in: unit, lane, isOverdue: isOverdue, into: &reply)
             }
-            run.executeOnKeys(in: unit, lane, isOverdue: isOverdue, into: &reply)
+            return .admitted
         }
-        run.executeOthers(lane, isOverdue: isOverdue, into: &reply)
+    }
+
+    /// False if the reply is written, or comes later.
+    private func mayExecute(
+        _ transaction: Transaction, watching watched: [WatchedKey], _ lane: some CommandLane,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        if transaction.isAborted {
+            reply.error("EXECABORT Transaction discarded because of previous errors.")
+        } else if transaction.changesSlots {
+            Self.hasChanges(watched, lane)
+                ? reply.nullArray() : lane.changeSlots(transaction, into: &reply)
+        } else if transaction.room(at: lane.gate) != .enough {
+            lane.gate.refuseWrite(into: &reply)
+        } else if transaction.mayNeedMemory, !hasMemory(for: transaction, lane) {
+            reply.error(
+                """
+                EXECABORT Transaction discarded because of: OOM command not allowed when used \
+                memory > 'maxmemory'.
+                """)
+        } else {
+            return true
+        }
+        return false
     }
 
     private func hasMemory(for transaction: Transaction, _ lane: some CommandLane) -> Bool {
@@ -151,6 +182,9 @@ package final class ClientSession {
     /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.
     package func readsCopy(_ lane: some CommandLane) -> Bool {
         guard let transaction else { return false }
+        if case .slot(let slot) = transaction.routing, lane.gate.openRoute(slot) != nil {
+            return false
+        }
         return transaction.routing == .anywhere
             ? !lane.gate.mayRead : copiedSlot(of: transaction, lane) != nil
     }
@@ -171,9 +205,7 @@ package final class ClientSession {
     package func watch(
         _ frame: CommandFrame, _ lane: some CommandLane, into reply: inout ReplyWriter
     ) {
-        guard let route = admit(CommandID(.watch), frame, lane, into: &reply) else {
-            return abort()
-        }
+        guard let route = admit(CommandID(.watch), frame, lane, into: &reply) else { return }
         guard transaction == nil else {
             return reply.error("ERR WATCH inside MULTI is not allowed")
         }
@@ -213,15 +245,34 @@ package final class ClientSession {
     // MARK: Checks
 
     /// Where the command's keys are, if this node may execute it now. Otherwise the reply says why
-    /// not.
+    /// not and the transaction is aborted, or the command is postponed.
     private func admit(
         _ id: CommandID, _ frame: CommandFrame, _ lane: some CommandLane,
         into reply: inout ReplyWriter
     ) -> KeyRouting? {
         let route = CommandTable.standard.routing(of: frame, for: id)
-        let isAdmitted = admit(
-            route, isWrite: id.isWrite, touchesAllKeys: id.touchesAllKeys, lane, into: &reply)
-        return isAdmitted ? route : nil
+        let admission: Admission
+        if let open = Self.openRoute(route, isWrite: id.isWrite, lane) {
+            let request = OpenSlotRequest(id, frame, in: open.id, isAsking: lane.isAsking)
+            admission = lane.keyspace.withUnit(.slot(open.id)) { unit in
+                lane.gate.admit(
+                    request, by: open, in: unit, now: lane.wallMilliseconds, into: &reply)
+            }
+        } else {
+            let isAdmitted = admit(
+                route, isWrite: id.isWrite, touchesAllKeys: id.touchesAllKeys, lane, into: &reply)
+            admission = isAdmitted ? .admitted : .refused
+        }
+        if admission == .refused { abort() }
+        if admission == .postponed { lane.postpone() }
+        return admission == .admitted ? route : nil
+    }
+
+    private static func openRoute(
+        _ route: KeyRouting, isWrite: Bool, _ lane: some CommandLane
+    ) -> OpenRoute? {
+        guard case .slot(let slot) = route else { return nil }
+        return lane.gate.openRoute(slot, readsCopy: lane.readsCopies && !isWrite)
     }
 
     private func admit(
@@ -262,6 +313,11 @@ package protocol CommandLane {
     var wallMilliseconds: Int64 { get }
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies: Bool { get }
+    /// Whether `ASKING` came before the present command, or before its `MULTI`.
+    var isAsking: Bool { get }
+
+    /// The present command has no reply yet, and is to be executed again in a moment.
+    func postpone()
 
     /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)

@@ -57,7 +57,7 @@ extension DataDriver {
             replicated: member.securedOffset, flushed: disk == nil ? .max : flush.offset, at: now)
     }
 
-    private func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
+    func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
         while flush.offset < offset {
             // The journal is read second, so it has all effects up to that offset.
             let requested = flush.requested ?? (store.offset, store.journaled)

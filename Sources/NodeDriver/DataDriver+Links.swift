@@ -27,12 +27,19 @@ extension DataDriver {
         case .migration:
             defer { step(at: now) }
             return DataLink(kind, mover.accept(at: now))
+        case .keys:
+            defer { step(at: now) }
+            return DataLink(kind, keyMover.accept(at: now))
         }
     }
 
     /// Whether a link that the driver has asked for is still wanted.
     package func wants(_ link: DataLink) -> Bool {
-        link.id == (link.kind == .replication ? replicator.primary?.id : mover.sender?.id)
+        switch link.kind {
+        case .replication: link.id == replicator.primary?.id
+        case .migration: link.id == mover.sender?.id
+        case .keys: keyMover.wants(link.id)
+        }
     }
 
     package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
@@ -41,6 +48,7 @@ extension DataDriver {
             replicator.receive(bytes, on: link.id, at: now)
             admitReplicas(at: now)
         case .migration: mover.receive(bytes, on: link.id, at: now)
+        case .keys: keyMover.receive(bytes, on: link.id, at: now)
         }
         step(at: now)
     }
@@ -58,6 +66,7 @@ extension DataDriver {
             replicator.closed(link.id, reason, at: now)
             linksChanged(at: now)
         case .migration: mover.closed(link.id, reason, at: now)
+        case .keys: keyMover.closed(link.id, reason, at: now)
         }
         step(at: now)
     }
@@ -80,6 +89,7 @@ extension DataDriver {
     func writeToMigrations(at now: Instant) {
         if let id = mover.sender?.id { write(to: DataLink(.migration, id), at: now) }
         for id in mover.receivers.map(\.id) { write(to: DataLink(.migration, id), at: now) }
+        for id in keyMover.links { write(to: DataLink(.keys, id), at: now) }
     }
 
     /// Has clients wait while links have too much to send. The sources of arriving slots are
@@ -125,6 +135,7 @@ extension DataDriver {
             case .replication:
                 replicator.write(link.id, into: &chunk, limit: chunkByteCount, at: now)
             case .migration: mover.write(link.id, into: &chunk, limit: chunkByteCount, at: now)
+            case .keys: keyMover.write(link.id, into: &chunk, limit: chunkByteCount)
             }
             guard !chunk.isEmpty else { return }
             ports.send(chunk, on: link)

@@ -23,6 +23,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     package let member: ShardMember<Partitions, Log>
     package let mover: SlotMover<Partitions, Log>
+    let keyMover: KeyMover<Partitions, Log>
     package var replicator: Replicator<Partitions, Log> { member.replicator }
     package var store: ReplicatedStore<Partitions, Log> { member.replicator.store }
 
@@ -37,6 +38,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// The leader waits for reports on these.
     var pauses: [PauseRequest] = []
     var resumeCount = 0
+    var keyCallers = KeyCallers()
     var flush = FlushProgress()
     var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
@@ -72,6 +74,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         flow = (FlowControl(backlogByteLimit: byteLimit), FlowControl(backlogByteLimit: byteLimit))
         member = ShardMember(replicator) { replies.apply($0) }
         mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
+        keyMover = KeyMover(replicator.store) { [unowned ports] in ports.wallMilliseconds }
     }
 
     // MARK: Inputs
@@ -84,13 +87,19 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             // Another stream has other offsets.
             if duty?.since != mover.duty?.since { flush = FlushProgress() }
             mover.follow(duty, at: now)
-        case .slotsQuiesced(let revision): mover.calmed(through: revision, at: now)
+            keyMover.follow(duty, at: now)
+        case .slotsQuiesced(let revision):
+            mover.calmed(through: revision, at: now)
+            keyMover.passedBarrier(revision, at: now)
         case .pause(let request): pause(request, at: now)
         case .resume: resume(at: now)
+        case .query(.drain(let slot, let opening), _, let origin):
+            queryDrain(of: slot, opening: opening, for: origin, at: now)
         case .query(let question, let slots, let origin):
             return ports.report(.answer(mover.answer(to: question, about: slots), for: origin))
         case .proposalEnded(let command, let isDecided):
             mover.proposalEnded(command, isDecided: isDecided, at: now)
+            keyMover.proposalEnded(command, at: now)
             member.proposalEnded(command, isDecided: isDecided)
             // More may have changed meanwhile. An attempt in vain is repeated with the next tick.
             if isDecided { updateInSync(at: now) }
@@ -108,7 +117,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         if due.contains(.batch) { endBatches() }
         if due.contains(.drain) { replicator.endTaking(at: now) }
         if due.contains(.tick) || due.contains(.retry) || due.contains(.absence) { tick(at: now) }
-        if due.contains(.migrationTick) { mover.tick(at: now) }
+        if due.contains(.migrationTick) {
+            mover.tick(at: now)
+            keyMover.tick(at: now)
+        }
         step(at: now)
     }
 
@@ -120,6 +132,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         if ports.disk != nil { store.noteStop() }
         answerWaiters { _ in true }
         answerComparisons(with: nil)
+        dismissTransfers()
     }
 
     private func follow(_ duty: MemberDuty, after hold: EffectProgress.Hold?, at now: Instant) {
@@ -159,7 +172,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Asks the log for another in-sync set when the replicas have changed.
     func updateInSync(at now: Instant) {
-        if let command = member.proposal(isMoving: mover.awaitedOffset != nil, at: now) {
+        if let command = member.proposal(isMoving: isMoveWaiting, at: now) {
             ports.propose(command)
         }
     }
@@ -172,8 +185,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Whether somebody waits for acknowledgements. Replicas should send them at once then.
     var areReplicasAwaited: Bool {
-        !waiters.isEmpty || member.awaitsReplicas || mover.awaitedOffset != nil
+        !waiters.isEmpty || member.awaitsReplicas || isMoveWaiting
     }
+
+    private var isMoveWaiting: Bool { mover.awaitedOffset != nil || keyMover.awaitedOffset != nil }
 
     // MARK: Batches
 
@@ -227,6 +242,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             isStepDue = false
             member.noteAcknowledged()
             secureArrivals(at: now)
+            secureKeys(at: now)
             writeToMigrations(at: now)
             writeToReplicas(at: now)
             limitWriters(at: now)
@@ -254,7 +270,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             }
         }
         for effect in migration { carryOut(effect) }
-        return !replication.isEmpty || !migration.isEmpty
+        let keys = keyMover.takeEffects()
+        for effect in keys { carryOut(effect) }
+        return !replication.isEmpty || !migration.isEmpty || !keys.isEmpty
     }
 
     private func carryOut(_ effect: MoverEffect) {
@@ -280,7 +298,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private func setTicks(at now: Instant) {
         if needsTicks { timers.set(.tick, to: now.advanced(by: replicator.settings.signInterval)) }
-        guard mover.isBusy else { return }
+        guard mover.isBusy || keyMover.isBusy else { return }
         timers.set(.migrationTick, to: now.advanced(by: Self.migrationTickInterval))
     }
 
@@ -295,6 +313,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         member.checkInvariants()
         mover.checkInvariants()
         waiters.checkInvariants()
+        keyMover.checkInvariants()
         guard !isStopped else { return }
         precondition(!isStepping, "a step has not ended")
         precondition(!needsTicks || timers.isSet(.tick), "the links have no timer")

@@ -3,11 +3,13 @@ package import ShardReplication
 
 /// A connection that carries keys between two nodes.
 package struct DataLink: Hashable, Sendable {
-    package enum Kind: Hashable, Sendable {
+    package enum Kind: Hashable, Sendable, CaseIterable {
         /// From a replica to its primary.
         case replication
         /// From the source of slots to their target.
         case migration
+        /// From the source of open slots to their target.
+        case keys
     }
 
     package let kind: Kind

@@ -13,7 +13,8 @@ package enum DataTask: Sendable {
     case follow(MemberDuty, EffectProgress.Hold? = nil)
     /// The log asks for these moves of slots; nil on a node that is no primary.
     case migrate(MigrationDuty?)
-    /// No I/O thread executes commands in slots that the log has paused up to this revision.
+    /// No I/O thread executes commands in slots that the log has paused up to this revision, and
+    /// all know the slots that it has opened.
     case slotsQuiesced(through: Revision)
     /// The leader compares the members of the shard. The data stops, and is reported.
     case pause(PauseRequest)

@@ -112,8 +112,8 @@ package struct NodeDuties: Sendable {
         let hasOtherMoves = followMoves(view)
         if hasOtherMoves { doors.send(.migrate(migration)) }
         doors.show(view)
-        guard hasOtherMoves, let pause = migration?.pauses.last else { return }
-        doors.send(afterThreadsPolled: .slotsQuiesced(through: pause.id))
+        guard hasOtherMoves, let revision = migration?.barrier else { return }
+        doors.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }
 
     /// Clients may be served before the data thread has heard of the duty. So their replies are

@@ -100,6 +100,12 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
+    /// Up to where all replicas have the stream that are in sync, or may be soon.
+    var offsetOfAllInSync: UInt64 {
+        guard case .all = rule else { return securedOffset }
+        return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
+    }
+
     /// A replica in sync whose disk would take writes, and that may be promoted without an
     /// operator.
     ///

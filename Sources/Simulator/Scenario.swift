@@ -311,6 +311,9 @@ package struct Scenario: Sendable {
         {
             .fullMemory(&$0)
         },
+        Scenario(name: "open-slots", summary: "keys move one by one, and clients follow by ASK") {
+            .openingSlots(&$0)
+        },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
             random in
             var plan = Plan(nodeCount: 3)

@@ -44,6 +44,11 @@ package struct MigrationDuty: Hashable, Sendable {
     /// Slots that migrations have taken from this shard, or have failed to bring. Keys that are
     /// still here are of no use.
     package let abandoned: SlotSet
+    /// The open slots of which this shard is the source or the target, ascending.
+    package private(set) var openSlots: [OpenSlotAssignment] = []
+
+    /// The last entry that the threads of clients must have seen before keys may leave or come.
+    package var barrier: Revision? { (pauses.map(\.id) + openSlots.map(\.entry.opening)).max() }
 
     package init(
         of shard: ShardID, since: Revision, slots: SlotSet, moves: [Move] = [],
@@ -73,6 +78,7 @@ package struct MigrationDuty: Hashable, Sendable {
             of: shard.id, since: shard.primarySince, slots: slots, moves: moves,
             pauses: state.pausedSlots.filter { $0.move.source == shard.id },
             abandoned: state.migratedSlots(of: shard.id).subtracting(slots))
+        openSlots = OpenSlotAssignment.all(of: shard.id, in: state)
     }
 }
 
@@ -99,7 +105,9 @@ extension MigrationDuty.Move {
         in state: ClusterState
     ) {
         guard move.source == shard, let target = state.shards[move.target] else { return nil }
-        let rest = state.remaining(of: move)
+        // The keys of an open slot move one by one.
+        let open = state.openSlots.reduce(into: SlotSet()) { $0.insert($1.slot) }
+        let rest = state.remaining(of: move).subtracting(open)
         guard !rest.isEmpty else { return nil }
         self.init(
             job: job, slots: rest, target: target.id, targetSince: target.primarySince,

@@ -14,6 +14,8 @@ extension SlotMover {
                         for: $0, sender, end: store.offset, weigh: store.keyspace.memory)
                 } ?? [])
         case .room: .rooms(duty.map { [MemoryRoom(of: $0.shard, byteCount: room)] } ?? [])
+        // A ``KeyMover`` answers that, and may take time for it.
+        case .drain: .drain(.unknown)
         }
     }
 

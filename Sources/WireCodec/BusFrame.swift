@@ -34,9 +34,11 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     // 0x90...0x9F
     /// Data between the two ends of a slot migration.
     case migration = 0x90
+    /// Single keys between the two ends of open slots.
+    case keys = 0x91
 
     /// Whether the stream belongs to the data side behind such a frame.
-    package var carriesData: Bool { self == .replication || self == .migration }
+    package var carriesData: Bool { self == .replication || self == .migration || self == .keys }
 
     /// Whether the other side may belong to another cluster.
     package var crossesClusters: Bool { Self.crossesClusters(rawValue) }
@@ -50,7 +52,7 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     package var payloadByteLimit: Int {
         switch self {
         case .join: 1 << 20
-        case .message, .replication, .migration: WireLimit.frameByteCount
+        case .message, .replication, .migration, .keys: WireLimit.frameByteCount
         }
     }
 }

@@ -127,6 +127,10 @@ extension BusRequest: WireCodable {
             writer.value(measure)
         case .inquire(.moves): writer.uint8(12)
         case .inquire(.room): writer.uint8(13)
+        case .inquire(.drain(let slot, let opening)):
+            writer.uint8(14)
+            writer.uint16(slot.rawValue)
+            writer.varint(opening)
         }
     }
 
@@ -146,6 +150,8 @@ extension BusRequest: WireCodable {
         case 11: self = .inquire(.weights(try reader.value()))
         case 12: self = .inquire(.moves)
         case 13: self = .inquire(.room)
+        case 14:
+            self = .inquire(.drain(try reader.hashSlot(), opening: try reader.counter("opening")))
         case 20: self = .shareImport(try reader.value())
         case 21: self = .findImport(try reader.value())
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
@@ -206,6 +212,9 @@ extension BusReply: WireCodable {
         case .inquired(.rooms(let rooms)):
             writer.uint8(15)
             writer.records(rooms)
+        case .inquired(.drain(let report)):
+            writer.uint8(16)
+            writer.value(report)
         }
     }
 
@@ -228,6 +237,7 @@ extension BusReply: WireCodable {
         case 14: self = .inquired(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // A primary speaks for its own shard only.
         case 15: self = .inquired(.rooms(try reader.records("rooms", limit: 1)))
+        case 16: self = .inquired(.drain(try reader.value()))
         case let kind: throw reader.error("reply kind", .unknownKind(UInt64(kind)))
         }
     }

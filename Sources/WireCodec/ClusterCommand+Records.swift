@@ -16,6 +16,8 @@ import EmberCluster
 //   43 resume slots  varint pause
 //   44 steer         job id, options change
 //   45 count keys    job id, varint count
+//   46 open slot     job
+//   47 close slot    slot closing
 //   50 steer import  job id, node, varint boot, import step
 
 extension ClusterCommand {
@@ -79,12 +81,13 @@ extension ClusterCommand {
         case .resumeSlots(let pause):
             writer.uint8(43)
             writer.record { $0.varint(pause) }
-        case .steerMigration, .countKeys, .steerImport: encodeJobRecord(into: &writer)
+        case .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport:
+            encodeJobRecord(into: &writer)
         default: preconditionFailure("\(name) has no record")
         }
     }
 
-    /// The kinds whose record begins with a job.
+    /// The kinds that concern a job.
     private func encodeJobRecord(into writer: inout WireWriter) {
         switch self {
         case .steerMigration(let job, let change):
@@ -99,6 +102,12 @@ extension ClusterCommand {
                 writer.value(job)
                 writer.varint(UInt64(count))
             }
+        case .openSlot(let job):
+            writer.uint8(46)
+            writer.record { $0.value(job) }
+        case .closeSlot(let closing):
+            writer.uint8(47)
+            writer.record { $0.value(closing) }
         case .steerImport(let job, let runner, let boot, let step):
             writer.uint8(50)
             writer.record { writer in
@@ -144,6 +153,8 @@ extension ClusterCommand {
         case 45:
             let job: JobID = try reader.value()
             self = .countKeys(job, try reader.keyCount())
+        case 46: self = .openSlot(try reader.value())
+        case 47: self = .closeSlot(try reader.value())
         case 50:
             self = .steerImport(
                 try reader.value(), runner: try reader.value(),

@@ -69,7 +69,7 @@ extension ClusterCommand: WireCodable {
         case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
-            .steerImport:
+            .openSlot, .closeSlot, .steerImport:
             encodeRecord(into: &writer)
         case .guarded(let condition, let change):
             writer.uint8(31)

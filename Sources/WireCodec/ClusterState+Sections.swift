@@ -22,6 +22,7 @@ import EmberCluster
 //   12 migration  list of slot pauses, list of migration records; missing when there are none
 //   13 outages    list; missing when there are none
 //   14 estimates  list, for failovers; missing when there are none
+//   15 open slots list; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -38,6 +39,7 @@ private enum Section {
     static let migration: UInt8 = 12
     static let outages: UInt8 = 13
     static let estimates: UInt8 = 14
+    static let openSlots: UInt8 = 15
 }
 
 extension ClusterState {
@@ -58,8 +60,10 @@ extension ClusterState {
         let hasAutomation = !pauses.isEmpty || !skippedFailovers.isEmpty
         let hasMigration = !pausedSlots.isEmpty || !migrations.isEmpty
         let hasEstimates = !failoverEstimates.isEmpty
-        let count = [hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates]
-            .count { $0 }
+        let count = [
+            hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
+            !openSlots.isEmpty,
+        ].count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
         if hasAutomation {
@@ -76,6 +80,7 @@ extension ClusterState {
         }
         if !outages.isEmpty { writer.section(Section.outages) { $0.records(outages) } }
         if hasEstimates { writer.section(Section.estimates) { $0.records(failoverEstimates) } }
+        if !openSlots.isEmpty { writer.section(Section.openSlots) { $0.records(openSlots) } }
         for section in unknownSections {
             writer.section(section.tag) { $0.raw(section.bytes) }
         }
@@ -235,6 +240,8 @@ extension WireReader {
             case Section.estimates:
                 state.failoverEstimates = try tableSection(
                     "estimates", limit: ClusterState.failoverLimit)
+            case Section.openSlots:
+                state.openSlots = try tableSection("open slots", limit: HashSlot.count)
             default:
                 let bytes = try record("section") { (reader) throws(WireError) in
                     try reader.raw("section", count: reader.remaining)

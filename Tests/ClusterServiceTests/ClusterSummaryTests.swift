@@ -132,6 +132,7 @@ import Testing
         case .here: "here"
         case .moved(let index): String(decoding: snapshot.target(index), as: UTF8.self)
         case .paused: "paused"
+        case .open: "open"
         case .unassigned: "nowhere"
         }
     }

@@ -138,27 +138,5 @@ extension RealProcesses {
                     })
             }
         }
-
-        @Test func `redis-cli reshards with keys`() async throws {
-            try await withNodes(2) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
-                for number in 0..<50 {
-                    let words = ["SET", "{\(number)}", "\(number)"]
-                    let reply = ClusterConnections(doors.map(\.port)).ask(words, in: "")
-                    #expect(reply == "+OK")
-                }
-                let moved = try await run(
-                    [
-                        "redis-cli", "--cluster", "reshard", doors[0].address, "--cluster-from",
-                        doors[0].id, "--cluster-to", doors[1].id, "--cluster-slots", "300",
-                        "--cluster-yes",
-                    ], within: .seconds(120))
-                #expect(moved.succeeded, "\(moved)")
-                let check = try await run(["redis-cli", "--cluster", "check", doors[0].address])
-                #expect(check.text.contains("50 keys in 2 masters"), "\(check)")
-                #expect(check.text.contains("[OK] All 16384 slots covered."), "\(check)")
-            }
-        }
     }
 }

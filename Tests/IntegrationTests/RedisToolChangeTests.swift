@@ -20,8 +20,8 @@ extension RealProcesses {
 
                 try await tool(
                     "rebalance", entry, "--cluster-use-empty-masters", "--cluster-weight",
-                    "\(new)=0.05")
-                #expect((398...402).contains(try await slotCount(of: doors[2])))
+                    "\(new)=0.013")
+                #expect((103...108).contains(try await slotCount(of: doors[2])))
                 try await eventually("all nodes agree") { try await tool("check", entry) }
                 try await tool("rebalance", entry, "--cluster-weight", "\(new)=0")
                 try await tool("del-node", entry, new)
@@ -73,6 +73,10 @@ extension RealProcesses {
                     (target, "node", target),
                 ]
                 for (door, word, other) in steps.prefix(stepCount) {
+                    if word == "node" {
+                        let port = "\(target.port)"
+                        _ = try await source.redis("migrate", "127.0.0.1", port, "b", "0", "30000")
+                    }
                     let reply = try await door.redis("cluster", "setslot", "3300", word, other.id)
                     #expect(reply == "OK")
                 }

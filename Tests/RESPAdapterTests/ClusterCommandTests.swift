@@ -188,7 +188,7 @@ import WireCodec
             try await client.expectInline(
                 "CLUSTER SETSLOT 16384 STABLE", is: "-ERR Invalid or out of range slot\r\n")
             try await client.expectInline(
-                "CLUSTER SETSLOT 1 NODE abc", is: "-ERR I don't know about node abc\r\n")
+                "CLUSTER SETSLOT 1 NODE abc", is: "-ERR Unknown node abc\r\n")
         }
     }
 

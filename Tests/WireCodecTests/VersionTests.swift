@@ -83,6 +83,7 @@ import WireSpecimens
         state.settings = ClusterSettings()
         (state.pauses, state.skippedFailovers) = (OrderedTable(), OrderedTable())
         (state.pausedSlots, state.migrations) = (OrderedTable(), OrderedTable())
+        state.openSlots = OrderedTable()
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
         var writer = WireWriter(appendingTo: state.wireBytes.dropLast())
         writer.varint(2)

@@ -32,6 +32,7 @@ extension Draw {
             ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .settle(settleRequest())), ("resume", .resume(shardID())),
             ("inquire moves", .inquire(.moves)), ("inquire room", .inquire(.room)),
+            ("drain", .inquire(.drain(slot(), opening: counter()))),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .inquire(.weights($0))) }
     }
 
@@ -109,6 +110,8 @@ extension Draw {
             ("room", .inquired(.rooms([MemoryRoom(of: shardID(), byteCount: counter())]))),
             ("weighed", .inquired(.weights(slotWeights()))),
             ("moves", .inquired(.moves([moveStatus(), moveStatus()]))),
+            ("drain unknown", .inquired(.drain(.unknown))), ("keys", .inquired(.drain(.hasKeys))),
+            ("drained", .inquired(.drain(.drained(primarySince: counter())))),
             ("handing over", .handingOver(to: raftID(), from: Term(counter()))),
             (
                 "topology entries",

@@ -264,15 +264,23 @@ extension Draw {
                     rateLimit: optional { $0.counter() }, priority: optional { $0.int(0...9) },
                     isPaused: optional { $0.bool() }, cutOver: optional { $0.cutOver() },
                     dueTime: optional { $0.time() })),
-            .countKeys(jobID(), Int(counter() >> 2)),
+            .countKeys(jobID(), Int(counter() >> 2)), .openSlot(job()),
             .steerImport(jobID(), runner: node(), Boot(rawValue: counter()), importStep()),
         ]
+            + [.moved(sourceSince: counter()), .returned(sourceSince: 1), .sourceLost, .targetLost]
+            .map { .closeSlot(SlotClosing(slot(), opening: counter(), $0, at: time())) }
     }
 
     private mutating func outage() -> Outage {
         Outage(
             of: shardID(), primarySince: counter(), bool() ? .unserved : .diskFull,
             noticedAt: time())
+    }
+
+    private mutating func openSlot() -> OpenSlot {
+        OpenSlot(
+            slot(), opening: counter(), job: jobID(), from: shardID(), to: shardID(),
+            isReturning: bool())
     }
 
     private mutating func slotMove() -> SlotMove {
@@ -468,6 +476,7 @@ extension Draw {
             ])
         }
         if !isFirst, bool() { state.failoverEstimates = OrderedTable([estimate()]) }
+        if !isFirst, bool() { state.openSlots = OrderedTable([openSlot()]) }
         if !isFirst, bool() { state.outages = OrderedTable([outage()]) }
         if !isFirst, bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]

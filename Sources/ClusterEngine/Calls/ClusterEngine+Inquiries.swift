@@ -28,7 +28,7 @@ extension PrimaryQuestion {
     /// How long the primaries may take. People look at moves again and again.
     fileprivate var timeout: Duration {
         switch self {
-        case .weights, .room: .seconds(3)
+        case .weights, .room, .drain: .seconds(3)
         case .moves: .milliseconds(500)
         }
     }

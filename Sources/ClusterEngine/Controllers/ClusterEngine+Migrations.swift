@@ -6,7 +6,9 @@ import EmberCluster
 extension ClusterEngine {
     /// Drives all migrations, at most until the leader has a change of its own to wait for.
     mutating func watchMigrations(at now: Instant) {
-        let open = state.jobs.filter { !$0.status.isEnded }.compactMap { job in
+        // The job of an open slot ends with the entry that closes the slot.
+        let running = state.jobs.filter { !$0.status.isEnded && state.openSlot(of: $0.id) == nil }
+        let open = running.compactMap { job in
             if case .migration(let plan) = job.kind { (job: job, plan: plan) } else { nil }
         }
         endMigrations(open.filter { state.isDone($0.plan) }, at: now)
@@ -67,6 +69,19 @@ extension ClusterEngine {
         // An entry more for each slot would be in the way of scripts.
         if options.allowsCutOver, job.phase != "moving", time - job.createdAt > 1_000 {
             proposeDuty(.advanceJob(job.id, phase: "moving"), at: now)
+        }
+    }
+
+    /// The two primaries send clients to each other until both have heard that a slot has opened or
+    /// closed.
+    ///
+    /// - Parameter openSlots: Those before the last entry.
+    mutating func informOfChanges(to openSlots: OrderedTable<OpenSlot>, at now: Instant) {
+        let changed =
+            state.openSlots.filter { openSlots[$0.id] != $0 }
+            + openSlots.filter { state.openSlots[$0.id] == nil }
+        for shard in changed.flatMap({ [$0.source, $0.target] }) {
+            if let primary = state.shards[shard]?.primary { inform(primary, at: now) }
         }
     }
 

@@ -20,17 +20,44 @@ struct CatchUpRule: Sendable {
 }
 
 extension CatchUpRule {
-    /// Nil while slots are paused on their way to the shard. The log may still commit them.
+    /// The wall clocks of two nodes are taken to differ by less than this.
+    private static let clockMargin = Duration.seconds(1)
+
+    /// Nil while slots are paused on their way to the shard: the log may still commit them. Nil
+    /// also while the shard has an open slot, whose moved keys only listed replicas must have.
     ///
-    /// - Parameter silence: For how long the primary has not been heard. It has written nothing for
-    ///   most of that time.
-    init?(for shard: ShardID, in state: ClusterState, silence: Duration) {
+    /// - Parameters:
+    ///   - silence: For how long the primary has not been heard. It has written nothing for most
+    ///     of that time.
+    ///   - wallClock: Milliseconds since 1970.
+    init?(for shard: ShardID, in state: ClusterState, silence: Duration, wallClock: Int64) {
         let isArriving = state.pausedSlots.contains { $0.move.target == shard }
-        guard state.settings.durability == .async, !isArriving else { return nil }
-        ageLimit = state.settings.lagMax + silence
+        guard state.settings.durability == .async, !isArriving,
+            !state.openSlots.contains(where: { $0.involves(shard) })
+        else { return nil }
+        // The generation of an open slot comes before its keys, so the digest proves nothing.
+        let sinceClosing = state.lastClosing(in: shard).map {
+            Duration.milliseconds(wallClock &- $0) - Self.clockMargin
+        }
+        let limit = state.settings.lagMax + silence
+        ageLimit = min(limit, sinceClosing ?? limit)
         generationDigest = Freshness.digest(of: state.slots.slots(of: shard)) {
             state.generations[$0]
         }
+    }
+}
+
+extension ClusterState {
+    /// When an open slot of the shard has closed last, in milliseconds since 1970. Its job is a
+    /// migration of one slot that has handed over no batch.
+    fileprivate func lastClosing(in shard: ShardID) -> Int64? {
+        jobs.compactMap { job in
+            guard case .migration(let plan) = job.kind, migrations[job.id] == nil,
+                plan.moves.count == 1, let move = plan.moves.first, move.slots.count == 1,
+                move.source == shard || move.target == shard
+            else { return nil }
+            return job.endedAt
+        }.max()
     }
 }
 

@@ -356,7 +356,8 @@ struct FailoverController: Sendable {
                 catchUp: view.state.flatMap {
                     let noticed = min(attempt.start.at, view.missingSince ?? now)
                     let silence = (view.trail?.last ?? noticed).duration(to: now)
-                    return CatchUpRule(for: shard.id, in: $0, silence: silence)
+                    return CatchUpRule(
+                        for: shard.id, in: $0, silence: silence, wallClock: view.wallClock)
                 }))
         if !plan.awaited.isEmpty, waiting[shard.id] == nil {
             waiting[shard.id] = (shard.primarySince, now)

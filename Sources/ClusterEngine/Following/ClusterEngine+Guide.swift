@@ -90,6 +90,7 @@ extension ClusterEngine {
     /// or whose some slots are.
     private var areClientsWaiting: Bool {
         standstill != nil || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
+            || state.openSlots.contains { $0.involves(leaseKey?.shard) }
     }
 
     private mutating func follow(_ leader: RaftID, in term: Term, at now: Instant) {

@@ -42,7 +42,8 @@ extension ClusterState {
             .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
-            .moveSlots, .resumeSlots, .steerMigration, .countKeys, .steerImport:
+            .moveSlots, .resumeSlots, .steerMigration, .countKeys, .openSlot, .closeSlot,
+            .steerImport:
             return nil
         }
     }

@@ -12,6 +12,8 @@ package final class RoutingSnapshot: Sendable {
         case moved(Int)
         /// This node owns the slot, and it or one of its keys is about to leave.
         case paused
+        /// This node owns the slot, and has some of its keys; see ``openRoute(_:)``.
+        case open
         case unassigned
     }
 
@@ -35,10 +37,13 @@ package final class RoutingSnapshot: Sendable {
     package let isReplica: Bool
     /// One bit for each slot of the shard that this node replicates; empty on a primary.
     private let replicated: [UInt64]
-    /// Per slot: 0 unassigned, 1 here, ``pausedCode``, ``heldCode``, else 2 + index of a target.
+    /// Per slot: 0 unassigned, 1 here, one of the codes below, else 2 + index of a target.
     private let owners: [UInt16]
     private static let pausedCode = UInt16.max
     private static let heldCode = UInt16.max - 1
+    private static let openCode = UInt16.max - 2
+    /// The open slots in which this node has a part.
+    private let openRoutes: OrderedTable<OpenRoute>
     /// Whether commands for some slots of this node wait.
     package let hasPausedSlots: Bool
     /// Slots that this node has asked the log for. Their source may hear the answer first.
@@ -64,6 +69,11 @@ package final class RoutingSnapshot: Sendable {
         let isPrimary = shard?.primary == selfID
         let paused = isPrimary ? state.slotsChangingHands { $0.source == shard?.id } : SlotSet()
         let expected = state.slotsChangingHands { $0.target == shard?.id }
+        let open = state.openSlots.filter { $0.involves(shard?.id) }
+        let imports = open.filter { $0.target == shard?.id }
+        let openRoutes = OrderedTable(
+            open.compactMap { OpenRoute($0, of: selfID, in: state, absent: absent) })
+        self.openRoutes = openRoutes
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()
         var targets: [[UInt8]] = []
@@ -90,6 +100,9 @@ package final class RoutingSnapshot: Sendable {
             if !Mutant.pausedStillServes.isPlanted {
                 for slot in paused.slots { owners[slot.index] = Self.pausedCode }
             }
+            for route in openRoutes where route.role == .source {
+                owners[route.id.index] = Self.openCode
+            }
             if Mutant.stagingServed.isPlanted {
                 for slot in expected.slots { owners[slot.index] = 1 }
             }
@@ -102,11 +115,13 @@ package final class RoutingSnapshot: Sendable {
         isReplica = shard.map { $0.primary != selfID } ?? false
         replicated = isReplica ? Self.bits(of: runs, in: shard?.id) : []
         let isListed = state.nodes[selfID]?.raftID == member.rawValue
+        // The store keeps and counts imported keys like those of the shard's own slots.
+        var kept = shard.map { state.slots.slots(of: $0.id) } ?? SlotSet()
+        for open in imports { kept.insert(open.slot) }
         owned = OwnedSlots(
             number: number, cluster: state.id, revision: state.revision,
             memberSince: member.rawValue,
-            slots: isListed ? shard.map { state.slots.slots(of: $0.id) } ?? SlotSet() : nil,
-            generations: state.generations,
+            slots: isListed ? kept : nil, generations: state.generations.importing(imports),
             expected: expected)
     }
 
@@ -125,6 +140,7 @@ package final class RoutingSnapshot: Sendable {
         hasPausedSlots = owners.contains { $0 >= Self.heldCode }
         self.owners = owners
         owned = other.owned
+        openRoutes = other.openRoutes
         isSealed = other.isSealed
         primarySince = other.primarySince
         isReplica = other.isReplica
@@ -154,6 +170,7 @@ package final class RoutingSnapshot: Sendable {
         case 0: .unassigned
         case 1: .here
         case Self.heldCode...: .paused
+        case Self.openCode: .open
         case let code: .moved(Int(code) - 2)
         }
     }
@@ -167,7 +184,7 @@ package final class RoutingSnapshot: Sendable {
         switch route(slot) {
         case .here: mayServe ? .serve : .down
         case .moved(let index): isSealed ? .down : .moved(index)
-        case .paused: .down
+        case .paused, .open: .down
         case .unassigned: .unassigned
         }
     }
@@ -187,8 +204,47 @@ package final class RoutingSnapshot: Sendable {
     /// Whether commands for this slot wait while one of its keys is sent to another server.
     package func isHeld(_ slot: HashSlot) -> Bool { owners[slot.index] == Self.heldCode }
 
+    /// Nil unless the slot is open, and this node has a part in that.
+    package func openRoute(_ slot: HashSlot) -> OpenRoute? { openRoutes[slot] }
+
+    package var hasOpenSlots: Bool { !openRoutes.isEmpty }
+
     /// `host:port` in ASCII.
     package func target(_ index: Int) -> [UInt8] { targets[index] }
+}
+
+/// A node's part in an open slot.
+package struct OpenRoute: Identifiable, Sendable {
+    package enum Role: Sendable {
+        /// The primary of the source.
+        case source
+        /// The primary of the target.
+        case target
+        /// A replica of the source.
+        case replica
+    }
+
+    package let id: HashSlot
+    /// ``OpenSlot/opening``.
+    package let opening: Revision
+    package let role: Role
+    /// `host:port` of the target's primary; nil if it is gone.
+    package let target: String?
+
+    fileprivate init?(
+        _ open: OpenSlot, of node: NodeID, in state: ClusterState, absent: Set<NodeID>
+    ) {
+        let isSource = state.nodes[node]?.shard == open.source
+        let isPrimary = state.role(of: node) == .primary
+        guard isSource || isPrimary else { return nil }
+        id = open.slot
+        opening = open.opening
+        role = isSource ? (isPrimary ? .source : .replica) : .target
+        let primary = state.shards[open.target].flatMap { state.nodes[$0.primary] }
+        target = primary.flatMap {
+            absent.contains($0.id) || $0.address == .none ? nil : $0.address.resp
+        }
+    }
 }
 
 extension ClusterState {

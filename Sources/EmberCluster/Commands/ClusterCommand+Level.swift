@@ -7,7 +7,7 @@ extension ClusterCommand {
         case .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:
             .second
-        case .steerImport: .third
+        case .openSlot, .closeSlot, .steerImport: .third
         case .createJob(let job): job.kind.level
         case .admitNode(let admission):
             admission.level > FeatureLevel.first.number ? .second : .first

@@ -73,6 +73,8 @@ extension ClusterState {
         case .countKeys(let id, let count): return countKeys(count, of: id)
         case .steerImport(let id, let runner, let boot, let step):
             return steerImport(id, runner: runner, boot, step, index)
+        case .openSlot(let job): return openSlot(by: job, index)
+        case .closeSlot(let closing): return closeSlot(closing, index)
         }
     }
 
@@ -177,6 +179,7 @@ extension ClusterState {
                         + (shard.replicas.isEmpty ? advice : "")))
         }
         if let blocker = shard.blockerOfReplicas { blockers.append(blocker) }
+        if let blocker = blockerOfOpenSlots(in: shard.id) { blockers.append(blocker) }
         return blockers
     }
 
@@ -232,6 +235,8 @@ extension ClusterState {
         _ set: SlotSet, from shard: ShardID?, _ index: Revision
     ) -> ApplyOutcome {
         if let shard, shards[shard] == nil { return .refused(.unknownShard(shard)) }
+        let open = openSlots.first { set.contains($0.slot) && (shard ?? $0.source) == $0.source }
+        if let open { return .refused(open.conflict) }
         var hasChanged = false
         for owner in shards.map(\.id) where shard == nil || shard == owner {
             let taken = slots.slots(of: owner).intersection(set)
@@ -272,7 +277,7 @@ extension ClusterState {
 
     // MARK: Jobs
 
-    private mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
+    mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
         if let key = job.idempotencyKey,
             let earlier = jobs.first(where: { $0.idempotencyKey == key })
         {
@@ -281,7 +286,9 @@ extension ClusterState {
         }
         if jobs[job.id] != nil { return .job(job.id) }
         if let refusal = refusal(of: job.kind) { return .refused(refusal) }
-        if let other = jobs.first(where: { $0.stands(against: job.kind) }) {
+        // The refusal above has judged the jobs of open slots.
+        let rival = jobs.first { $0.stands(against: job.kind) && openSlot(of: $0.id) == nil }
+        if let other = rival {
             if other.kind == job.kind { return .job(other.id) }
             return .refused(
                 other.status.isEnded ? .alreadyFormed(other.id) : .conflictingJob(other.id))
@@ -340,6 +347,9 @@ extension ClusterState {
     ) -> ApplyOutcome {
         guard var job = jobs[id] else { return .refused(.unknownJob(id.description)) }
         guard !job.status.isEnded, status.isEnded else { return .unchanged }
+        if let open = openSlot(of: id) {
+            return status == .cancelled ? beginReturn(of: open, index) : .refused(open.conflict)
+        }
         job.status = status
         job.obstacles = []
         // A failed job keeps the phase that it failed in.
@@ -385,7 +395,7 @@ extension ClusterCommand {
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
             .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
-            .countKeys, .steerImport:
+            .countKeys, .openSlot, .closeSlot, .steerImport:
             false
         case .once(_, let change), .guarded(_, let change): change.isAllowedWhileSealed
         }

@@ -42,6 +42,7 @@ extension ClusterState {
                     .slotBusy(foreign.start, owner: $0)
                 } ?? .slotUnassigned(foreign.start)
             }
+            if let conflict = conflictWithOpenSlots(of: move) { return conflict }
         }
         return nil
     }
@@ -56,7 +57,9 @@ extension ClusterState {
     /// The migrations that go on, in the order in which each source makes them.
     public var migrationQueue: [(job: JobID, plan: MigrationPlan)] {
         let running = jobs.compactMap { job -> (job: JobID, plan: MigrationPlan, priority: Int)? in
-            guard job.status == .running, case .migration(let plan) = job.kind else { return nil }
+            guard job.status == .running, case .migration(let plan) = job.kind,
+                openSlot(of: job.id) == nil
+            else { return nil }
             let options = options(of: job.id, plan)
             return options.isPaused ? nil : (job.id, plan, options.priority)
         }
@@ -71,6 +74,12 @@ extension ClusterState {
             return .refused(.unknownJob(id.description))
         }
         guard !job.status.isEnded else { return .refused(.jobEnded(id)) }
+        if let open = openSlot(of: id) {
+            return .refused(
+                .unsupported(
+                    "slot \(open.slot) is open, and a script moves its keys; start a migration of "
+                        + "the slot to finish that, or cancel this one"))
+        }
         let before = options(of: id, plan)
         let after = change.changed(before)
         if let refusal = plan.refusal(of: after, at: "") { return .refused(refusal) }
@@ -142,7 +151,8 @@ extension ClusterState {
             case .migration(let plan) = job.kind,
             plan.moves.contains(where: { $0.contains(move) }),
             options(of: job.id, plan).allowsCutOver,
-            !move.slots.isEmpty, remaining(of: move) == move.slots
+            !move.slots.isEmpty, remaining(of: move) == move.slots,
+            !openSlots.contains(where: { move.slots.contains($0.slot) })
         else { return false }
         if Mutant.oldAttemptCommitted.isPlanted { return true }
         return shards[move.source]?.primarySince == pause.sourceSince

@@ -69,6 +69,7 @@ extension ClusterState {
                     message: "it serves \(served.count) slots; a replica has none of its own"))
         }
         if let blocker = own.blockerOfReplicas { blockers.append(blocker) }
+        if let blocker = blockerOfOpenSlots(in: own.id) { blockers.append(blocker) }
         return blockers
     }
 

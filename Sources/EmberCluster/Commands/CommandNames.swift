@@ -41,6 +41,8 @@ extension ClusterCommand {
         case .steerMigration: "steer_migration"
         case .countKeys: "count_keys"
         case .steerImport: "steer_import"
+        case .openSlot: "open_slot"
+        case .closeSlot: "close_slot"
         }
     }
 }

@@ -4,6 +4,8 @@ public enum PrimaryQuestion: Hashable, Sendable {
     case weights(SlotMeasure)
     /// "How far are the slots that you give to other shards?"
     case moves
+    /// "Are keys of this slot left?" The opening is 0 for a slot that is not open.
+    case drain(HashSlot, opening: Revision)
     /// "How many bytes of keys may other shards bring?"
     case room
 }
@@ -24,6 +26,7 @@ public enum PrimaryAnswer: Hashable, Sendable {
     case weights(SlotWeights)
     case moves([MoveStatus])
     case rooms([MemoryRoom])
+    case drain(DrainReport)
 
     /// Before any primary has answered.
     public init(to question: PrimaryQuestion) {
@@ -31,6 +34,7 @@ public enum PrimaryAnswer: Hashable, Sendable {
         case .weights: self = .weights(SlotWeights())
         case .moves: self = .moves([])
         case .room: self = .rooms([])
+        case .drain: self = .drain(.unknown)
         }
     }
 
@@ -41,8 +45,9 @@ public enum PrimaryAnswer: Hashable, Sendable {
             weights.merge(more)
             self = .weights(weights)
         case (.moves(let moves), .moves(let more)): self = .moves(moves + more)
+        case (.drain, .drain): self = other
         case (.rooms(let rooms), .rooms(let more)): self = .rooms(rooms + more)
-        case (.weights, _), (.moves, _), (.rooms, _): break
+        case (.weights, _), (.moves, _), (.rooms, _), (.drain, _): break
         }
     }
 }

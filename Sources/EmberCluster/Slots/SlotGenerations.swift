@@ -45,6 +45,13 @@ public struct SlotGenerations: Hashable, Sendable {
         set(slots, to: index)
     }
 
+    /// The generations as the target of these open slots sees them.
+    package func importing(_ openSlots: [OpenSlot]) -> SlotGenerations {
+        var generations = self
+        for open in openSlots { generations.numbers[open.slot.index] = open.opening }
+        return generations
+    }
+
     /// Removes the shard. A later shard with the same id starts with new generations.
     mutating func forget(_ shard: ShardID) { holders.unassign(holders.slots(of: shard)) }
 

@@ -102,6 +102,16 @@ public enum Mutant: String, CaseIterable, Sendable {
     case watchIgnored = "D12-watch-ignored"
     case memoryLimitIgnored = "D11-memory-limit-ignored"
 
+    // Open slots.
+    case askBeforeSecured = "D7-ask-before-secured"
+    case replyBeforeSecured = "D7-reply-before-secured"
+    case duplicatesForgotten = "D7-duplicates-forgotten"
+    case pinnedKeyWritten = "D7-pinned-key-written"
+    case slotClosedWithKeys = "D7-slot-closed-with-keys"
+    case returnServesAbsentKeys = "D7-return-serves-absent-keys"
+    case returnNotFrozen = "D7-return-not-frozen"
+    case openedWithoutBarrier = "D7-opened-without-barrier"
+
     // Keys on disk.
     case keysNotFlushed = "D15-keys-not-flushed"
     case unfinishedBaseCounts = "D15-unfinished-base-counts"

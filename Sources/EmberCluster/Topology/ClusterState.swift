@@ -46,6 +46,8 @@ public struct ClusterState: Hashable, Sendable {
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
+    /// Slots whose keys move one by one.
+    public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
     /// Outcomes of changes that may be handed in again.
     public internal(set) var proposals: ProposalTable
     /// Parts of a snapshot that only a newer version understands. They are kept as they are.

@@ -56,9 +56,11 @@ extension ControlHandlers {
     }
 
     func cancelOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        _ = try request.query()
+        let isUnsafe = try request.query("unsafe").flag("unsafe")
         let id = try jobID(in: request).description
-        let job = try await asking { () throws(ClusterError) in try await service.cancelJob(id) }
+        let job = try await asking { () throws(ClusterError) in
+            isUnsafe ? try await service.abandonSlot(of: id) : try await service.cancelJob(id)
+        }
         return try operation(job, status: 200, from: localReading)
     }
 

@@ -128,7 +128,7 @@ extension Command {
             "restore", -4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
             [.keyspace, .write, .slow, .dangerous]
         ) { $0.restore($1, into: &$2) },
-        // No slot is half at one node and half at another, so there is nothing to ask for.
+        // The target of an open slot takes it without `ASKING`.
         Command(
             "restore-asking", -4, [.write, .denyOOM, .asking],
             keys: [.at(1, [.overwrite, .update])],

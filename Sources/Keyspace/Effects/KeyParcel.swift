@@ -70,7 +70,7 @@ extension StorePartition {
 }
 
 /// Calls `body` with a command that no client has sent.
-private func withFrame(_ words: [[UInt8]], _ body: (CommandFrame) -> Void) {
+func withFrame(_ words: [[UInt8]], _ body: (CommandFrame) -> Void) {
     var ranges: [ArgumentRange] = []
     var bytes: [UInt8] = []
     for word in words {

@@ -41,16 +41,12 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     // MARK: Maintenance
 
     public func keyCount(in slot: HashSlot) -> Int {
-        partitions.withPartition(layout.partition(of: slot)) {
-            $0.isHandedOver(slot) ? 0 : $0.keyCount(in: slot)
-        }
+        partitions.withPartition(layout.partition(of: slot)) { $0.keyCount(in: slot) }
     }
 
     /// Keys, memory and traffic of the slot, even if another node serves it.
     package func load(of slot: HashSlot) -> SlotLoad {
-        partitions.withPartition(layout.partition(of: slot)) {
-            $0.isHandedOver(slot) ? SlotLoad() : $0.load(of: slot)
-        }
+        partitions.withPartition(layout.partition(of: slot)) { $0.load(of: slot) }
     }
 
     /// Weighs the slots that this node serves.
@@ -70,7 +66,6 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     public func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
         partitions.withPartition(layout.partition(of: slot)) { partition in
             var keys: [[UInt8]] = []
-            guard !partition.isHandedOver(slot) else { return keys }
             partition.keys(in: slot, limit: limit) { keys.append(Array($0)) }
             return keys
         }

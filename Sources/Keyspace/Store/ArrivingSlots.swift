@@ -81,18 +81,11 @@ extension StorePartition {
         tellGeneration(at: place, isEmptied: true)
     }
 
-    /// Whether another shard has got the keys that are still here.
-    func isHandedOver(_ slot: HashSlot) -> Bool {
-        let place = layout.place(of: slot)
-        return keeping.records[place].isHandedOver && !keeping.isServed(place)
-    }
-
     /// Whether `CLUSTER GETKEYSINSLOT` finds no keys of the slot. `redis-cli --cluster fix` takes a
     /// node that has some for an owner of the slot, so nothing is shown of what another shard has.
     func isHidden(_ slot: HashSlot) -> Bool {
         let record = keeping.records[layout.place(of: slot)]
-        return record.isHidden || record.outdatedSince != nil || role == .recovered
-            || isHandedOver(slot)
+        return record.outdatedSince != nil || role == .recovered
     }
 
     /// Drops the keys of a slot that another shard has now.
@@ -135,22 +128,6 @@ extension EmbeddedKeyspace {
     /// Drops the keys that are still arriving.
     package func cancelArrival(in slots: SlotSet) {
         for slot in slots.slots { at(slot) { $0.cancelArrival(in: slot) } }
-    }
-
-    /// Hides keys from scripts that would move them one by one.
-    package func hide(_ slots: SlotSet, _ isHidden: Bool) {
-        for slot in slots.slots {
-            at(slot) { $0.keeping.records[$0.layout.place(of: slot)].isHidden = isHidden }
-        }
-    }
-
-    /// Another shard has got the slot with its keys. What is still here is not counted any more.
-    package func noteHandover(of slot: HashSlot) {
-        at(slot) { partition in
-            // Keys that are coming have to be counted.
-            guard !partition.isArriving(slot) else { return }
-            partition.keeping.records[partition.layout.place(of: slot)].isHandedOver = true
-        }
     }
 
     /// Drops keys in slots that another shard has now. Otherwise that happens after a while.

@@ -19,11 +19,6 @@ struct SlotKeeping {
         var outdatedSince: Instant?
         /// Whether ``StorePartition/takeFound(since:)`` has told of them.
         var isTold = false
-        /// Whether another shard has these very keys, so that nobody should count them here.
-        var isHandedOver = false
-        /// Whether the keys are about to leave together, so that nobody should move them one by
-        /// one.
-        var isHidden = false
     }
 
     /// One for each slot of the partition.
@@ -179,7 +174,7 @@ extension StorePartition {
         let record = keeping.records[place]
         guard keeping.isServed(place) == isOwned, record.outdatedSince == nil else { return false }
         guard isOwned else { return contents.tables[place].count == 0 }
-        return record.generation == generation && !record.isTold && !record.isHandedOver
+        return record.generation == generation && !record.isTold
     }
 
     private mutating func judge(

@@ -22,6 +22,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var generator: SplitMix64
     var contents: PartitionContents
     var keeping: SlotKeeping
+    var openSlots: [HashSlot: OpenSlotRules] = [:]
     var watches = WatchedKeys()
     var memory = MemoryShare()
     var traffic: SlotTraffic

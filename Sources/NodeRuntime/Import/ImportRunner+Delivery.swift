@@ -1,4 +1,5 @@
 import ClusterService
+import EmberCluster
 import KeyImport
 import NIOPosix
 
@@ -20,4 +21,13 @@ extension ImportRunner {
 
 extension Conversation: KeyTarget {
     func send(_ request: [UInt8]) async throws(ImportError) { try await ask(request) }
+
+    func nodeID() async throws(ImportError) -> NodeID? {
+        do throws(ImportError) {
+            return try await ask("CLUSTER", "MYID").text.flatMap { NodeID($0) }
+        } catch {
+            guard case .refused = error else { throw error }
+            return nil
+        }
+    }
 }

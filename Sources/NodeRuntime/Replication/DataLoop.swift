@@ -53,7 +53,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     }
 
     func accept(_ stream: InboundDataStream) {
-        let kind: DataLink.Kind = stream.kind == .migration ? .migration : .replication
+        let kind = DataLink.Kind.allCases.first { $0.frameKind == stream.kind } ?? .replication
         guard let link = driver.accept(kind, at: NodeClock.now()) else {
             return closeSocket(stream.socket)
         }
@@ -93,7 +93,7 @@ extension DataLoop: NIOScheduledCallbackHandler {
 extension DataLoop: DataPorts {
     func connect(_ link: DataLink, to node: NodeID) {
         let bound = NIOLoopBound(self, eventLoop: loop)
-        outputs.control.plan(node, link.kind == .migration ? .migration : .replication) { stream in
+        outputs.control.plan(node, link.kind.frameKind) { stream in
             bound.eventLoop.execute { bound.value.open(link, stream) }
         }
     }
@@ -147,6 +147,16 @@ extension DataLoop: DataPorts {
             let metrics = MigrationFigures(mover.totals, backlogByteCount: mover.backlogByteCount)
             if metrics != migrations { outputs.migrations(metrics) }
             migrations = metrics
+        }
+    }
+}
+
+extension DataLink.Kind {
+    fileprivate var frameKind: FrameKind {
+        switch self {
+        case .replication: .replication
+        case .migration: .migration
+        case .keys: .keys
         }
     }
 }

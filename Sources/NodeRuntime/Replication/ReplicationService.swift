@@ -201,6 +201,17 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         }
     }
 
+    package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome {
+        await withCheckedContinuation { continuation in
+            onLoop { core in
+                guard let core else { return continuation.resume(returning: .stopped) }
+                core.driver.transfer(transfer, at: NodeClock.now()) {
+                    continuation.resume(returning: $0)
+                }
+            }
+        }
+    }
+
     package func compare() async -> ReplicaComparison? {
         await withCheckedContinuation { continuation in
             onLoop { core in

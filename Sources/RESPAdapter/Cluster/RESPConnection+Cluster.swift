@@ -34,17 +34,8 @@ extension RESPConnection {
         }
     }
 
-    /// Scripts see the slots where they were told that these are.
     private func writeTopology(_ kind: TopologyReplies.Kind, into reply: inout ReplyWriter) {
-        let moves = server.stepwiseMoves
-        // A transaction cannot wait in the middle.
-        guard !state.pointee.isInTransaction, moves.areOpen else {
-            return server.topology.write(kind, of: server.board.view.lastKnown, into: &reply)
-        }
-        answerLater { () async throws(ClusterError) -> LateReply in
-            await moves.settle()
-            return .topology(kind)
-        }
+        server.topology.write(kind, of: server.board.view.lastKnown, into: &reply)
     }
 
     private func clusterMyShardID(_ view: ClusterView, into reply: inout ReplyWriter) {
@@ -150,7 +141,7 @@ private let clusterHelp = [
     "SAVECONFIG", "    Accepted: what is committed is on disk.",
     "SET-CONFIG-EPOCH epoch", "    Accepted from a node that is alone; the log numbers the epochs.",
     "SETSLOT slot (IMPORTING|MIGRATING|NODE node-id|STABLE)",
-    "    Moves the slot to a primary, with its keys.",
+    "    Opens a slot for MIGRATE, gives it to a primary, or brings its keys back.",
     "SHARDS", "    Shards with their slots and nodes.",
     "SLOT-STATS (SLOTSRANGE start end|ORDERBY metric [LIMIT count] [ASC|DESC])",
     "    The number of keys of this node's slots.",

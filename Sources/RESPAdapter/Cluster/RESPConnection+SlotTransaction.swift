@@ -23,7 +23,7 @@ extension RESPConnection {
                 guard equalsIgnoringCase(frame[3], "stable") else {
                     return reply.error("ERR Only SETSLOT STABLE can stand in a transaction")
                 }
-                changes.append(.remove(SlotSet()))
+                if let slot = slot(frame[2], into: &reply) { changes.append(.stabilize(slot)) }
             case .clusterAddSlots, .clusterAddSlotsRange:
                 if let slots = slots(id, frame, into: &reply) { changes.append(.add(slots)) }
             default:
@@ -31,9 +31,10 @@ extension RESPConnection {
             }
         }
         guard reply.count == mark else { return }
-        let (service, ordered) = (server.service, changes)
+        let (service, ordered, author) = (server.service, changes, "resp:\(card.address)")
         answerLater { () async throws(ClusterError) -> LateReply in
-            .several(await service.changeSlotsHere(ordered).map { $0.map(Self.reply) })
+            let results = await service.changeSlotsHere(ordered, createdBy: author)
+            return .several(results.map { $0.map(Self.reply) })
         }
     }
 

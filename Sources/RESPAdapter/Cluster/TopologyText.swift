@@ -52,7 +52,16 @@ struct TopologyText {
             health.isPresent ? "connected" : "disconnected",
         ]
         if isPrimary { fields += (ranges[node.shard] ?? []).map(\.description) }
+        if isPrimary, node.id == view.selfID { fields += openSlots(of: node.shard) }
         return fields.joined(separator: " ")
+    }
+
+    /// As in Redis, a primary shows only its own.
+    private func openSlots(of shard: ShardID) -> [String] {
+        view.state.openSlots.filter { $0.involves(shard) }.compactMap { open in
+            let (arrow, other) = open.source == shard ? ("->-", open.target) : ("-<-", open.source)
+            return view.state.shards[other].map { "[\(open.slot)\(arrow)\($0.primary)]" }
+        }
     }
 
     private func flags(of node: NodeID, isPrimary: Bool, _ health: MemberHealth) -> String {

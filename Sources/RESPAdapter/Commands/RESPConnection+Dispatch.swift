@@ -24,7 +24,9 @@ extension RESPConnection {
         case .role: role(into: &reply)
         case .info: info(frame, into: &reply)
         case .wait: wait(frame, into: &reply)
-        case .asking: reply.ok()
+        case .asking:
+            state.pointee.isAsking = true
+            reply.ok()
         case .migrate: migrate(frame, into: &reply)
         case .save, .bgsave, .lastsave, .sync, .psync, .replconf:
             executeFiling(id, frame, into: &reply)
@@ -58,6 +60,7 @@ extension RESPConnection {
     @inline(never)
     func executeUnlisted(_ frame: CommandFrame, since mark: Int) {
         abortTransaction(frame, since: mark)
+        endAsking()
         guard let container = CommandTable.standard.command(named: frame[0]) else {
             return executeUnknown(frame, since: mark)
         }

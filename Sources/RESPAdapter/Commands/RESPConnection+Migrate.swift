@@ -1,6 +1,7 @@
-// `MIGRATE`: moves keys to a server outside of this cluster, such as a `redis-server`. Slots that
-// go to another shard take their keys along by themselves (`RESPConnection+SetSlot`).
+// `MIGRATE`: moves keys to a server outside of this cluster, such as a `redis-server`. Keys of an
+// open slot go to its target (`RESPConnection+OpenSlots`).
 
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -19,6 +20,7 @@ extension RESPConnection {
             return reply.error("CROSSSLOT Keys in request don't hash to the same slot")
         }
         if gate.isPaused(slot) { return postpone() }
+        if let route = gate.openRoute(slot) { return migrate(order, by: route, into: &reply) }
         guard gate.admits(slot, isWrite: true) else { return gate.refuse(slot, into: &reply) }
         guard let eventLoop = state.pointee.context?.eventLoop else { return }
         let shipment = KeyShipment(
@@ -57,7 +59,7 @@ extension RESPConnection {
 ///
 /// Redis executes nothing else meanwhile. Here only the clients of the slot wait, so that they
 /// never find a key in two places. They get a turn between the keys.
-private struct KeyShipment: Sendable {
+struct KeyShipment: Sendable {
     let order: MigrateOrder
     let slot: HashSlot
     let connection: NIOLoopBound<RESPConnection>
@@ -134,7 +136,7 @@ private struct KeyShipment: Sendable {
     }
 
     /// In the words of Redis.
-    private static func line(for error: ImportError) -> String {
+    static func line(for error: ImportError) -> String {
         switch error {
         case .notReached: "IOERR error or timeout writing to target instance: \(error)"
         case .refused(let reason), .busy(let reason):

@@ -89,6 +89,8 @@ struct ConnectionState: ~Copyable {
     var session: ClientSession?
     /// Whether commands are queued and not executed.
     var isInTransaction = false
+    /// Set by `ASKING`, until the next command or the next transaction has ended.
+    var isAsking = false
     /// Memory of the queued commands. The server's total includes it.
     var transactionBytes = 0
     /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.

@@ -16,7 +16,6 @@ enum LateReply: Sendable {
     case text(String)
     /// An array: the replies of a transaction.
     case several([Result<LateReply, ClusterError>])
-    case topology(TopologyReplies.Kind)
     /// An error, as a line without its leading `-`.
     case error(String)
     /// Everything has been written, and the connection closes.
@@ -76,9 +75,6 @@ extension RESPConnection {
         case .success(.several(let results)):
             lane.state.pointee.reply.array(results.count)
             for result in results { compose(result) }
-        case .success(.topology(let kind)):
-            let view = server.board.view.lastKnown
-            server.topology.write(kind, of: view, into: &lane.state.pointee.reply)
         case .success(.error(let line)): lane.state.pointee.reply.error(text: line)
         case .success(.end): break
         case .failure(let error):

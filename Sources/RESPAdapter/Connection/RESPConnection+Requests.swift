@@ -79,6 +79,18 @@ extension RESPConnection {
             return executeUnlisted(frame, since: mark)
         }
         state.pointee.lastCommand = id
+        if state.pointee.isInTransaction || state.pointee.isAsking {
+            executeInContext(id, frame)
+        } else if id.isKeyed {
+            executeKeyed(id, frame)
+        } else {
+            executeOther(id, frame)
+        }
+    }
+
+    /// A command behind `MULTI` or `ASKING`.
+    @inline(never)
+    private func executeInContext(_ id: CommandID, _ frame: CommandFrame) {
         if state.pointee.isInTransaction {
             executeInTransaction(id, frame)
         } else if id.isKeyed {
@@ -86,6 +98,7 @@ extension RESPConnection {
         } else {
             executeOther(id, frame)
         }
+        if id != .asking, !state.pointee.isPostponed { endAsking() }
     }
 
     @inline(__always)
@@ -110,6 +123,9 @@ extension RESPConnection {
     private func executeElsewhere(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
         let shared = lane.state
         if shared.pointee.gate.isPaused(slot) { return postpone() }
+        if let route = shared.pointee.gate.openRoute(slot, readsCopy: readsCopies && !id.isWrite) {
+            return mustThrottle(id) ? throttle() : executeInOpenSlot(id, frame, by: route)
+        }
         // Only writes are refused while the disk is full.
         if shared.pointee.gate.admits(slot, isWrite: id.isWrite) {
             return mustThrottle(id) ? throttle() : executeInKeyspace(id, frame, slot)

@@ -38,9 +38,11 @@ final class EventLoopLane: @unchecked Sendable {
         /// lease, or for room on the disk.
         fileprivate var routingOfWait: RoutingSnapshot?
 
-        /// Whether nothing has changed for those who wait.
+        /// Whether nothing has changed for those who wait. The keys of an open slot come and go
+        /// under the same routing.
         fileprivate var waitGoesOn: Bool {
-            gate.mustWait || gate.holdsLease && gate.routing === routingOfWait
+            gate.mustWait
+                || gate.holdsLease && gate.routing === routingOfWait && !gate.routing.hasOpenSlots
         }
         var gate: ServingGate
         /// Kept here, because each use of a global constant checks whether it is initialised.

@@ -9,7 +9,6 @@ import Synchronization
 final class ServerContext: Sendable {
     let settings: RESPServerSettings
     let service: ClusterService
-    let stepwiseMoves: StepwiseMoves
     let board: ViewBoard
     let keyspace: NodeKeyspace
     /// Nil when the keys are in memory only.
@@ -39,7 +38,6 @@ final class ServerContext: Sendable {
     ) {
         self.settings = settings
         self.service = service
-        stepwiseMoves = StepwiseMoves(service)
         self.keyspace = keyspace
         self.logger = logger
         board = service.board

@@ -24,6 +24,7 @@ extension RESPConnection {
         case .discard: session.discard(self, into: &reply)
         case .watch:
             if mustWait { return postpone() }
+            dependOnOpenSlots()
             session.watch(frame, self, into: &reply)
         case .unwatch:
             state.pointee.session?.unwatch(self)
@@ -47,6 +48,7 @@ extension RESPConnection {
         default:
             if mustWait, id.isKeyed || id.touchesAllKeys { return postpone() }
             let room = isTotalUsedUp ? 0 : server.settings.heldInputLimit
+            if id.isKeyed { dependOnOpenSlots() }
             session.queue(id, frame, byteLimit: room, self, into: &shared.pointee.reply)
             noteTransaction()
         }
@@ -97,6 +99,7 @@ extension RESPConnection: CommandLane {
     var gate: ServingGate { lane.state.pointee.gate }
     var keyspace: NodeKeyspace { server.keyspace }
     var wallMilliseconds: Int64 { lane.state.pointee.wallMilliseconds }
+    var isAsking: Bool { state.pointee.isAsking }
     var readsCopies: Bool { state.pointee.readsCopies }
 
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {

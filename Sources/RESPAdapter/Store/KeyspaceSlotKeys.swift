@@ -21,21 +21,6 @@ package struct KeyspaceSlotKeys: SlotKeys {
         keyspace.keys(in: slot, limit: limit)
     }
 
-    package func hasMemory(for byteCount: Int) -> Bool { keyspace.hasMemory(for: byteCount) }
-
-    package func expectMove(of slots: SlotSet) { keyspace.hide(slots, true) }
-
-    package func endMove(of slots: SlotSet) {
-        keyspace.hide(slots, false)
-        let slotMap = board.view.state.slots
-        let own = board.view.selfNode?.shard
-        for slot in slots.slots {
-            // After a failure, the source may still have the slot, and its keys come again.
-            guard let owner = slotMap.owner(of: slot), owner != own else { continue }
-            keyspace.noteHandover(of: slot)
-        }
-    }
-
     package var totalKeyCount: Int {
         keyspace.follow(board.routing.owned, at: NodeClock.now())
         return keyspace.totalKeyCount()

@@ -117,7 +117,7 @@ package func standardCheckers() -> [any Checker] {
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         StandstillChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
-        KeyFileChecker(), WatchChecker(), MemoryChecker(),
+        KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(),
     ]
 }
 

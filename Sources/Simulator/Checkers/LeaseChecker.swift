@@ -37,7 +37,9 @@ final class LeaseChecker: Checker {
             grants[node.index] = nil
             return
         }
-        let paused = state.pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
+        var paused = state.pausedSlots.reduce(SlotSet()) { $0.union($1.move.slots) }
+        // Two nodes serve an open slot. ``OpenSlotChecker`` follows each of its keys.
+        for open in state.openSlots { paused.insert(open.slot) }
         grants[node.index] = Grant(
             cluster: state.id, shard: own.shard,
             slots: state.slots(servedBy: own.id).subtracting(paused),

@@ -30,6 +30,9 @@ private struct SimLane: CommandLane {
     let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     let wallMilliseconds: Int64
     var readsCopies: Bool { false }
+    var isAsking: Bool { false }
+
+    func postpone() { preconditionFailure("the slots of these clients do not open") }
 
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         preconditionFailure("\(id) in a transaction of a simulated client")
@@ -111,9 +114,11 @@ extension World {
     }
 
     /// Most commands take no time. Some take milliseconds, and a few longer than a lease. With
-    /// migrations they are more, so that slots are paused while one runs.
+    /// migrations they are more, so that slots are paused while one runs. The steps of open slots
+    /// are short, and only many commands meet them.
     private func drawCommandTime() -> Int64 {
-        guard threadRandom.chance(hasMigrations ? 100 : 30) else { return 0 }
+        let share = plan.openSlotClients > 0 ? 8 : hasMigrations ? 100 : 30
+        guard threadRandom.chance(share) else { return 0 }
         return threadRandom.exponential(mean: threadRandom.chance(100) ? 800_000_000 : 20_000_000)
     }
 
@@ -130,6 +135,10 @@ extension World {
         let store = process.replicator.store
         let offset = store.offset
         let slot = execute(request, at: node, process, into: &writer)
+        if let call = request.openSlotCall, call.isPostponed {
+            call.isPostponed = false
+            return postpone(request, at: node)
+        }
         let reply = DataReply.reply(
             Array(writer.bytes), node: node.index, life: node.life,
             generation: slot.map { process.gate.routing.owned.generations[$0] } ?? 0)
@@ -237,6 +246,7 @@ extension World {
         _ request: DataRequest, at node: SimNode, _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
+        if let call = request.openSlotCall { return execute(call, at: node, process, into: &reply) }
         let offset = process.replicator.store.offset
         let watch = continueWatch(of: request, at: node, process)
         let slot =

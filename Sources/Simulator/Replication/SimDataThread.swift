@@ -20,6 +20,8 @@ enum DataWork {
     case timer(UInt64)
     /// A client has sent `WAIT` after a write that ended at this offset.
     case wait(through: UInt64)
+    /// A script has sent `MIGRATE`.
+    case transfer(KeyTransfer, answer: (KeyTransfer.Outcome) -> Void)
 }
 
 /// The ports of one process's driver. They do nothing when the process has ended, which a failing
@@ -179,6 +181,8 @@ extension World {
             if let duty = process.replicator.duty, duty != last { began(duty, at: node, process) }
         case .timer(let number):
             if number == process.dataThread.timer { process.driver.timerFired(at: now) }
+        case .transfer(let transfer, let answer):
+            process.driver.transfer(transfer, at: now, answer: answer)
         case .wait(let offset): wait(through: offset, at: node, process)
         }
     }

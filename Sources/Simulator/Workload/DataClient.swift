@@ -14,6 +14,8 @@ final class DataRequest {
     let readsCopies: Bool
     /// With one command, `WATCH` comes before it. A transaction is sent on that connection.
     var watch: ClientWatch?
+    /// Set for the requests of an ``OpenSlotClient``.
+    var openSlotCall: OpenSlotCall?
     var redirects = 0
     /// When the executing thread took it.
     var begin: Int64 = 0
@@ -111,6 +113,7 @@ extension World {
     }
 
     func receive(_ reply: DataReply, to request: DataRequest) {
+        if let call = request.openSlotCall { return call.client.receive(reply, to: call) }
         let client = request.client
         switch reply {
         case .reply(let bytes, _, _, _) where bytes.first == UInt8(ascii: "-"):

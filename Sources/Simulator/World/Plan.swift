@@ -28,6 +28,10 @@ package struct Plan: Sendable {
     package var topologyClients = 2
     /// Clients that read and write keys.
     package var dataClients = 2
+    /// Clients that follow `ASK`. With them, scripts open and close slots.
+    package var openSlotClients = 0
+    /// The share of these scripts' steps, in permille, during which a primary fails.
+    package var ambushShare = 0
     /// The share of runs, in permille, whose replies wait for replicas (DESIGN D6).
     package var synchronousShare = 333
     /// The share of runs with replicas whose cluster has the durability `sync`.

@@ -244,7 +244,7 @@ extension World {
         }
     }
 
-    /// A single slot as `CLUSTER SETSLOT` does it, several as the REST API.
+    /// A single slot as `CLUSTER SETSLOT NODE` moves one that is not open, several as the REST API.
     private func migrate(_ range: SlotRange?, to node: SimNode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node, let range else {
             return

@@ -92,6 +92,7 @@ extension World {
         for node in nodes { node.backUp() }
         startTopologyClients()
         startDataClients()
+        startOpenSlotWorkload()
         for (number, fault) in plan.schedule.faults.enumerated() {
             schedule(.fault(number), at: time + fault.at)
         }

@@ -153,9 +153,11 @@ package final class World: @unchecked Sendable {
         let keepsKeys = promiseRandom.chance(plan.keepingShare)
         let flushing = promiseRandom.pick(PersistenceStatus.Flushing.allCases)
         persistence = keepsKeys ? flushing : nil
-        hasMigrations = plan.schedule.faults.contains { fault in
-            if case .migrate = fault.action { true } else { false }
-        }
+        hasMigrations =
+            plan.openSlotClients > 0
+            || plan.schedule.faults.contains { fault in
+                if case .migrate = fault.action { true } else { false }
+            }
         copyRandom = streams.stream("copies")
         hasDisputes = plan.schedule.faults.contains { fault in
             if case .mislead = fault.action { true } else { false }

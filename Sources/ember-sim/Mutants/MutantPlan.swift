@@ -51,6 +51,9 @@ enum MutantPlan {
         case .moveIgnoresFlush, .moveMissesWideUnits, .watchIgnored: ["busy-copies"]
         case .piecesMix, .piecesLoseExpiry, .replicaShowsExpired: ["busy-copies"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
+        case .askBeforeSecured, .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
+            .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
+            ["open-slots"]
         case .commitBeforeFlush: ["blackouts"]
         case .oldDutyFollowed: ["migration-steps"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]

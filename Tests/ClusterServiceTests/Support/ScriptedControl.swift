@@ -116,10 +116,8 @@ func ticking<Value: Sendable>(
 
 struct StubKeys: SlotKeys {
     var totalKeyCount = 0
-    var memoryLimit = Int.max
 
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
-    func hasMemory(for byteCount: Int) -> Bool { byteCount <= memoryLimit }
     func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] { [] }
 }
 

@@ -83,6 +83,7 @@ final class StubCluster: ControlPlane {
                 weights[slot] = measure.weight(of: StubKeys().load(of: slot))
             }
             return .primaries(.weights(weights))
+        case .inquire(.drain, _): return .primaries(.drain(.unknown))
         case .meet: throw .unsupported("the stub knows no other node")
         }
     }

@@ -65,6 +65,7 @@ final class ClusterConnections {
     /// The first line of the reply, or what went wrong. For a string, its value.
     func ask(_ words: [String], in tag: String) -> String {
         var port = owners[tag] ?? ports[0]
+        var isAsking = false
         for _ in 0..<1_000 {
             guard let descriptor = connection(to: port) else {
                 // The node is down. Another one knows who has its slots.
@@ -72,14 +73,18 @@ final class ClusterConnections {
                 usleep(2_000)
                 continue
             }
+            if isAsking { _ = exchange(["ASKING"], descriptor) }
             guard let reply = exchange(words, descriptor) else {
                 drop(port)
                 return "the connection ended before the reply to \(words)"
             }
-            guard reply.hasPrefix("-MOVED "), let target = reply.split(separator: ":").last else {
-                owners[tag] = port
+            guard reply.hasPrefix("-MOVED ") || reply.hasPrefix("-ASK "),
+                let target = reply.split(separator: ":").last
+            else {
+                if !isAsking { owners[tag] = port }
                 return reply
             }
+            isAsking = reply.hasPrefix("-ASK ")
             redirects += 1
             port = Int(target)!
         }

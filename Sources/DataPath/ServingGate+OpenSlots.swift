@@ -1,0 +1,113 @@
+// Commands for open slots, in the words of the Redis Cluster specification. The routing keeps these
+// slots off the usual path, so commands for other slots never come here.
+
+package import ClusterEngine
+package import EmberCluster
+package import Keyspace
+package import RESPCodec
+
+/// What has become of a request for an open slot.
+package enum Admission: Hashable, Sendable {
+    case admitted
+    /// The reply says why.
+    case refused
+    /// Nothing is written. The request must be tried again in a moment.
+    case postponed
+}
+
+extension ServingGate {
+    /// This node's part in the slot, if the slot is open and the node may judge the request.
+    ///
+    /// - Parameter readsCopy: Whether the request only reads, and the client has said `READONLY`.
+    package func openRoute(_ slot: HashSlot, readsCopy: Bool = false) -> OpenRoute? {
+        guard let route = routing.openRoute(slot) else { return nil }
+        return (route.role == .replica ? readsCopy && mayReadCopy(of: slot) : mayRead) ? route : nil
+    }
+
+    /// Executes a command if this node has to.
+    ///
+    /// The reply depends on the keys also if it is a redirect, so it must be held like any other.
+    package func execute(
+        _ call: KeyspaceCall, by route: OpenRoute, isAsking: Bool,
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
+    ) -> Admission {
+        let request = OpenSlotRequest(
+            call.command, call.arguments, in: call.slot, isAsking: isAsking)
+        let room =
+            request.isWrite
+            ? self.room(forWriteOf: call.arguments.byteCount, isDeletion: call.command.isDeletion)
+            : .enough
+        guard room != .afterRewrite else { return .postponed }
+        let hasMemory =
+            !call.command.mayNeedMemory
+            || keyspace.hasMemory(for: call.arguments.byteCount, in: call.slot)
+        return keyspace.withUnit(.slot(call.slot)) { unit in
+            let admission = admit(request, by: route, in: unit, now: call.time, into: &reply)
+            guard admission == .admitted else { return admission }
+            guard room == .enough else {
+                refuseWrite(into: &reply)
+                return .refused
+            }
+            guard hasMemory else {
+                reply.error("OOM command not allowed when used memory > 'maxmemory'.")
+                return .refused
+            }
+            unit.execute(call, into: &reply)
+            return .admitted
+        }
+    }
+
+    /// Whether the request may be executed in this unit.
+    func admit(
+        _ request: OpenSlotRequest, by route: OpenRoute, in unit: borrowing KeyspaceUnit,
+        now: Int64, into reply: inout ReplyWriter
+    ) -> Admission {
+        let slot = request.slot
+        guard route.role != .replica else {
+            // Only the primary knows whether a key that is not here has moved.
+            if unit.isCopy(of: slot), unit.missingKeys(of: request, now: now).isEmpty {
+                return .admitted
+            }
+            refuse(slot, into: &reply)
+            return .refused
+        }
+        switch unit.verdict(on: request, opening: route.opening, now: now) {
+        case .wait: return .postponed
+        case .serve:
+            if mayServe || !request.isWrite { return .admitted }
+            refuseAnySlot(into: &reply)
+        case .moved: refuse(slot, into: &reply)
+        // The disk may lack the removal of the key, so a restart may bring it back.
+        case .ask where disk.isStalled: refuseWrite(into: &reply)
+        case .ask:
+            reply.error(
+                text: route.target.map { "ASK \(slot) \($0)" } ?? "CLUSTERDOWN Hash slot not served"
+            )
+        case .mixed: reply.error("TRYAGAIN Multiple keys request during rehashing of slot")
+        case .stalled:
+            reply.error("TRYAGAIN The key is between two nodes, and one of them is not ready")
+        }
+        return .refused
+    }
+}
+
+extension OpenSlotRequest {
+    init(_ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, isAsking: Bool) {
+        self.init(
+            slot, keys: id.keys(in: frame), isWrite: id.isWrite,
+            isAsking: isAsking || CommandTable.standard[id].flags.contains(.asking))
+    }
+
+    init(_ transaction: Transaction, in slot: HashSlot, isAsking: Bool) {
+        var keys: [[UInt8]] = []
+        transaction.forEach { id, frame in keys += id.keys(in: frame) }
+        self.init(slot, keys: keys, isWrite: transaction.hasWrites, isAsking: isAsking)
+        isTransaction = true
+    }
+}
+
+extension CommandID {
+    fileprivate func keys(in frame: CommandFrame) -> [[UInt8]] {
+        CommandTable.standard[self].keyPositions(in: frame)?.map { Array(frame[$0]) } ?? []
+    }
+}

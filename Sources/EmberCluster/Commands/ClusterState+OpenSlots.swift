@@ -1,0 +1,113 @@
+// The log's part in the per-key protocol (DESIGN D7). One entry opens both ends of a slot, and one
+// closes them. The keys move beside the log.
+
+extension ClusterState {
+    /// The slot that this job keeps open; nil for all other jobs.
+    public func openSlot(of job: JobID) -> OpenSlot? { openSlots.first { $0.job == job } }
+
+    /// - Parameter job: A migration of one slot.
+    mutating func openSlot(by job: Job, _ index: Revision) -> ApplyOutcome {
+        guard featureLevel >= .third else { return .refused(.needs(.third)) }
+        guard case .migration(let plan) = job.kind, plan.moves.count == 1, plan.slots.count == 1,
+            let move = plan.moves.first, let slot = move.slots.ranges.first?.start,
+            !job.status.isEnded
+        else {
+            return .refused(.invalidArgument(pointer: "/slots", message: "a job opens one slot"))
+        }
+        if let open = openSlots[slot] {
+            let isRepeat = open.source == move.source && open.target == move.target
+            return isRepeat && !open.isReturning ? .job(open.job) : .refused(open.conflict)
+        }
+        if jobs[job.id] != nil { return .refused(.jobEnded(job.id)) }
+        // A join that is cancelled takes the node's shard with it.
+        let primaries = [move.source, move.target].compactMap { shards[$0]?.primary }
+        guard primaries.allSatisfy({ arrivals[$0] == nil }) else {
+            return .refused(.notReady("one of the nodes has not arrived in the cluster yet"))
+        }
+        let outcome = create(job, index)
+        guard case .job(let id) = outcome else { return outcome }
+        guard id == job.id else { return .refused(.conflictingJob(id)) }
+        jobs.update(id) { $0.phase = "open" }
+        openSlots[slot] = OpenSlot(
+            slot, opening: index, job: id, from: move.source, to: move.target)
+        revision = index
+        return outcome
+    }
+
+    /// Cancels the job of an open slot. The job runs on until the keys are back.
+    mutating func beginReturn(of open: OpenSlot, _ index: Revision) -> ApplyOutcome {
+        guard !open.isReturning else { return .unchanged }
+        openSlots.update(open.slot) { $0.isReturning = true }
+        jobs.update(open.job) { job in
+            job.phase = "returning"
+            job.revision = index
+        }
+        revision = index
+        return .changed
+    }
+
+    /// ``Shard/revision`` stays when the slot has moved. A source that has not heard of it has no
+    /// key, and sends its clients to the target.
+    mutating func closeSlot(_ closing: SlotClosing, _ index: Revision) -> ApplyOutcome {
+        guard let open = openSlots[closing.slot], open.opening == closing.opening,
+            allows(closing.outcome, for: open)
+        else { return .refused(.notReady("slot \(closing.slot) has changed")) }
+        openSlots[open.slot] = nil
+        revision = index
+        let slot = SlotSet(open.slot)
+        let status: Job.Status
+        switch closing.outcome {
+        case .moved:
+            slots.assign(slot, to: open.target)
+            generations.bring(slot, by: open.target, at: open.opening)
+            status = .succeeded
+        case .returned: status = .cancelled
+        case .sourceLost:
+            _ = unassign(slot, from: open.source, index)
+            generations.bring(slot, by: open.target, at: open.opening)
+            status = .failed(open.loss(at: open.source))
+        case .targetLost: status = .failed(open.loss(at: open.target))
+        }
+        return end(open.job, status, closing.time, index)
+    }
+
+    private func allows(_ outcome: SlotClosing.Outcome, for open: OpenSlot) -> Bool {
+        let since = shards[open.source]?.primarySince
+        return switch outcome {
+        case .moved(let reported): !open.isReturning && reported == since
+        case .returned(let reported): open.isReturning && reported == since
+        case .sourceLost, .targetLost: true
+        }
+    }
+
+    /// Why a migration cannot take these slots. One to the target of an open slot finishes it, and
+    /// any one may wait for a slot whose keys return.
+    func conflictWithOpenSlots(of move: SlotMove) -> ClusterError? {
+        openSlots.first {
+            move.slots.contains($0.slot) && !$0.isReturning && $0.target != move.target
+        }?.conflict
+    }
+
+    /// Why the shard cannot leave the cluster, or become part of another one.
+    func blockerOfOpenSlots(in shard: ShardID) -> Blocker? {
+        openSlots.first { $0.target == shard }.map { open in
+            Blocker(
+                code: .servesSlots, subject: "shard:\(shard)",
+                message: "it imports slot \(open.slot); finish that, or cancel operation "
+                    + "\(open.job)")
+        }
+    }
+}
+
+extension OpenSlot {
+    /// The refusal of a change that needs the slot closed.
+    package var conflict: ClusterError {
+        isReturning
+            ? .notReady("the keys of slot \(slot) are on their way back, by operation \(job)")
+            : .conflictingJob(job)
+    }
+
+    fileprivate func loss(at shard: ShardID) -> ClusterError {
+        .unsupported("slot \(slot) was closed by force; its keys at shard \(shard) are lost")
+    }
+}

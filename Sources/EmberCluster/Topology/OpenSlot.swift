@@ -1,0 +1,73 @@
+/// A slot whose keys move one by one, by the protocol of the Redis Cluster specification
+/// (DESIGN D7). The source owns the slot until it closes. Each key is at one of the two shards.
+///
+///     migrating ──▶ closed, moved       SETSLOT NODE, or a migration of the slot
+///         └──▶ returning ──▶ closed     SETSLOT STABLE, or the job is cancelled
+public struct OpenSlot: Identifiable, Hashable, Sendable {
+    public let slot: HashSlot
+    /// Index of the entry that opened the slot. Keys at the target have it as their generation.
+    public let opening: Revision
+    /// A migration of this slot alone. It runs until the slot closes.
+    public let job: JobID
+    public let source: ShardID
+    public let target: ShardID
+    /// Whether the keys at the target go back to the source.
+    public var isReturning: Bool
+
+    public var id: HashSlot { slot }
+
+    public init(
+        _ slot: HashSlot, opening: Revision, job: JobID, from source: ShardID, to target: ShardID,
+        isReturning: Bool = false
+    ) {
+        self.slot = slot
+        self.opening = opening
+        self.job = job
+        self.source = source
+        self.target = target
+        self.isReturning = isReturning
+    }
+
+    /// Whether the shard is the source or the target.
+    public func involves(_ shard: ShardID?) -> Bool { shard == source || shard == target }
+}
+
+/// The end of an open slot.
+public struct SlotClosing: Hashable, Sendable {
+    public enum Outcome: Hashable, Sendable {
+        /// The source has no key left, by the word of the primary with this
+        /// ``Shard/primarySince``. The target gets the slot.
+        case moved(sourceSince: Revision)
+        /// The source has all keys again, and keeps the slot.
+        case returned(sourceSince: Revision)
+        /// An operator gives up the keys at the source. The slot has no owner until the source's
+        /// lease has ended. The target's keys stay valid for it.
+        case sourceLost
+        /// An operator gives up the keys at the target. The source keeps the slot.
+        case targetLost
+    }
+
+    public let slot: HashSlot
+    /// ``OpenSlot/opening``.
+    public let opening: Revision
+    public let outcome: Outcome
+    /// Wall-clock milliseconds since 1970.
+    public let time: Int64
+
+    public init(_ slot: HashSlot, opening: Revision, _ outcome: Outcome, at time: Int64) {
+        self.slot = slot
+        self.opening = opening
+        self.outcome = outcome
+        self.time = time
+    }
+}
+
+/// The answer of a slot's owner to the question whether keys of the slot are left.
+public enum DrainReport: Hashable, Sendable {
+    /// The primary cannot tell now.
+    case unknown
+    /// It has keys in the slot.
+    case hasKeys
+    /// It has none. If the slot is open, its disk and its replicas in sync have none either.
+    case drained(primarySince: Revision)
+}

@@ -1,0 +1,71 @@
+// The driver's part in open slots: the callers of the key mover, and its effects.
+
+import ClusterEngine
+package import EmberCluster
+package import Keyspace
+import ShardReplication
+import SlotMigration
+
+/// Those who wait for the key mover.
+struct KeyCallers {
+    var lastTicket: KeyTicket = 0
+    var transfers: [KeyTicket: (KeyTransfer.Outcome) -> Void] = [:]
+    var queries: [KeyTicket: InquiryOrigin] = [:]
+
+    mutating func nextTicket() -> KeyTicket {
+        lastTicket += 1
+        return lastTicket
+    }
+}
+
+extension DataDriver {
+    /// `MIGRATE`: moves keys to the target of their open slot.
+    package func transfer(
+        _ transfer: KeyTransfer, at now: Instant, answer: @escaping (KeyTransfer.Outcome) -> Void
+    ) {
+        guard !isStopped else { return answer(.stopped) }
+        let ticket = keyCallers.nextTicket()
+        keyCallers.transfers[ticket] = answer
+        keyMover.transfer(transfer, for: ticket, at: now)
+        step(at: now)
+    }
+
+    func queryDrain(
+        of slot: HashSlot, opening: Revision, for origin: InquiryOrigin, at now: Instant
+    ) {
+        let ticket = keyCallers.nextTicket()
+        keyCallers.queries[ticket] = origin
+        keyMover.inquire(about: slot, opening: opening, for: ticket, at: now)
+    }
+
+    func dismissTransfers() {
+        for ticket in keyCallers.transfers.keys.sorted() { carryOut(.finish(ticket, .stopped)) }
+    }
+
+    func carryOut(_ effect: KeyMoverEffect) {
+        switch effect {
+        case .connect(let id, let node): ports.connect(DataLink(.keys, id), to: node)
+        case .close(let id, let bytes): ports.close(DataLink(.keys, id), farewell: bytes)
+        case .propose(let command): ports.propose(command)
+        case .finish(let ticket, let outcome):
+            keyCallers.transfers.removeValue(forKey: ticket)?(outcome)
+        case .report(let report, let ticket):
+            guard let origin = keyCallers.queries.removeValue(forKey: ticket) else { return }
+            ports.report(.answer(.drain(report), for: origin))
+        }
+    }
+
+    /// No entry of the log stands between a moved key and a failover. So the key must be on every
+    /// replica that may be promoted, not on one of them.
+    func secureKeys(at now: Instant) {
+        var secured: UInt64?
+        // Each step of the mover may await a later offset.
+        while let offset = keyMover.awaitedOffset {
+            if let disk = ports.disk { advanceFlush(to: offset, on: disk) }
+            let next = min(member.offsetOfAllInSync, ports.disk == nil ? .max : flush.offset)
+            guard next != secured else { return }
+            secured = next
+            keyMover.secured(through: next, at: now)
+        }
+    }
+}

@@ -1,0 +1,198 @@
+// Clients of slots that open and close. They follow `ASK` and `MOVED` as the Redis Cluster
+// specification says. Each has keys of its own, so ``OpenSlotChecker`` knows what they must read.
+
+import ClusterEngine
+import DataPath
+import EmberCluster
+import Keyspace
+import RESPCodec
+
+/// One command or transaction of an ``OpenSlotClient``, through all its redirects.
+final class OpenSlotCall {
+    let client: OpenSlotClient
+    /// Of the slot, in ``History/watchedSlots``.
+    let place: Int
+    let commands: [[[UInt8]]]
+    /// The opening in which the last node has answered `ASK`; nil if it has not.
+    var askedIn: Revision?
+    var redirects = 0
+    var isPostponed = false
+
+    init(by client: OpenSlotClient, place: Int, _ commands: [[[UInt8]]]) {
+        self.client = client
+        self.place = place
+        self.commands = commands
+    }
+
+    var slot: HashSlot { History.watchedSlots[place] }
+}
+
+/// Confined to the thread that runs the world.
+final class OpenSlotClient: @unchecked Sendable {
+    /// So many of ``History/watchedSlots`` are used.
+    static let slotCount = 2
+    private static let keyCount = 3
+
+    private unowned let world: World
+    /// It draws the latencies.
+    private let base: DataClient
+
+    init(number: Int, in world: World) {
+        self.world = world
+        base = DataClient(
+            number: 2_000 + number, random: world.streams.stream("open slot client \(number)"))
+    }
+
+    private func key(_ name: String, at place: Int) -> [UInt8] {
+        Array("{".utf8) + DataClient.keys[place] + Array("}\(base.number):\(name)".utf8)
+    }
+
+    func takeTurnLater() {
+        let pause = base.random.exponential(mean: world.plan.thinkTime)
+        world.spawn { [self] in
+            await world.sleep(pause)
+            guard !world.isWorkloadOver else { return }
+            world.counters.operations += 1
+            let place = base.random.below(Self.slotCount)
+            let count = base.random.chance(150) ? 2 : 1
+            let commands = (0..<count).map { _ in drawCommand(at: place) }
+            send(OpenSlotCall(by: self, place: place, commands), to: base.nodeOfKey[place])
+        }
+    }
+
+    private func drawCommand(at place: Int) -> [[UInt8]] {
+        let key = key("\(base.random.below(Self.keyCount))", at: place)
+        base.lastValue += 1
+        let value = Array("\(base.lastValue)".utf8)
+        switch base.random.below(20) {
+        case 0..<9: return [Array("GET".utf8), key]
+        case 9..<17: return [Array("SET".utf8), key, value]
+        case 17..<19: return [Array("DEL".utf8), key]
+        default:
+            let time = Array("\(1 + base.random.below(300))".utf8)
+            return [Array("PSETEX".utf8), self.key("expiring", at: place), time, value]
+        }
+    }
+
+    private func send(_ call: OpenSlotCall, to node: Int) {
+        let request = DataRequest(
+            client: base, operation: nil, key: call.place, commands: call.commands)
+        request.openSlotCall = call
+        world.schedule(
+            .request(request, node: node), at: world.time + world.drawClientLatency(base))
+    }
+
+    func receive(_ reply: DataReply, to call: OpenSlotCall) {
+        guard case .reply(let bytes, let node, _, _) = reply else {
+            base.nodeOfKey[call.place] = base.random.below(world.nodes.count)
+            return takeTurnLater()
+        }
+        guard bytes.first == UInt8(ascii: "-") else {
+            world.openSlotChecker?.acknowledged(call, bytes, by: node, in: world)
+            return takeTurnLater()
+        }
+        let words = String(decoding: bytes, as: UTF8.self).split { " \r\n".contains($0) }
+        let isRedirect = ["-MOVED", "-ASK"].contains(words[0])
+        if isRedirect, call.redirects < 5, let target = world.index(ofRESP: Array(words[2].utf8)) {
+            call.redirects += 1
+            if words[0] == "-MOVED" { base.nodeOfKey[call.place] = target }
+            return send(call, to: target)
+        }
+        guard isRedirect || ["-TRYAGAIN", "-CLUSTERDOWN", "-LOADING"].contains(words[0]) else {
+            return world.fail("E2", "a command for an open slot was answered with \(words)")
+        }
+        if words[0] != "-TRYAGAIN" {
+            base.nodeOfKey[call.place] = base.random.below(world.nodes.count)
+        }
+        takeTurnLater()
+    }
+}
+
+/// The node's I/O thread, for the transactions of an ``OpenSlotClient``.
+private struct OpenSlotLane: CommandLane {
+    let call: OpenSlotCall
+    let gate: ServingGate
+    let keyspace: EmbeddedKeyspace<UnguardedPartitions>
+    let wallMilliseconds: Int64
+    let isAsking: Bool
+    var readsCopies: Bool { false }
+
+    func postpone() { call.isPostponed = true }
+
+    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        preconditionFailure("\(id) in a transaction of a simulated client")
+    }
+
+    func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
+
+    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
+        preconditionFailure("simulated clients change no slots by transactions")
+    }
+}
+
+extension World {
+    /// The node's side of a call.
+    ///
+    /// - Returns: The slot if the reply depends on keys.
+    func execute(
+        _ call: OpenSlotCall, at node: SimNode, _ process: SimProcess, into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        let route = process.gate.openRoute(call.slot)
+        // `ASKING` names no opening. No node can protect a client that is late by a whole opening,
+        // so such clients are left out.
+        let isAsking = call.askedIn != nil && call.askedIn == route?.opening
+        let lane = OpenSlotLane(
+            call: call, gate: process.gate, keyspace: process.keyspace,
+            wallMilliseconds: node.clock.wallMilliseconds(at: time), isAsking: isAsking)
+        if call.commands.count > 1 {
+            executeTransaction(on: lane, into: &reply)
+        } else {
+            executeCommand(on: lane, into: &reply)
+        }
+        if call.isPostponed { return nil }
+        let bytes = Array(reply.bytes)
+        trace(.client, node, UInt64(bytes.count)) {
+            let words =
+                call.commands.joined() + [Array((isAsking ? "(asking) ->" : "->").utf8), bytes]
+            let text = String(decoding: Array(words.joined(separator: [32])), as: UTF8.self)
+            return text.split(whereSeparator: \.isNewline).joined(separator: " ")
+        }
+        call.askedIn = reply.bytes.starts(with: "-ASK".utf8) ? route?.opening : nil
+        if reply.bytes.first != UInt8(ascii: "-") {
+            openSlotChecker?.executed(call, by: node, process, in: self)
+            if route == nil {
+                for checker in checkers { checker.served(call.slot, by: node, in: self) }
+            }
+        }
+        return route != nil || process.gate.admits(call.slot) ? call.slot : nil
+    }
+
+    private func executeCommand(on lane: OpenSlotLane, into reply: inout ReplyWriter) {
+        let (gate, slot) = (lane.gate, lane.call.slot)
+        withCommandFrame(lane.call.commands[0]) { frame in
+            guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+            let call = KeyspaceCall(id, frame, slot: slot, now: lane.wallMilliseconds)
+            if gate.admits(slot) { return lane.keyspace.execute(call, into: &reply) }
+            guard let route = gate.openRoute(slot) else { return gate.refuse(slot, into: &reply) }
+            let admission = gate.execute(
+                call, by: route, isAsking: lane.isAsking, in: lane.keyspace, into: &reply)
+            if admission == .postponed { lane.postpone() }
+        }
+    }
+
+    private func executeTransaction(on lane: OpenSlotLane, into reply: inout ReplyWriter) {
+        let session = ClientSession()
+        session.begin(into: &reply)
+        for command in lane.call.commands {
+            reply.removeAll()
+            withCommandFrame(command) { frame in
+                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+                session.queue(id, frame, byteLimit: 1 << 20, lane, into: &reply)
+            }
+            // The client needs the first refusal only.
+            if lane.call.isPostponed || reply.bytes.first == UInt8(ascii: "-") { return }
+        }
+        reply.removeAll()
+        session.execute(lane, into: &reply)
+    }
+}

@@ -1,0 +1,129 @@
+@_spi(Mutants) import EmberCluster
+import Keyspace
+import ShardReplication
+
+/// The target's end of a link: executes the requests of one source.
+struct KeyReceiver: Identifiable, Sendable {
+    /// The source has one request at a time for each slot.
+    private struct Pending: Identifiable, Sendable {
+        let id: HashSlot
+        let opening: Revision
+        let request: KeyRequest
+    }
+
+    let id: LinkID
+    var link: KeyLink
+    /// Nil until the source has said who it is.
+    var offer: KeyOffer?
+    /// Requests that wait until this node has heard of their opening.
+    private var pending = OrderedTable<Pending>()
+    /// Replies that leave when the stream is secured up to their offset.
+    private var held: [(offset: UInt64, message: KeyMessage)] = []
+
+    init(id: LinkID, at now: Instant) {
+        self.id = id
+        link = KeyLink(at: now)
+    }
+
+    mutating func add(_ request: KeyRequest, for slot: HashSlot, opening: Revision) {
+        pending[slot] = Pending(id: slot, opening: opening, request: request)
+    }
+
+    var awaitedOffset: UInt64? { held.map(\.offset).max() }
+
+    mutating func secured(through offset: UInt64) {
+        for reply in held where reply.offset <= offset { link.send(reply.message) }
+        held.removeAll { $0.offset <= offset }
+    }
+
+    /// Executes the requests for slots that are ready.
+    ///
+    /// - Parameters:
+    ///   - imports: The open slots of this target that all threads of clients know.
+    ///   - now: In Unix milliseconds.
+    mutating func advance<Partitions, Log>(
+        _ imports: (HashSlot) -> OpenSlotAssignment?, in store: ReplicatedStore<Partitions, Log>,
+        settings: KeyMoverSettings, now: () -> Int64
+    ) throws(LinkEnd) {
+        guard let offer else { return }
+        for entry in pending {
+            guard let open = imports(entry.id), open.entry.opening == entry.opening,
+                open.peer.shard == offer.source, open.peer.since >= offer.sourceSince,
+                store.keyspace.leads(entry.id)
+            else { continue }
+            // The next primary decides which keys are duplicates.
+            guard open.peer.since == offer.sourceSince else {
+                throw .refused("the source has another primary")
+            }
+            pending[entry.id] = nil
+            guard let reply = try execute(entry, in: store, settings: settings, now: now())
+            else { continue }
+            let message = KeyMessage.reply(reply, entry.id, opening: entry.opening)
+            if entry.request == .discard([]) || Mutant.replyBeforeSecured.isPlanted {
+                link.send(message)
+            } else {
+                held.append((store.offset, message))
+            }
+        }
+    }
+
+    private func execute<Partitions, Log>(
+        _ entry: Pending, in store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings,
+        now: Int64
+    ) throws(LinkEnd) -> KeyReply? {
+        let (slot, keyspace) = (entry.id, store.keyspace)
+        switch entry.request {
+        case .store(let keys, let replaces):
+            keyspace.updateRules(of: slot) { $0.pin(only: keys.map(\.key)) }
+            guard store.hasDiskRoom(for: keys) else {
+                return .stored(errors: keys.map { _ in "MISCONF No space left on device" })
+            }
+            return .stored(
+                errors: keys.map {
+                    keyspace.restore($0, in: slot, replaces: replaces, now: now) ?? ""
+                })
+        case .discard(let keys):
+            let copies = keys.filter { keyspace.contains($0, in: slot, now: now) }
+            if let error = keyspace.remove(copies, in: slot, now: now) { throw .refused(error) }
+            return .discarded
+        case .fetch(let wanted):
+            keyspace.updateRules(of: slot) { rules in
+                if Mutant.returnNotFrozen.isPlanted { return }
+                rules.mode = .frozen
+            }
+            let (keys, count) = keyspace.dump(
+                wanted + keyspace.keys(in: slot, limit: settings.batchKeyLimit), in: slot,
+                byteLimit: settings.batchByteLimit, now: now)
+            return .fetched(
+                keys, answered: min(count, wanted.count),
+                isEmpty: keys.isEmpty && keyspace.keyCount(in: slot) == 0)
+        case .release:
+            keyspace.updateRules(of: slot) { $0.pin(only: []) }
+            return nil
+        case .drained:
+            keyspace.updateRules(of: slot) { if $0.mode == .importing { $0.mode = .drained } }
+            return nil
+        }
+    }
+}
+
+extension OpenSlotRules {
+    fileprivate mutating func pin(only keys: [[UInt8]]) {
+        (pinned, pinsAll, pinnedSince, isStalled) = (Set(keys), false, nil, false)
+    }
+
+    /// Clients of the target do not wait without end for a source that is gone.
+    mutating func checkPins(timeout: Duration, at now: Instant) {
+        guard pinsAll || !pinned.isEmpty else { return }
+        let since = pinnedSince ?? now
+        (pinnedSince, isStalled) = (since, since.duration(to: now) >= timeout)
+    }
+}
+
+extension ReplicatedStore {
+    /// Whether the disk takes these keys as it takes the writes of clients.
+    func hasDiskRoom(for keys: [DumpedKey]) -> Bool {
+        let byteCount = keys.reduce(0) { $0 + $1.key.count + $1.payload.count }
+        return keys.isEmpty || byteCount < disk?.admission.requestByteLimit ?? .max
+    }
+}

@@ -1,0 +1,472 @@
+// The source's end of one open slot (DESIGN D7). It makes one step at a time. "Secure" means that
+// the disk and all replicas in sync have the stream up to an offset.
+//
+//   MIGRATE  pin the keys ▶ store: the target secures them ▶ remove them ▶ secure ▶ unpin
+//   STABLE   fetch keys ▶ pin and restore them ▶ secure ▶ discard at the target ▶ unpin
+//   NODE     no key is left ▶ secure ▶ report
+//
+// No client is sent to the target for a pinned key. So a key that a failure leaves on both sides
+// has not been written there, and the source's counts. Its copy is discarded before a client may
+// change the key: otherwise a `DEL` would uncover the copy. A new primary does that for all keys.
+
+@_spi(Mutants) import EmberCluster
+import Keyspace
+import ShardReplication
+
+final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
+    private enum Step {
+        case idle
+        /// The keys of ``duplicates`` are here up to this offset.
+        case securingDuplicates(UInt64)
+        /// The target removes the last so many keys of ``duplicates``.
+        case discarding(count: Int)
+        case storing(Batch)
+        /// - Parameter isLast: Whether the slot was empty behind the removal.
+        case securingRemoval(Batch, UInt64, isLast: Bool)
+        case securingDrain(UInt64)
+        case fetching(wanted: [[UInt8]])
+        /// The log is asked to close the slot.
+        case closing
+    }
+
+    private struct Batch {
+        /// Nil for keys that a migration asks for.
+        let ticket: KeyTicket?
+        /// Of the order's keys, also those that do not exist.
+        let count: Int
+        let keys: [[UInt8]]
+        let copies: Bool
+    }
+
+    private struct Order {
+        let ticket: KeyTicket
+        let transfer: KeyTransfer
+        var deadline: Instant
+        /// Keys before this position are done.
+        var position = 0
+        var outcome = KeyTransfer.Outcome.noKey
+    }
+
+    private(set) var assignment: OpenSlotAssignment
+    private let store: ReplicatedStore<Partitions, Log>
+    /// ``Shard/primarySince`` of this primary.
+    private let since: Revision
+    private let settings: KeyMoverSettings
+    private let wallClock: () -> Int64
+
+    private var step = Step.idle
+    private var orders: [Order] = []
+    /// Those who wait for a ``DrainReport``.
+    private var inquirers: [KeyTicket] = []
+    /// Keys that may be at the target, too. They are pinned.
+    private var duplicates: [[UInt8]] = []
+    /// Whether all keys may be duplicates, and are not listed yet.
+    private var mustListKeys: Bool
+    private var areDuplicatesSecured = true
+    /// Whether the target knows the opening, and has no copy from a former primary.
+    private var isConfirmed = false
+    /// Whether the target may have pinned keys.
+    private var mustRelease = true
+    private var isDrained = false
+    private var isReturned = false
+    /// Since when the work has not got further; nil without work.
+    private var waitsSince: Instant?
+    private var isStalled = false
+    private var nextAttempt = Instant.zero
+    /// Why the last step has failed.
+    private var failure: String?
+    private var requests: [KeyRequest] = []
+    private var effects: [KeyMoverEffect] = []
+
+    /// - Parameter isInherited: Whether another process may have sent keys of this opening.
+    init(
+        _ assignment: OpenSlotAssignment, isInherited: Bool, since: Revision,
+        store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings,
+        wallClock: @escaping () -> Int64
+    ) {
+        self.assignment = assignment
+        self.store = store
+        self.since = since
+        self.settings = settings
+        self.wallClock = wallClock
+        mustListKeys = isInherited
+        if Mutant.duplicatesForgotten.isPlanted { mustListKeys = false }
+        var rules = OpenSlotRules(opening: assignment.entry.opening, mode: mode)
+        rules.pinsAll = mustListKeys
+        keyspace.setRules(rules, of: slot)
+        // The obstacle is that of a former primary.
+        if assignment.isObstructed { propose(.obstructJob(assignment.entry.job, [])) }
+    }
+
+    private var slot: HashSlot { assignment.entry.slot }
+    private var keyspace: EmbeddedKeyspace<Partitions> { store.keyspace }
+
+    private var mode: OpenSlotRules.Mode {
+        if assignment.entry.isReturning { return isReturned ? .returned : .returning }
+        return isConfirmed ? .migrating : .opening
+    }
+
+    func takeEffects() -> [KeyMoverEffect] {
+        defer { effects = [] }
+        return effects
+    }
+
+    func takeRequests() -> [KeyRequest] {
+        defer { requests = [] }
+        return requests
+    }
+
+    // MARK: Inputs
+
+    func follow(_ assignment: OpenSlotAssignment) {
+        self.assignment = assignment
+        publishMode()
+        if assignment.entry.isReturning { dismissCallers("the slot is being closed") }
+    }
+
+    /// The slot is closed, or this node is no primary any more.
+    func end() {
+        keyspace.setRules(nil, of: slot)
+        dismissCallers("the slot is closed, or has another primary")
+    }
+
+    func add(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
+        orders.append(
+            Order(ticket: ticket, transfer: transfer, deadline: now.advanced(by: transfer.timeout)))
+        if assignment.entry.isReturning { dismissCallers("the slot is being closed") }
+    }
+
+    func inquire(for ticket: KeyTicket) {
+        if assignment.entry.isReturning { return effects.append(.report(.unknown, to: ticket)) }
+        if hasKeys { return effects.append(.report(.hasKeys, to: ticket)) }
+        inquirers.append(ticket)
+    }
+
+    /// The caller does not wait any longer.
+    func withdraw(_ ticket: KeyTicket) { inquirers.removeAll { $0 == ticket } }
+
+    func receive(_ reply: KeyReply, at now: Instant) throws(LinkEnd) {
+        switch (step, reply) {
+        case (.discarding(let count), .discarded): discarded(count)
+        case (.storing(let batch), .stored(let errors)) where errors.count == batch.keys.count:
+            return stored(batch, errors: errors, at: now)
+        case (.fetching(let wanted), .fetched(let keys, let answered, let isEmpty)):
+            isReturned = isEmpty
+            guard restore(keys, answering: wanted.prefix(answered), at: now) else { return }
+        default: throw .malformed("a reply that nobody has asked for")
+        }
+        finishStep(at: now)
+    }
+
+    /// The last request may have been executed, or not. Its step begins again.
+    func linkEnded(_ reason: LinkEnd) {
+        requests = []
+        mustRelease = true
+        failure = reason.description
+        switch step {
+        case .storing(let batch): addDuplicates(batch.keys)
+        case .discarding, .fetching: break
+        case .idle, .securingDuplicates, .securingRemoval, .securingDrain, .closing: return
+        }
+        step = .idle
+    }
+
+    var awaitedOffset: UInt64? {
+        switch step {
+        case .securingDuplicates(let offset), .securingRemoval(_, let offset, _),
+            .securingDrain(let offset):
+            offset
+        case .idle, .discarding, .storing, .fetching, .closing: nil
+        }
+    }
+
+    func secured(through offset: UInt64, at now: Instant) {
+        guard let awaitedOffset, awaitedOffset <= offset else { return }
+        switch step {
+        case .securingDuplicates:
+            // The work has not got further until the target has answered.
+            areDuplicatesSecured = true
+            step = .idle
+            return
+        case .securingRemoval(let batch, _, let isLast):
+            isDrained = isLast
+            complete(batch, at: now)
+        default: isDrained = true
+        }
+        finishStep(at: now)
+    }
+
+    /// The slot is still open, so the question is repeated.
+    func closingEnded(at now: Instant) {
+        guard case .closing = step else { return }
+        retry(because: "the log does not close the slot", at: now)
+    }
+
+    func tick(at now: Instant) {
+        for order in orders where order.deadline <= now {
+            effects.append(.finish(order.ticket, .interrupted(obstacle)))
+        }
+        orders.removeAll { $0.deadline <= now }
+        setStalled(waitsSince.map { $0.duration(to: now) >= settings.stallTimeout } ?? false)
+    }
+
+    // MARK: Steps
+
+    /// Begins the next step, if one is due.
+    ///
+    /// - Parameters:
+    ///   - isLinked: Whether the target has accepted a link.
+    ///   - isBehindBarrier: Whether all threads of clients know that the slot is open.
+    func advance(isLinked: Bool, isBehindBarrier: Bool, at now: Instant) {
+        guard case .idle = step else { return }
+        if mustRelease, isLinked, isConfirmed, duplicates.isEmpty {
+            mustRelease = false
+            requests.append(.release)
+        }
+        waitsSince = hasWork ? waitsSince ?? now : nil
+        guard hasWork, isBehindBarrier, nextAttempt <= now, keyspace.leads(slot) else { return }
+        if mustListKeys { listKeys() }
+        if !areDuplicatesSecured { return step = .securingDuplicates(store.offset) }
+        if !isConfirmed || !duplicates.isEmpty {
+            if isLinked { discard() }
+        } else if isReturned {
+            close(.returned(sourceSince: since))
+        } else if assignment.entry.isReturning {
+            if isLinked { fetch() }
+        } else if !orders.isEmpty {
+            advanceOrders(isLinked: isLinked, at: now)
+        } else {
+            drain(isLinked: isLinked, at: now)
+        }
+    }
+
+    private var hasWork: Bool {
+        !isConfirmed || !duplicates.isEmpty || assignment.entry.isReturning || !orders.isEmpty
+            || !inquirers.isEmpty || assignment.isFinishing
+    }
+
+    private var hasKeys: Bool {
+        if Mutant.slotClosedWithKeys.isPlanted { return false }
+        return keyspace.keyCount(in: slot) > 0
+    }
+
+    private func finishStep(at now: Instant) {
+        step = .idle
+        failure = nil
+        waitsSince = nil
+        setStalled(false)
+        publishMode()
+    }
+
+    private func retry(because reason: String, at now: Instant) {
+        step = .idle
+        failure = reason
+        nextAttempt = now.advanced(by: settings.retryDelay)
+    }
+
+    // MARK: Duplicates
+
+    /// Keys that have expired are left out: clients may have made them anew at the target.
+    private func listKeys() {
+        let time = wallClock()
+        mustListKeys = false
+        addDuplicates(
+            keyspace.keys(in: slot, limit: .max).filter {
+                keyspace.contains($0, in: slot, now: time)
+            })
+    }
+
+    private func addDuplicates(_ keys: [[UInt8]]) {
+        duplicates += keys
+        areDuplicatesSecured = false
+    }
+
+    private func discard() {
+        var byteCount = 0
+        let keys = duplicates.reversed().prefix(settings.batchKeyLimit * 16).prefix { key in
+            defer { byteCount += key.count }
+            return byteCount < settings.batchByteLimit
+        }
+        step = .discarding(count: keys.count)
+        requests.append(.discard(Array(keys)))
+    }
+
+    private func discarded(_ count: Int) {
+        unpin(duplicates.suffix(count))
+        duplicates.removeLast(count)
+        guard duplicates.isEmpty else { return }
+        isConfirmed = true
+        keyspace.updateRules(of: slot) { $0.pinsAll = false }
+    }
+
+    // MARK: To the target
+
+    private func advanceOrders(isLinked: Bool, at now: Instant) {
+        let time = wallClock()
+        while case .idle = step, let order = orders.first {
+            let rest = order.transfer.keys[order.position...]
+            guard let first = rest.firstIndex(where: { keyspace.contains($0, in: slot, now: time) })
+            else {
+                effects.append(.finish(orders.removeFirst().ticket, order.outcome))
+                continue
+            }
+            // Keys that are sent into a dead link would stay pinned until the target is back.
+            guard isLinked else { return }
+            orders[0].position = first
+            send(rest[first...], for: order, at: now)
+        }
+    }
+
+    /// - Parameter order: Nil for keys that a migration asks for.
+    private func send(_ keys: ArraySlice<[UInt8]>, for order: Order?, at now: Instant) {
+        let keys = keys.prefix(settings.batchKeyLimit)
+        keyspace.updateRules(of: slot) { $0.pinned.formUnion(keys) }
+        let (dumps, count) = keyspace.dump(
+            keys, in: slot, byteLimit: settings.batchByteLimit, now: wallClock())
+        let batch = Batch(
+            ticket: order?.ticket, count: count, keys: dumps.map(\.key),
+            copies: order?.transfer.copies ?? false)
+        let sent = Set(batch.keys)
+        unpin(keys.filter { !sent.contains($0) })
+        step = .storing(batch)
+        mustRelease = true
+        requests.append(.store(dumps, replaces: order?.transfer.replaces ?? true))
+    }
+
+    private func stored(_ batch: Batch, errors: [String], at now: Instant) {
+        let taken = zip(batch.keys, errors).filter(\.1.isEmpty).map(\.0)
+        unpin(zip(batch.keys, errors).filter { !$0.1.isEmpty }.map(\.0))
+        let error = errors.first { !$0.isEmpty }
+        if !batch.copies, let refusal = keyspace.remove(taken, in: slot, now: wallClock()) {
+            addDuplicates(taken)
+            dismissCallers("this node has answered \(refusal)")
+            return retry(because: refusal, at: now)
+        }
+        if let index = orders.firstIndex(where: { $0.ticket == batch.ticket }) {
+            if case .refused = orders[index].outcome {
+            } else if !batch.keys.isEmpty {
+                orders[index].outcome = error.map { .refused($0) } ?? .done
+            }
+        } else if let error, taken.isEmpty {
+            return retry(because: "the target has answered \(error)", at: now)
+        }
+        if Mutant.askBeforeSecured.isPlanted { unpin(batch.keys) }
+        // The count comes first, so that the offset covers the removal of the last key.
+        let isLast = !hasKeys
+        step = .securingRemoval(batch, store.offset, isLast: isLast)
+    }
+
+    private func complete(_ batch: Batch, at now: Instant) {
+        unpin(batch.keys)
+        guard let index = orders.firstIndex(where: { $0.ticket == batch.ticket }) else { return }
+        orders[index].position += batch.count
+        orders[index].deadline = now.advanced(by: orders[index].transfer.timeout)
+        guard orders[index].position == orders[index].transfer.keys.count else { return }
+        let order = orders.remove(at: index)
+        effects.append(.finish(order.ticket, order.outcome))
+    }
+
+    /// Clients make no key here any more. So a slot that is empty stays so.
+    private func drain(isLinked: Bool, at now: Instant) {
+        if hasKeys {
+            report(.hasKeys)
+            guard assignment.isFinishing, isLinked else { return }
+            return send(
+                keyspace.keys(in: slot, limit: settings.batchKeyLimit)[...], for: nil, at: now)
+        }
+        guard isDrained else { return step = .securingDrain(store.offset) }
+        if isLinked { requests.append(.drained) }
+        report(.drained(primarySince: since))
+        if assignment.isFinishing { close(.moved(sourceSince: since)) }
+    }
+
+    // MARK: Back from the target
+
+    private func fetch() {
+        var wanted: [[UInt8]] = []
+        keyspace.updateRules(of: slot) { swap(&wanted, &$0.wanted) }
+        step = .fetching(wanted: wanted)
+        requests.append(.fetch(wanted))
+    }
+
+    /// - Returns: Whether all keys are here now.
+    private func restore(
+        _ dumps: [DumpedKey], answering wanted: ArraySlice<[UInt8]>, at now: Instant
+    ) -> Bool {
+        guard store.hasDiskRoom(for: dumps) else {
+            retry(because: "the disk of the source is full", at: now)
+            return false
+        }
+        let time = wallClock()
+        keyspace.updateRules(of: slot) { $0.pinned.formUnion(dumps.map(\.key)) }
+        for (index, dump) in dumps.enumerated() {
+            if !keyspace.contains(dump.key, in: slot, now: time),
+                let error = keyspace.restore(dump, in: slot, replaces: false, now: time)
+            {
+                unpin(dumps[index...].map(\.key))
+                retry(because: "the source has answered \(error)", at: now)
+                return false
+            }
+            addDuplicates([dump.key])
+        }
+        keyspace.updateRules(of: slot) { $0.fetched.formUnion(wanted) }
+        return true
+    }
+
+    // MARK: Outputs
+
+    private func close(_ outcome: SlotClosing.Outcome) {
+        step = .closing
+        let opening = assignment.entry.opening
+        propose(.closeSlot(SlotClosing(slot, opening: opening, outcome, at: wallClock())))
+    }
+
+    private func propose(_ command: ClusterCommand) { effects.append(.propose(command)) }
+
+    private func report(_ report: DrainReport) {
+        effects += inquirers.map { .report(report, to: $0) }
+        inquirers = []
+    }
+
+    private func dismissCallers(_ reason: String) {
+        effects += orders.map { .finish($0.ticket, .interrupted(reason)) }
+        orders = []
+        report(.unknown)
+    }
+
+    private func unpin(_ keys: some Sequence<[UInt8]>) {
+        keyspace.updateRules(of: slot) { $0.pinned.subtract(keys) }
+    }
+
+    private func publishMode() {
+        let mode = mode
+        keyspace.updateRules(of: slot) { $0.mode = mode }
+    }
+
+    private var obstacle: String {
+        if awaitedOffset != nil { return "the replicas or the disk of the source are behind" }
+        return failure ?? "the target does not answer, or its replicas or its disk are behind"
+    }
+
+    private func setStalled(_ isStalled: Bool) {
+        guard isStalled != self.isStalled else { return }
+        self.isStalled = isStalled
+        keyspace.updateRules(of: slot) { $0.isStalled = isStalled }
+        let found = JobObstacle(address: assignment.peer.address, reason: .notReady(obstacle))
+        propose(.obstructJob(assignment.entry.job, isStalled ? [found] : []))
+    }
+
+    /// Stops the process if the sender contradicts itself, or the rules that clients see.
+    func checkInvariants() {
+        precondition(!isConfirmed || !mustListKeys, "slot \(slot) is confirmed without its keys")
+        precondition(!isReturned || assignment.entry.isReturning, "slot \(slot) has returned")
+        keyspace.updateRules(of: slot) { rules in
+            precondition(rules.mode == mode, "slot \(slot) is \(rules.mode), not \(mode)")
+            precondition(
+                rules.pinsAll || duplicates.allSatisfy(rules.pinned.contains),
+                "a duplicate in slot \(slot) is not pinned")
+            guard case .idle = step, duplicates.isEmpty else { return }
+            precondition(rules.pinned.isEmpty, "\(rules.pinned.count) keys are pinned in vain")
+        }
+    }
+}

@@ -1,0 +1,65 @@
+package import EmberCluster
+
+/// An open slot, as the primary of its source or of its target sees it.
+package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
+    /// The primary of the other shard.
+    package struct Peer: Hashable, Sendable {
+        package let shard: ShardID
+        /// ``Shard/primarySince``.
+        package let since: Revision
+        package let node: NodeID
+        /// Where clients reach it.
+        package let address: String
+    }
+
+    package let entry: OpenSlot
+    package let peer: Peer
+    /// Whether a migration wants the slot at the target. The source then sends the remaining keys
+    /// and closes the slot by itself.
+    package let isFinishing: Bool
+    /// Whether the job's record says that something is in the way.
+    package let isObstructed: Bool
+
+    package var id: HashSlot { entry.slot }
+    package var isSource: Bool { peer.shard == entry.target }
+
+    /// The open slots that involve the shard.
+    static func all(of shard: ShardID, in state: ClusterState) -> [OpenSlotAssignment] {
+        let entries = state.openSlots.filter { $0.involves(shard) }
+        guard !entries.isEmpty else { return [] }
+        let due = state.migrationQueue.filter { state.options(of: $0.job, $0.plan).allowsCutOver }
+            .flatMap(\.plan.moves)
+        return entries.compactMap { entry in
+            let other = entry.source == shard ? entry.target : entry.source
+            guard let peer = state.shards[other] else { return nil }
+            return OpenSlotAssignment(
+                entry: entry,
+                peer: Peer(
+                    shard: other, since: peer.primarySince, node: peer.primary,
+                    address: state.nodes[peer.primary]?.address.resp ?? ""),
+                isFinishing: due.contains {
+                    $0.source == entry.source && $0.target == entry.target
+                        && $0.slots.contains(entry.slot)
+                }, isObstructed: state.jobs[entry.job]?.obstacles.isEmpty == false)
+        }
+    }
+}
+
+package struct KeyMoverSettings: Sendable {
+    /// A batch of keys ends after so many bytes. Lower: more flushes. Higher: clients of its keys
+    /// wait longer.
+    package var batchByteLimit = 1 << 20
+    /// The same in keys.
+    package var batchKeyLimit = 1_024
+    /// Clients wait for one step so long, and get `TRYAGAIN` after that. It outlasts the two
+    /// seconds after which a silent replica leaves the in-sync set.
+    package var stallTimeout = Duration.milliseconds(2_500)
+    /// The pause before a link is opened again, or a refused step is repeated.
+    package var retryDelay = Duration.milliseconds(100)
+    /// A link without an open slot stays so long, because scripts open the next slot at once.
+    package var idleTimeout = Duration.seconds(2)
+    package var heartbeatInterval = Duration.seconds(1)
+    package var silenceTimeout = Duration.seconds(10)
+
+    package init() {}
+}

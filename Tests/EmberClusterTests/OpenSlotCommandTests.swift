@@ -1,0 +1,111 @@
+import EmberCluster
+import Testing
+
+/// The log's part in the per-key protocol (DESIGN D7). Slot 7 is open from node 1 to node 2.
+@Suite struct OpenSlotCommandTests {
+    private var journal = Journal()
+    private let shards: [ShardID]
+    private let open: OpenSlot
+    private let since: Revision
+    private let seven = SlotSet(slot(7))
+
+    init() throws {
+        var journal = Journal()
+        journal.apply(.found(founder: node(1), address: address(1), at: .third))
+        for number in 2...3 {
+            var admission = admission(number)
+            admission.level = 3
+            journal.apply(.admitNode(admission))
+            journal.apply(.arriveNode(node(number), nonce: 1))
+        }
+        shards = (1...3).compactMap { journal.state.nodes[node($0)]?.shard }
+        journal.apply(.assignSlots([SlotAssignment(shard: shards[0], slots: .all)]))
+        journal.apply(.openSlot(Self.job(1, SlotMove(seven, from: shards[0], to: shards[1]))))
+        open = try #require(journal.state.openSlots[slot(7)])
+        since = try #require(journal.state.shards[shards[0]]).primarySince
+        self.journal = journal
+    }
+
+    private static func job(_ number: UInt64, _ move: SlotMove) -> Job {
+        Job(
+            id: JobID(high: number, low: 1), kind: .migration(MigrationPlan([move])), createdAt: 0,
+            createdBy: "test")
+    }
+
+    private func job(_ number: UInt64, of slots: SlotSet? = nil, to target: Int) -> Job {
+        Self.job(number, SlotMove(slots ?? seven, from: shards[0], to: shards[target]))
+    }
+
+    private func closing(_ outcome: SlotClosing.Outcome) -> ClusterCommand {
+        .closeSlot(SlotClosing(slot(7), opening: open.opening, outcome, at: 5))
+    }
+
+    private var hasChanged: ClusterError { .notReady("slot 7 has changed") }
+
+    @Test mutating func `opening again is a repeat, and another target a conflict`() {
+        #expect(journal.state.revision == open.opening)
+        #expect(journal.state.migrationQueue.isEmpty)
+        journal.expect(.job(open.job), of: .openSlot(job(2, to: 1)))
+        journal.expectRefusal(.conflictingJob(open.job), of: .openSlot(job(2, to: 2)))
+    }
+
+    @Test mutating func `the target gets the slot with the generation of its keys`() {
+        journal.expectRefusal(hasChanged, of: closing(.moved(sourceSince: since + 1)))
+        journal.expectRefusal(hasChanged, of: closing(.returned(sourceSince: since)))
+        journal.expectChange(closing(.moved(sourceSince: since)))
+        #expect(journal.state.slots.owner(of: slot(7)) == shards[1])
+        #expect(journal.state.generations[slot(7)] == open.opening)
+        #expect(journal.state.jobs[open.job]?.status == .succeeded)
+        journal.expectRefusal(hasChanged, of: closing(.moved(sourceSince: since)))
+    }
+
+    @Test mutating func `a cancelled job runs until its keys are back`() {
+        journal.expectRefusal(.conflictingJob(open.job), of: .endJob(open.job, .succeeded, at: 1))
+        journal.expectChange(.endJob(open.job, .cancelled, at: 1))
+        journal.expect(.unchanged, of: .endJob(open.job, .cancelled, at: 2))
+        #expect(journal.state.jobs[open.job]?.status == .running)
+        journal.expectRefusal(hasChanged, of: closing(.moved(sourceSince: since)))
+        journal.expectChange(closing(.returned(sourceSince: since)))
+        #expect(journal.state.slots.owner(of: slot(7)) == shards[0])
+        #expect(journal.state.jobs[open.job]?.status == .cancelled)
+        // A late entry does not close the next opening.
+        journal.apply(.openSlot(job(2, to: 1)))
+        journal.expectRefusal(hasChanged, of: closing(.moved(sourceSince: since)))
+    }
+
+    @Test mutating func `neither the slot nor its target can be taken away`() {
+        journal.expectRefusal(.conflictingJob(open.job), of: .unassignSlots(.all, from: nil))
+        let before = journal.state
+        journal.apply(.removeNode(node(2)))
+        journal.apply(.replicate(node(2), shards[2], expecting: nil))
+        #expect(journal.state == before)
+    }
+
+    @Test mutating func `only a migration to its target takes an open slot`() {
+        journal.expectRefusal(.conflictingJob(open.job), of: .createJob(job(2, to: 2)))
+        let finishing = job(3, of: .all, to: 1)
+        #expect(journal.apply(.createJob(finishing)) == .job(finishing.id))
+        let pause = SlotPause(
+            of: SlotMove(seven, from: shards[0], to: shards[1]), for: finishing.id,
+            sourceSince: since, targetSince: journal.state.shards[shards[1]]?.primarySince ?? 0,
+            keyCount: 0)
+        journal.expectRefusal(.notReady("the migration has changed"), of: .pauseSlots(pause))
+        journal.expectRefusal(
+            .conflictingJob(finishing.id), of: .openSlot(job(4, of: SlotSet(slot(8)), to: 1)))
+    }
+
+    @Test mutating func `a source that is given up keeps the slot until its lease has ended`() {
+        journal.expectChange(closing(.sourceLost))
+        let assignment = ClusterCommand.assignSlots([SlotAssignment(shard: shards[1], slots: seven)]
+        )
+        journal.expectRefusal(.slotQuarantined(slot(7), shard: shards[0]), of: assignment)
+        journal.expectChange(.releaseSlots(shards[0], upTo: journal.index))
+        journal.expectChange(assignment)
+        #expect(journal.state.generations[slot(7)] == open.opening)
+    }
+
+    @Test func `no slot opens below the third feature level`() {
+        var journal = Journal(membersAtSecondLevel: 2)
+        journal.expectRefusal(.needs(.third), of: .openSlot(job(1, to: 1)))
+    }
+}

@@ -1,0 +1,283 @@
+import Foundation
+import RedisTools
+import Testing
+
+/// Slot 5061 between two nodes. It has the keys `{bar}0` to `{bar}9`, each with its number.
+private struct HalfMovedSlot {
+    let source: NodeDoor
+    let target: NodeDoor
+
+    /// Opens the slot and moves the first so many keys.
+    init(from source: NodeDoor, to target: NodeDoor, moved: Int = 4) async throws {
+        self.source = source
+        self.target = target
+        for number in 0..<10 {
+            #expect(try await source.redisCluster("SET", "{bar}\(number)", "\(number)") == "OK")
+        }
+        #expect(
+            try await target.redis("CLUSTER", "SETSLOT", "5061", "IMPORTING", source.id) == "OK")
+        #expect(
+            try await source.redis("CLUSTER", "SETSLOT", "5061", "MIGRATING", target.id) == "OK")
+        for number in 0..<moved { #expect(try await migrate(number) == "OK") }
+    }
+
+    func migrate(_ number: Int, host: String = "127.0.0.1", timeout: Int = 30_000) async throws
+        -> String
+    {
+        try await source.redis(
+            "MIGRATE", host, "\(target.port)", "{bar}\(number)", "0", "\(timeout)")
+    }
+
+    /// The id of the job that keeps the slot open.
+    var job: String {
+        get async throws {
+            let jobs = try await source.get("/v1/operations?state=running").json["operations"].list
+            return try #require(jobs.first { $0["phase"].string == "open" }?["id"].string)
+        }
+    }
+}
+
+extension NodeDoor {
+    fileprivate func waitUntilClosed(withKeys count: Int) async throws {
+        try await eventually(
+            "node \(port) has closed the slot with \(count) keys",
+            holds: {
+                guard try await !redis("CLUSTER", "NODES").contains("[") else { return false }
+                return try await redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(count)"
+            })
+    }
+
+    /// A client that begins here finds every key.
+    fileprivate func expectKeys() async throws {
+        for number in 0..<10 {
+            try await eventually(
+                "key \(number) is read through node \(port)",
+                holds: { try await redisCluster("GET", "{bar}\(number)") == "\(number)" })
+        }
+    }
+}
+
+extension RealProcesses {
+    /// Slots whose keys move one by one.
+    @Suite struct OpenSlots {
+        private func withThree(_ body: ([TestNode]) async throws -> Void) async throws {
+            try await withNodes(3) { nodes in
+                try await Cluster.bootstrap(nodes.map(\.door))
+                try await eventually(
+                    "one node may fail",
+                    holds: {
+                        try await nodes[0].door.get("/v1/cluster").json["failure_tolerance"].int
+                            == 1
+                    })
+                try await body(nodes)
+            }
+        }
+
+        @Test func `random commands get the replies of a cluster of redis-server`() async throws {
+            let servers = try (0..<3).map { _ in try RedisServer() }
+            try await withThree { nodes in
+                let file =
+                    try Environment.repository + "/Tests/IntegrationTests/Fixtures/open_slots.py"
+                let ports = nodes.map { "\($0.door.port)" } + servers.map { "\($0.port)" }
+                let script = try await run(
+                    [Environment.python, file, "1", "500"] + ports, within: .seconds(300))
+                #expect(script.succeeded, "\(script)")
+                #expect(script.line == "ASK BUSYKEY MOVED NOKEY TRYAGAIN")
+            }
+        }
+
+        @Test func `a cancelled job brings the keys back, and a migration finishes one`()
+            async throws
+        {
+            try await withThree { nodes in
+                let (source, target) = (nodes[0].door, nodes[1].door)
+                var slot = try await HalfMovedSlot(from: source, to: target)
+                #expect(try await slot.migrate(4, host: "localhost") == "OK")
+                #expect(try await source.redisCluster("SET", "{bar}new", "made there") == "OK")
+                #expect(try await target.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "6")
+                #expect(
+                    try await source.redis("CLUSTER", "DELSLOTS", "5061").contains("in the way"))
+                let job = try await slot.job
+                #expect(try await source.send("POST", "/v1/operations/\(job)/cancel").status == 200)
+                #expect(try await source.redis("GET", "{bar}new") == "made there")
+                try await source.waitUntilClosed(withKeys: 11)
+                try await target.waitUntilClosed(withKeys: 0)
+                #expect(
+                    try await source.get("/v1/operations/\(job)").json["state"].string
+                        == "cancelled")
+
+                slot = try await HalfMovedSlot(from: source, to: target)
+                func migrate(to door: NodeDoor) async throws -> Loopback.Reply {
+                    let shard = try await Cluster.shard(of: door.id, seenFrom: source)
+                    let order = #"{"slots":["5060-5062"],"target_shard_id":"\#(shard)"}"#
+                    return try await source.send("POST", "/v1/migrations?wait=60s", order)
+                }
+                #expect(try await migrate(to: nodes[2].door).status == 409)
+                let reply = try await migrate(to: target)
+                #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
+                try await target.waitUntilClosed(withKeys: 11)
+                try await source.expectKeys()
+            }
+        }
+
+        /// The tool makes the node with more keys the owner.
+        @Test(arguments: [0, 3, 8])
+        func `redis-cli fixes a slot that a script has left open`(moved: Int) async throws {
+            try await withThree { nodes in
+                let doors = nodes.map(\.door)
+                _ = try await HalfMovedSlot(from: doors[0], to: doors[1], moved: moved)
+                let check = ["redis-cli", "--cluster", "check", doors[2].address]
+                #expect(try await !run(check).succeeded)
+                let fix = try await run(["redis-cli", "--cluster", "fix", doors[2].address])
+                #expect(fix.succeeded, "\(fix)")
+                try await eventually(
+                    "the tool is content", holds: { try await run(check).succeeded })
+                try await doors[2].expectKeys()
+                var count = 0
+                for door in doors { count += Int(try await door.redis("DBSIZE")) ?? 0 }
+                #expect(count == 10)
+            }
+        }
+
+        @Test func `a key that a crash leaves on both sides does not come back`() async throws {
+            try await withThree { nodes in
+                let (source, target) = (nodes[0].door, nodes[1].door)
+                let slot = try await HalfMovedSlot(from: source, to: target)
+                nodes[1].send(SIGSTOP)
+                #expect(try await slot.migrate(9, timeout: 200).hasPrefix("IOERR"))
+                #expect(try await source.redis("GET", "{bar}9") == "9")
+                try await nodes[0].kill()
+                nodes[1].send(SIGCONT)
+                try await nodes[0].start()
+                try await source.expectKeys()
+                try await eventually(
+                    "the key is removed", holds: { try await source.redis("DEL", "{bar}9") == "1" })
+                #expect(try await source.redisCluster("EXISTS", "{bar}9") == "0")
+                #expect(try await source.redisCluster("SET", "{bar}9", "9") == "OK")
+                try await nodes[1].kill()
+                try await nodes[1].start()
+                try await source.expectKeys()
+                #expect(try await target.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "5")
+            }
+        }
+
+        @Test func `an open slot outlives the failover of both sides`() async throws {
+            try await withReplicas { nodes in
+                for node in nodes { try await waitUntilReady(node.door) }
+                _ = try await HalfMovedSlot(from: nodes[0].door, to: nodes[1].door)
+                let (source, target) = (nodes[3].door, nodes[4].door)
+                // A replica has no answer for a key that it lacks.
+                let reader = ClusterConnections([source.port])
+                try await eventually(
+                    "the replica sends its client on",
+                    holds: {
+                        let reader = ClusterConnections([source.port])
+                        return reader.ask(["READONLY"], in: "") == "+OK"
+                            && reader.ask(["GET", "{bar}0"], in: "") == "0" && reader.redirects == 2
+                    })
+                #expect(reader.ask(["READONLY"], in: "") == "+OK")
+                #expect((reader.ask(["GET", "{bar}9"], in: ""), reader.redirects) == ("9", 0))
+                for (old, new) in [(nodes[0], source), (nodes[1], target)] {
+                    try await old.kill()
+                    try await eventually(
+                        "node \(new.port) has the open slot",
+                        holds: { try await new.redis("CLUSTER", "NODES").contains("[5061-") })
+                    try await source.expectKeys()
+                    try await old.start()
+                }
+                let id = try await target.id
+                let refusal = try await target.redis("CLUSTER", "SETSLOT", "5061", "NODE", id)
+                #expect(refusal.hasPrefix("ERR Can't assign hashslot 5061"))
+                for number in 4..<10 {
+                    let reply = try await source.redis(
+                        "MIGRATE", "127.0.0.1", "\(target.port)", "{bar}\(number)", "0", "30000")
+                    #expect(reply == "OK")
+                }
+                #expect(try await target.redis("CLUSTER", "SETSLOT", "5061", "NODE", id) == "OK")
+                try await target.waitUntilClosed(withKeys: 10)
+                try await target.expectKeys()
+            }
+        }
+
+        @Test(arguments: [(gone: 0, left: 4), (gone: 1, left: 6)])
+        func `the slot of a side that is gone is closed by force`(gone: Int, left: Int) async throws
+        {
+            try await withThree { nodes in
+                let job = try await HalfMovedSlot(from: nodes[0].door, to: nodes[1].door).job
+                let (door, path) = (nodes[1 - gone].door, "/v1/operations/\(job)")
+                #expect(try await door.send("POST", path + "/cancel?unsafe").text.contains("alive"))
+                try await nodes[gone].kill()
+                try await eventually(
+                    "the slot is closed",
+                    holds: { try await door.send("POST", path + "/cancel?unsafe").status == 200 })
+                #expect(try await door.get(path).text.contains("are lost"))
+                try await door.waitUntilClosed(withKeys: left)
+                let key = gone == 0 ? 0 : 9
+                try await eventually(
+                    "the rest is served",
+                    holds: { try await door.redis("GET", "{bar}\(key)") == "\(key)" })
+            }
+        }
+
+        @Test func `redis-py loses nothing while redis-cli reshards`() async throws {
+            try await withThree { nodes in
+                let (source, target) = (nodes[0].door, nodes[1].door)
+                let ids = [try await source.id, try await target.id]
+                let script = try await run(
+                    [Environment.python, "-c", Self.reshard, "\(source.port)"] + ids,
+                    within: .seconds(300))
+                #expect(script.succeeded, "\(script)")
+                #expect(try await source.redis("DBSIZE") == "0")
+                #expect(try await target.redis("DBSIZE") == script.line)
+                let check = try await run(["redis-cli", "--cluster", "check", source.address])
+                #expect(check.text.contains("[OK] All 16384 slots covered."), "\(check)")
+            }
+        }
+
+        /// Prints the number of keys.
+        private static let reshard = """
+            import itertools, random, subprocess, sys, threading
+            import redis
+            from redis.crc import key_slot
+
+            port, source, target = sys.argv[1:]
+            tags = {}
+            for number in itertools.count():
+                if (slot := key_slot(b"%d" % number)) < 5:
+                    tags[slot] = "{%d}" % number
+                if len(tags) == 5:
+                    break
+            client = redis.RedisCluster("127.0.0.1", int(port))
+            counts = {f"{tag}{n}": 0 for tag in tags.values() for n in range(100)}
+            client.mset_nonatomic(counts)
+            errors, is_over = [], threading.Event()
+
+            def write(keys):
+                own = redis.RedisCluster("127.0.0.1", int(port))
+                try:
+                    while not is_over.is_set():
+                        key = random.choice(keys) + random.choice(["", "", "", "new"])
+                        counts[key] = counts.get(key, 0) + 1
+                        assert own.incr(key) == counts[key], key
+                except Exception as error:
+                    errors.append(repr(error))
+
+            keys = list(counts)
+            writers = [threading.Thread(target=write, args=(keys[n::3],)) for n in range(3)]
+            for writer in writers:
+                writer.start()
+            tool = subprocess.run(
+                ["redis-cli", "--cluster", "reshard", f"127.0.0.1:{port}", "--cluster-from", source,
+                 "--cluster-to", target, "--cluster-slots", "5", "--cluster-yes"],
+                capture_output=True, text=True)
+            is_over.set()
+            for writer in writers:
+                writer.join()
+            assert tool.returncode == 0, tool.stdout[-500:] + tool.stderr
+            assert not errors, errors
+            found = client.mget_nonatomic(list(counts))
+            assert [int(value) for value in found] == list(counts.values())
+            print(len(counts))
+            """
+    }
+}
