@@ -82,7 +82,8 @@ public struct SlotMap: Hashable, Sendable {
             }
             return slots
         }
-        for (index, pair) in zip(owners, other.owners).enumerated() where pair.0 != pair.1 {
+        guard owners != other.owners else { return slots }
+        for index in owners.indices where owners[index] != other.owners[index] {
             slots.insert(HashSlot(unchecked: UInt16(index)))
         }
         return slots

@@ -32,10 +32,11 @@ enum MutantPlan {
             ["raft-storage", "raft-3"]
         case .badRecordAccepted, .failedFlushIgnored: ["raft-storage", "swarm"]
         case .oldKeysServed: ["slots-return"]
-        case .fenceSkipped, .emptyPrimaryServed, .lossByLastReport: ["failovers"]
         case .backlogSentAgain, .effectsSkipped, .forkIgnored, .copyMissesEffects, .copyOffByOne,
             .unfinishedInSync, .handoverEarly, .leastDataWins, .formerPrimaryHeard,
-            .promiseBroken, .keysNotFlushed, .reportedDataMoves:
+            .promiseBroken, .keysNotFlushed, .reportedDataMoves, .fenceSkipped,
+            .emptyPrimaryServed, .lossByLastReport, .leaseBeforeRole, .pauseBeforeThreads,
+            .handoverDropsReplies, .waitCountsSent, .writersNeverWait, .unsentEffectsDropped:
             ["failovers"]
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
@@ -46,7 +47,7 @@ enum MutantPlan {
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]
         case .pauseTimesOut, .pauseNeverEnds, .oldAttemptCommitted, .stagingServed, .stagingKept,
-            .ownSlotTrimmed, .commitBeforeReplicas, .targetRedirects:
+            .ownSlotTrimmed, .commitBeforeReplicas, .targetRedirects, .oldDutyFollowed:
             ["migration-steps", "migrations"]
         case .moveIgnoresFlush, .moveMissesWideUnits, .watchIgnored: ["busy-copies"]
         case .piecesMix, .piecesLoseExpiry, .replicaShowsExpired: ["busy-copies"]
@@ -55,7 +56,6 @@ enum MutantPlan {
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
             ["open-slots"]
         case .commitBeforeFlush: ["blackouts"]
-        case .oldDutyFollowed: ["migration-steps"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .silenceTakenForUpgrade: ["versions"]
         case .tombstoneNotTold: ["raft-membership", "swarm"]
@@ -69,9 +69,6 @@ enum MutantPlan {
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
-        case .leaseBeforeRole, .pauseBeforeThreads, .handoverDropsReplies, .waitCountsSent,
-            .writersNeverWait, .unsentEffectsDropped:
-            ["failovers"]
         case .unlistedLacksMigration: ["late-replicas"]
         }
     }
