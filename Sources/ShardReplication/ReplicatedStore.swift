@@ -130,7 +130,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         isFollowed = nil
         defer { isConfirmed = false }
         log.withBacklog { $0.journal?.hasPeers = true }
-        let isOfShard = lineage?.current.shard == shard && !hasUntoldChanges
+        // At offset 0 the store has what damage has left of a base, and clients must not read that.
+        let isOfShard = lineage?.current.shard == shard && !hasUntoldChanges && offset > 0
         guard isOfShard else { return forget() }
         keyspace.take(.replica)
         keyspace.setSink(nil)

@@ -5,12 +5,14 @@ import EmberCluster
 import NodeDriver
 import ShardReplication
 
-/// The second failure that comes while a replica with keys of its own takes a copy.
+/// The second failure that comes while a replica takes a copy.
 package enum CopyFailure: String, Hashable, Sendable, CaseIterable {
     /// The primary's process ends.
     case primary
     /// It ends, and comes back without its keys.
     case primaryKeys = "primarykeys"
+    /// Its machine loses power, so the link stays open.
+    case primaryPower = "primarypower"
     /// The replica's machine loses power.
     case replica
     /// Both machines lose power.
@@ -56,8 +58,7 @@ extension World {
     /// The node's link may have begun the copy that the first interruption waits for.
     func interruptCopy(at node: SimNode, _ process: SimProcess) {
         guard let (failure, absence) = interruptions.first, let link = process.replicator.primary,
-            link.phase == .copying, link.copiedBytes > 0, let duty = process.replicator.duty,
-            process.replicator.store.completeData(of: duty.shard) != nil,
+            link.phase == .copying, link.copiedBytes > 0,
             let primary = nodes.first(where: { $0.isUp && $0.identity?.node == link.primary })
         else { return }
         interruptions.removeFirst()
@@ -66,6 +67,7 @@ extension World {
             switch failure {
             case .primary: [.kill(primary.index)]
             case .primaryKeys: [.loseKeys(primary.index)]
+            case .primaryPower: [.crash(primary.index)]
             case .replica: [.crash(node.index)]
             case .both: [.crash(primary.index), .crash(node.index)]
             }
