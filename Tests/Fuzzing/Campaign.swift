@@ -1,7 +1,7 @@
 import Glibc
 
-/// Every target for its part of the time, several at once. The time is turned into numbers of cases,
-/// so that a seed means the same cases on a fast machine and on a slow one.
+/// Every target for its part of the time, several at once. The time is turned into numbers of
+/// cases, so that a seed means the same cases on a fast machine and on a slow one.
 struct Campaign {
     /// Findings of one target after which it is left alone.
     private static let findingLimit = 3

@@ -221,9 +221,9 @@ extension Plan {
         schedule = Schedule(schedule.faults + faults)
     }
 
-    /// The only replica of the first shard is cut off while slots arrive, and then its primary dies.
-    /// In half of the runs the two have changed roles before: the primary dies just as its replica
-    /// comes back.
+    /// The only replica of the first shard is cut off while slots arrive, and then its primary
+    /// dies. In half of the runs the two have changed roles before: the primary dies just as its
+    /// replica comes back.
     mutating func addLateReplica(_ random: inout SplitMix64) {
         (spareCount, replicaCount) = (1, 1)
         func time(_ milliseconds: Int) -> Int64 { Int64(milliseconds) * 1_000_000 }
