@@ -244,6 +244,11 @@ import WireCodec
 
     @Test func `a failover without a candidate is recorded with what speaks against each`() throws {
         let cluster = try replicated(seed: 14, isInSync: false)
+        // The replica has a whole copy, and has never caught up.
+        let since = try #require(cluster.state(1)?.shards.first { !$0.replicas.isEmpty })
+            .primarySince
+        let position = StreamPosition(history: since, offset: 500)
+        cluster.report = { _ in StreamReport(position: position, isComplete: true) }
         cluster.kill(0)
         #expect(
             cluster.run(for: .seconds(12)) { cluster.state(1)?.skippedFailovers.isEmpty == false })

@@ -230,6 +230,11 @@ package struct RDBStream: Sendable {
         _ cursor: inout RDBCursor
     ) throws(ImportError) -> Result {
         let start = cursor
+        // The limit of a string holds, however its head has arrived.
+        if type == .string, scanned == 0 {
+            _ = try cursor.string()
+            cursor = start
+        }
         _ = cursor.skip(upTo: UInt64(scanned))
         guard try walk.advance(&cursor) else {
             guard cursor.position <= Self.valueByteLimit else { throw .tooLarge(offset: offset) }
