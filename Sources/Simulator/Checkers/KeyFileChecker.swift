@@ -90,13 +90,23 @@ final class KeyFileChecker: Checker {
             world.fail("D15", "n\(node.index) leads with damaged files")
         }
         if !store.isDamaged { damaged.remove(node.index) }
-        guard let lineage = store.lineage else { return }
+        guard let lineage = store.lineage else { return checkFallback(of: node, in: world) }
         let now = Held(lineage: lineage, offset: store.offset)
         defer { held[node.index] = now }
         guard let before = held[node.index], before.lineage.current != lineage.current,
             before.lineage.current.shard == lineage.current.shard
         else { return }
         judge(before, replacedBy: now, at: node, in: world)
+    }
+
+    /// The memory is emptied for a copy. The leader may ask at any moment.
+    private func checkFallback(of node: SimNode, in world: World) {
+        guard let replicator = node.process?.replicator, let shard = replicator.duty?.shard,
+            held[node.index]?.lineage.current.shard == shard,
+            replicator.store.completeData(of: shard) == nil,
+            files(of: node).held?.lineage.current.shard == shard
+        else { return }
+        world.fail("D15", "n\(node.index) does not stand for its complete files during a copy")
     }
 
     private func judge(_ before: Held, replacedBy now: Held, at node: SimNode, in world: World) {
