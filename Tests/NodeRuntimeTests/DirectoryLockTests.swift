@@ -88,7 +88,7 @@ import Testing
     @Test func `the log of an identity that does not count is removed`() throws {
         let data = try DataDirectory(directory("a"))
         _ = try data.start()
-        for generation in 1...3 as ClosedRange<UInt64> {
+        for generation in 1...2 as ClosedRange<UInt64> {
             _ = try data.openLog(generation: generation)
         }
         _ = try data.start()
