@@ -230,7 +230,7 @@ extension Plan {
         let (primary, replica) = random.chance(500) ? (nodeCount, 0) : (0, nodeCount)
         let death = time(9_500 + random.below(1_000))
         var faults = [
-            Fault(at: time(7_000), .cut(primary, replica), for: time(4_000)),
+            Fault(at: time(7_000), .split(1 << primary, 1 << replica), for: time(4_000)),
             Fault(at: death, .kill(primary), for: time(4_000)),
         ]
         for slot in History.watchedSlots {
