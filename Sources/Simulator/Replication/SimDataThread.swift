@@ -54,6 +54,8 @@ final class SimDataThread: DataPorts {
     }
 
     func isWritable(_ link: DataLink) -> Bool {
+        // The driver asks before it writes. A short step of a migration ends with that write.
+        if link.kind == .migration, let process { world.springAmbush(at: node, process) }
         guard let (link, side) = end(of: link) else { return false }
         let way = link.way(to: side.other)
         return !way.isEnded && way.byteCount < world.plan.connectionRoom
