@@ -10,7 +10,7 @@ import WireSpecimens
 /// made for liars; they may not crash, and what they have written they can read.
 enum EngineTarget: FuzzTarget {
     static let name = "engine"
-    static let casesPerSecond = 2.0
+    static let casesPerSecond = 10.0
     static let summary = "simulated clusters whose members lie to each other"
     static let memoryLimit = 384
     static let timeLimit: UInt32 = 60

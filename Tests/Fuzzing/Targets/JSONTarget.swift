@@ -5,7 +5,7 @@ import JSONCoding
 /// Bodies of HTTP requests: refused with an error, or read as what can be written and read again.
 enum JSONTarget: FuzzTarget {
     static let name = "json"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 1_500.0
     static let summary = "JSON bodies of HTTP requests"
 
     /// Of every kind that a body of the API has.

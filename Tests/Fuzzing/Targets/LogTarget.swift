@@ -9,7 +9,7 @@ import WireSpecimens
 /// damage.
 enum LogTarget: FuzzTarget {
     static let name = "log"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 700.0
     static let summary = "recovery of logs and snapshots whose files are damaged"
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {

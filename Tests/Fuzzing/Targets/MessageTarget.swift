@@ -8,7 +8,7 @@ import WireSpecimens
 /// crash, and what is read is written again as it was.
 enum MessageTarget: FuzzTarget {
     static let name = "messages"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 100.0
     static let summary = "every value of the wire: bus messages, commands, errors, states"
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
@@ -28,7 +28,7 @@ enum MessageTarget: FuzzTarget {
 /// The frames of a connection and the datagrams of gossip, whole and in pieces.
 enum StreamTarget: FuzzTarget {
     static let name = "frames"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 500.0
     static let summary = "connections cut into frames, and gossip's datagrams"
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {

@@ -4,7 +4,7 @@ import RESPCodec
 /// What clients send to the RESP port: read alike however it arrives, and never beyond its limits.
 enum RequestTarget: FuzzTarget {
     static let name = "requests"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 5_000.0
     static let summary = "RESP requests, whole and in pieces"
 
     /// A request, or why there is none.

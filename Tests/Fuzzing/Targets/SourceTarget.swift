@@ -4,7 +4,7 @@ import KeyImport
 /// What a Redis says to a node that takes over its keys: read alike however it arrives.
 enum SourceTarget: FuzzTarget {
     static let name = "sources"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 300.0
     static let summary = "replication streams and replies of other servers, whole and in pieces"
 
     private static let snapshot =

@@ -8,7 +8,7 @@ import WireSpecimens
 /// applied to, shown, started from and restored from.
 enum StateTarget: FuzzTarget {
     static let name = "states"
-    static let casesPerSecond = 1_000.0
+    static let casesPerSecond = 30.0
     static let summary = "snapshots and backups: read, applied to, started from"
 
     static func run(_ random: inout SplitMix64) throws(Flaw) {
