@@ -47,7 +47,7 @@ enum MutantPlan {
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]
         case .pauseTimesOut, .pauseNeverEnds, .oldAttemptCommitted, .stagingServed, .stagingKept,
-            .ownSlotTrimmed, .commitBeforeReplicas, .targetRedirects, .oldDutyFollowed:
+            .ownSlotTrimmed, .targetRedirects, .oldDutyFollowed:
             ["migration-steps", "migrations"]
         case .moveIgnoresFlush, .moveMissesWideUnits, .watchIgnored: ["busy-copies"]
         case .piecesMix, .piecesLoseExpiry, .replicaShowsExpired: ["busy-copies"]
@@ -69,7 +69,7 @@ enum MutantPlan {
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
         case .leaseEndsLate: ["meetings", "joining", "raft-3"]
         case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
-        case .unlistedLacksMigration: ["late-replicas"]
+        case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
         }
     }
 }
