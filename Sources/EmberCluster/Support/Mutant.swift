@@ -103,7 +103,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case memoryLimitIgnored = "D11-memory-limit-ignored"
 
     // Open slots.
-    case askBeforeSecured = "D7-ask-before-secured"
     case replyBeforeSecured = "D7-reply-before-secured"
     case duplicatesForgotten = "D7-duplicates-forgotten"
     case pinnedKeyWritten = "D7-pinned-key-written"

@@ -53,9 +53,9 @@ extension RaftCore {
         guard case .snapshot(var transfer) = leadership?.peers[position].phase,
             transfer.index == reply.index
         else { return }
-        // An equal offset repeats an answer; a receiver that lost its pieces begins again at zero.
-        guard reply.nextOffset > transfer.offset || (reply.nextOffset == 0 && transfer.offset > 0)
-        else { return }
+        // An equal offset repeats an answer. A receiver that lost its pieces names a lower one,
+        // which is not zero if a late first piece has reached it since.
+        guard reply.nextOffset != transfer.offset else { return }
         transfer.offset = reply.nextOffset
         transfer.idleHeartbeatCount = 0
         leadership?.peers[position].continueSnapshot(transfer)

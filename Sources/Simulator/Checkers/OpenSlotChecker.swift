@@ -38,8 +38,11 @@ final class OpenSlotChecker: Checker {
                 let open = state.openSlots[call.slot],
                 latestShard(shard.id, in: world)?.primarySince == since,
                 let target = primary(of: open.target, in: world),
-                target.process?.keyspace.keys(in: call.slot, limit: .max).contains(command[1])
-                    == true
+                let copies = target.process?.keyspace,
+                // Keys of an earlier generation are left over from a move, and are never served.
+                !(1..<max(1, state.generations[call.slot])).contains(
+                    copies.generation(of: call.slot)),
+                copies.keys(in: call.slot, limit: .max).contains(command[1])
             else { continue }
             world.fail(
                 "O2",

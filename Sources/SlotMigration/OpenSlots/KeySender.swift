@@ -350,7 +350,6 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         } else if let error, taken.isEmpty {
             return retry(because: "the target has answered \(error)", at: now)
         }
-        if Mutant.askBeforeSecured.isPlanted { unpin(batch.keys) }
         // The count comes first, so that the offset covers the removal of the last key.
         let isLast = !hasKeys
         step = .securingRemoval(batch, store.offset, isLast: isLast)

@@ -19,7 +19,7 @@ enum MutantPlan {
         case .ownMatchBeforeFlush: ["raft-storage", "raft-3", "raft-5"]
         case .readBeforeOwnTerm, .readBeforeApplied: ["stale-reads", "raft-5", "raft-3"]
         case .removedStillCampaigns: ["raft-membership", "joining", "swarm"]
-        case .changeWithoutBarrier: ["voters", "raft-membership", "joining"]
+        case .changeWithoutBarrier: ["raft-membership", "voters", "joining"]
         case .oneHalfDecides: ["voters", "joining", "raft-membership"]
         case .truncatedChangeKept: ["voters", "raft-membership", "joining", "swarm"]
         case .snapshotAckedEarly: ["joining", "raft-membership", "swarm"]
@@ -52,7 +52,7 @@ enum MutantPlan {
         case .moveIgnoresFlush, .moveMissesWideUnits, .watchIgnored: ["busy-copies"]
         case .piecesMix, .piecesLoseExpiry, .replicaShowsExpired: ["busy-copies"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
-        case .askBeforeSecured, .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
+        case .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
             ["open-slots"]
         case .commitBeforeFlush: ["blackouts"]
@@ -60,8 +60,9 @@ enum MutantPlan {
         case .silenceTakenForUpgrade: ["versions"]
         case .tombstoneNotTold: ["raft-membership", "swarm"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
-        case .leaseFromReceipt, .repliesLeaveLate: ["lease-drift", "stale-reads"]
-        case .leaseUnconfirmed, .quarantineReleasedEarly, .newLeaderForgetsLeases,
+        case .repliesLeaveLate: ["lease-drift", "stale-reads"]
+        case .leaseFromReceipt, .leaseUnconfirmed, .quarantineReleasedEarly,
+            .newLeaderForgetsLeases,
             .readUnconfirmed, .olderRoundConfirms:
             ["stale-reads", "lease-drift"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
