@@ -60,8 +60,7 @@ enum MutantPlan {
         case .silenceTakenForUpgrade: ["versions"]
         case .tombstoneNotTold: ["raft-membership", "swarm"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
-        case .repliesLeaveLate: ["lease-drift", "stale-reads"]
-        case .leaseFromReceipt, .leaseUnconfirmed, .quarantineReleasedEarly,
+        case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
             .newLeaderForgetsLeases,
             .readUnconfirmed, .olderRoundConfirms:
             ["stale-reads", "lease-drift"]
