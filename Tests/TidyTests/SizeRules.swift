@@ -29,7 +29,8 @@ enum SizeRules {
     }
 
     static func largeBlob(path: String, size: Int) -> [Finding] {
-        guard size > blobByteLimit else { return [] }
+        // The contract is text that people write, and grows with the API.
+        guard size > blobByteLimit, path != "openapi/openapi.json" else { return [] }
         return [
             Finding(
                 path: path, line: 0, reason: "\(size) bytes",
