@@ -43,21 +43,32 @@ def count_keys(port):
 
 
 @contextlib.contextmanager
-def redis_cluster(directory):
-    """The ports of three servers, of which each has a third of the slots."""
-    ports = free_ports(3)
+def redis_cluster(directory, program="redis-server", replicas=0):
+    """The ports of three primaries, of which each has a third of the slots."""
+    ports = free_ports(3 * (replicas + 1))
     with contextlib.ExitStack() as servers:
         for port in ports:
-            words = ["redis-server", "--port", str(port), "--bind", "127.0.0.1", "--save", "",
-                     "--appendonly", "no", "--cluster-enabled", "yes",
-                     "--cluster-config-file", f"nodes-{port}.conf"]
+            words = [program, "--port", str(port), "--bind", "127.0.0.1", "--save", "",
+                     "--appendonly", "yes" if replicas else "no", "--appenddirname", f"aof-{port}",
+                     "--dbfilename", f"{port}.rdb", "--repl-diskless-sync-delay", "0",
+                     "--cluster-enabled", "yes", "--cluster-config-file", f"nodes-{port}.conf",
+                     "--cluster-allow-replica-migration", "no"]
             server = servers.enter_context(Server(f"redis-server-{port}", words, directory))
             wait_until(lambda: ask(port, "PING") == b"+PONG\r\n", "PONG", server=server)
         run("redis-cli", "--cluster", "create", *[f"127.0.0.1:{port}" for port in ports],
-            "--cluster-yes")
-        wait_until(lambda: all(b"cluster_state:ok" in ask(port, "CLUSTER", "INFO")
-                               for port in ports), "the redis-servers are a cluster")
-        yield ports
+            "--cluster-replicas", replicas, "--cluster-yes")
+        yield primaries(ports)
+
+
+def primaries(ports):
+    """Waits for the cluster and its replicas. The owner of the first slot comes first."""
+    wait_until(lambda: all(b"cluster_state:ok" in ask(port, "CLUSTER", "INFO") for port in ports),
+               "a whole cluster")
+    wait_until(lambda: sum(b"master_link_status:up" in ask(port, "INFO", "replication")
+                           for port in ports) == len(ports) - 3, "replicas that follow")
+    rows = map(str.split, run("redis-cli", "-p", ports[0], "CLUSTER", "NODES").splitlines())
+    owners = sorted((int(row[8].partition("-")[0]), row[1]) for row in rows if len(row) > 8)
+    return [int(address.partition("@")[0].rpartition(":")[2]) for _, address in owners]
 
 
 def reshard(source, target, slots):
@@ -84,6 +95,18 @@ def migrate(source, target, slots):
         raise Trouble(f"the migration has not succeeded: {job}")
 
 
+def migrate_valkey(source, target, slots):
+    identity = run("redis-cli", "-p", target, "CLUSTER", "MYID").strip()
+    reply = ask(source, "CLUSTER MIGRATESLOTS SLOTSRANGE 0", str(slots - 1), "NODE", identity)
+    if reply != b"+OK\r\n":
+        raise Trouble(f"Valkey does not move the slots: {reply}")
+    last, end = f"{{{tags(slots)[-1]}}}0", time.monotonic() + 60
+    while not ask(source, "EXISTS", last).startswith(b"-MOVED"):
+        if time.monotonic() > end:
+            raise Trouble("Valkey has not moved the slots within 60 s")
+        time.sleep(0.005)
+
+
 def timed(move, ports, turn, slots):
     """Keys per second."""
     source, target = ports[:2][::1 if turn % 2 == 0 else -1]
@@ -108,13 +131,13 @@ def measure_reshard(ours, theirs, rounds, table):
     table.compare("redis-cli --cluster reshard: keys/s", speeds["ours"], speeds["theirs"], True)
 
 
-def measure_migration(ours, theirs, rounds, table):
+def measure_migration(ours, theirs, rounds, table, title, their_move=reshard, bar=None):
     for ports in (ours, theirs):
         fill(ports[0], MIGRATION_SLOTS)
     speeds, waits = {}, []
     for turn in range(rounds):
         report(f"migration: round {turn + 1} of {rounds}")
-        for name, ports, move in (("ours", ours, migrate), ("theirs", theirs, reshard)):
+        for name, ports, move in (("ours", ours, migrate), ("theirs", theirs, their_move)):
             writer = Visitor(ports[0], MIGRATION_SLOTS)
             writer.start()
             time.sleep(2)
@@ -126,8 +149,7 @@ def measure_migration(ours, theirs, rounds, table):
                    f"most, and {quiet:.1f} ms before")
             if name == "ours":
                 waits.append(max(0, wait - quiet))
-    table.compare("a migration under load: keys/s", speeds["ours"], speeds["theirs"], True,
-                  MIGRATION_RATIO_MIN)
+    table.compare(f"{title}: keys/s", speeds["ours"], speeds["theirs"], True, bar)
     table.limit("  longest wait of a client, beyond that before", waits, " ms", WAIT_MS_MAX)
 
 
@@ -216,27 +238,29 @@ def take_p99(visitors):
     return statistics.quantiles(waits, n=100)[98]
 
 
-def compare(parts, arguments, table, directory):
-    with Cluster(arguments.program, directory) as cluster, redis_cluster(directory) as theirs:
-        if "reshard" in parts:
-            measure_reshard(cluster.ports, theirs, arguments.rounds, table)
-            for ports in (cluster.ports, theirs):
-                if arguments.rounds % 2 == 1:
-                    reshard(ports[1], ports[0], RESHARD_SLOTS)
-                for port in ports:
-                    ask(port, "FLUSHALL")
-        if "migration" in parts:
-            measure_migration(cluster.ports, theirs, arguments.rounds, table)
-
-
 def measure(arguments, table, directory):
-    os.environ["EMBER_PERSISTENCE"] = "none"
-    parts = arguments.parts or ["reshard", "migration", "large"]
-    if parts != ["large"]:
-        compare(parts, arguments, table, directory)
-    if "large" in parts:
-        measure_large(arguments.program, directory, arguments.rounds, table)
+    program, rounds = arguments.program, arguments.rounds
+    for part in arguments.parts or ["reshard", "migration", "replicated", "large"]:
+        home = directory / part
+        home.mkdir()
+        replicas = 1 if part == "replicated" else 0
+        os.environ["EMBER_PERSISTENCE"] = "everysec" if replicas else "none"
+        if part == "large":
+            measure_large(program, home, rounds, table)
+            continue
+        server = os.environ.get("VALKEY", "valkey-server") if part == "valkey" else "redis-server"
+        with Cluster(program, home, 3, replicas) as cluster, \
+                redis_cluster(home, server, replicas) as theirs:
+            both = (primaries(cluster.ports), theirs, rounds, table)
+            if part == "reshard":
+                measure_reshard(*both)
+            elif part == "migration":
+                measure_migration(*both, "a migration under load", bar=MIGRATION_RATIO_MIN)
+            elif part == "replicated":
+                measure_migration(*both, "a migration with replicas and everysec")
+            else:
+                measure_migration(*both, "a migration, against Valkey's", migrate_valkey)
 
 
 if __name__ == "__main__":
-    main("moves", measure, rounds=3)
+    main("moves", measure, rounds=5)

@@ -1,6 +1,7 @@
 """Clients of slots that move, for Tests/Benchmarks/moves."""
 
 import binascii
+import functools
 import itertools
 import socket
 import threading
@@ -9,6 +10,7 @@ import time
 from bench import Trouble
 
 
+@functools.cache
 def tags(count):
     """A hash tag for each of the first slots."""
     found, number = {}, 0
