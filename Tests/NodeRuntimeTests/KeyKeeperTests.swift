@@ -16,6 +16,8 @@ import WireCodec
 
 /// The keys of a node on a real disk, without the node around them.
 @Suite struct KeyKeeperTests {
+    private static let segmentByteLimit = 50_000
+
     private struct Store {
         let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
         let replication: ReplicationService<LockedPartitions>
@@ -25,7 +27,7 @@ import WireCodec
         /// Small files, so that they are soon worth replacing.
         private static var settings: KeyLogSettings {
             var settings = KeyLogSettings()
-            settings.segmentByteLimit = 50_000
+            settings.segmentByteLimit = segmentByteLimit
             settings.baseByteLimit = 200_000
             settings.lookInterval = 1
             return settings
@@ -122,14 +124,17 @@ import WireCodec
         let store = try await Store(in: directory)
         try await store.lead(as: Boot(epoch: 1, nonce: 1))
         let value = String(repeating: "x", count: 10_000)
-        // Ten megabytes are written, and half of one is left.
-        for round in 0..<1_000 {
+        // Twenty megabytes are written, and half of one is left.
+        for round in 0..<2_000 {
             store.send("SET", "key\(round % 50)", "\(round)\(value)")
             store.keeper.commit()
         }
+        // A base includes the writes that arrive meanwhile, so it may stay up to this size.
+        let limit = 4 * store.keyspace.copyByteCount + Self.segmentByteLimit
+        try #require(limit < 10_000_000)
         try await Self.wait("a base has replaced the old files") {
             let status = store.keeper.status
-            return status.byteCount < 4_000_000 && !status.isBaseUnderWay
+            return status.byteCount < limit && !status.isBaseUnderWay
         }
         store.send("SET", "last", "1")
         await store.replication.stop()
@@ -137,7 +142,7 @@ import WireCodec
         let next = try await Store(in: directory)
         try await next.lead(as: Boot(epoch: 2, nonce: 2))
         #expect(next.keyspace.storedKeyCount() == 51)
-        #expect(next.send("GET", "key49").hasPrefix("$10003\r\n999x"))
+        #expect(next.send("GET", "key49").hasPrefix("$10004\r\n1999x"))
         await next.replication.stop()
     }
 
