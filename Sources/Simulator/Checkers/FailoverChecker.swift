@@ -42,6 +42,12 @@ final class FailoverChecker: Checker {
         }
         for member in failover.account.candidates where member.node != failover.successor.id {
             guard isWhole(member.node, failover, in: world) else { continue }
+            // A successor that has gone beyond the fork has all that this member has.
+            if let own = member.position, let chosen = failover.account.candidates[0].position,
+                own.history == chosen.history, own.offset <= chosen.offset
+            {
+                continue
+            }
             world.fail(
                 "F3",
                 "\(failover.successor.id.short) gets a shard whose data \(member.node.short) has")
