@@ -49,7 +49,9 @@ struct KeyDiskBudget: Sendable {
 
         let (free, reserve) = (Self.freeByteCount(of: space), Self.deletionReserve(of: space))
         let needed = max(0, keyByteCount - (log.rewrittenByteCount ?? 0))
-        let slack = free - needed - reserve
+        // If the keys have grown since this base began, it frees less than the next one needs.
+        let growth = max(0, keyByteCount - (log.replacedByteCount ?? keyByteCount))
+        let slack = free - needed - growth - reserve
         // A base begins at the latest when half of the room for old records is used.
         // The estimate is high, so a log that has grown gets one before writes are refused.
         let isTight =

@@ -100,6 +100,9 @@ package struct KeyLog<Storage: Disk> {
     /// Bytes of the keys that the unfinished base has; nil without one.
     var rewrittenByteCount: Int? { bases.begun.map { _ in bases.copiedByteCount } }
 
+    /// Bytes that the unfinished base makes obsolete; nil without one.
+    var replacedByteCount: Int? { bases.begun.map { byteCount - (position - $0.position) } }
+
     /// Whether a new base would free much space.
     ///
     /// - Parameter keyByteCount: About the size of a new base.

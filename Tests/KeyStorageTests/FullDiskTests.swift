@@ -37,6 +37,14 @@ import Testing
         for round in 0..<1_000 { try #require(try set(round % 110, in: kept), "write \(round)") }
     }
 
+    @Test func `keys that grow during a rewrite leave room for the next one`() throws {
+        let kept = try primary()
+        for number in 0..<10 { try #require(try set(number, in: kept)) }
+        #expect(kept.store.beginBase())
+        try kept.commit()
+        for round in 10..<1_000 { try #require(try set(round % 110, in: kept), "write \(round)") }
+    }
+
     @Test func `writes end while deletions still pass, and those bring them back`() throws {
         let kept = try primary()
         var count = 0
