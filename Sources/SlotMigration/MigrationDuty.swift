@@ -83,14 +83,14 @@ package struct MigrationDuty: Hashable, Sendable {
 }
 
 extension ClusterState {
-    /// The slots that migrations on record take from the shard, and those that ended ones were to
+    /// The slots that migrations on record take from the shard, and those that aborted ones were to
     /// bring.
     fileprivate func migratedSlots(of shard: ShardID) -> SlotSet {
         var slots = SlotSet()
         for job in jobs {
             guard case .migration(let plan) = job.kind else { continue }
-            for move in plan.moves
-            where move.source == shard || move.target == shard && job.status.isEnded {
+            let isAborted = job.status.isEnded && job.status != .succeeded
+            for move in plan.moves where move.source == shard || move.target == shard && isAborted {
                 slots = slots.union(move.slots)
             }
         }

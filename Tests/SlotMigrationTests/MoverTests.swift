@@ -77,6 +77,15 @@ import Testing
         #expect(world.state.jobs[job]?.obstacles == [])
     }
 
+    /// Their keys have no other copy, so they stay for as long as those of any slot that is lost.
+    @Test func `slots that have arrived and are then given up are not dropped early`() throws {
+        let world = MoveWorld(seed: 1)
+        _ = try #require(world.move(slots(0...99), from: 0))
+        #expect(world.finish())
+        #expect(world.commit(.unassignSlots(slots(0...9), from: nil)) == .changed)
+        #expect(world.movers[1].duty?.abandoned == SlotSet())
+    }
+
     @Test func `a job fails when its target has no memory for the keys`() throws {
         let world = MoveWorld(seed: 1)
         for number in 0..<2_000 { world.set("key\(number)", String(repeating: "x", count: 500)) }
