@@ -17,7 +17,9 @@ package final class ClientSession {
     /// Maximum number of keys that one client watches, so that a client which never ends its
     /// watches does not use all memory.
     private static let watchLimit = 100_000
-    private static let watchByteLimit = 64 << 20
+    package static let watchByteLimit = 64 << 20
+    /// Memory of one watch without its key.
+    private static let watchByteCount = 128
 
     /// Nil outside of `MULTI` and `EXEC`.
     package private(set) var transaction: Transaction?
@@ -27,6 +29,9 @@ package final class ClientSession {
     private var isWatchBroken = false
 
     package init() {}
+
+    /// Memory of the transaction and the watches.
+    package var byteCount: Int { (transaction?.byteCount ?? 0) + watchedBytes }
 
     // MARK: Transactions
 
@@ -60,7 +65,7 @@ package final class ClientSession {
             if isWatchBroken { return }
         }
         self.transaction?.append(id, frame, route)
-        guard let size = self.transaction?.byteCount, size > byteLimit else { return }
+        guard let size = self.transaction?.expandedByteCount, size > byteLimit else { return }
         reply.truncate(to: mark)
         reply.error(text: "ERR the transaction takes \(size) bytes, of which \(byteLimit) are left")
         abort()
@@ -172,7 +177,7 @@ package final class ClientSession {
     }
 
     private func hasMemory(for transaction: Transaction, _ lane: some CommandLane) -> Bool {
-        let byteCount = transaction.byteCount + transaction.uncompressedByteCount
+        let byteCount = transaction.expandedByteCount
         guard case .slot(let slot) = transaction.routing else {
             return lane.keyspace.hasMemory(for: byteCount)
         }
@@ -202,8 +207,10 @@ package final class ClientSession {
 
     // MARK: Watched keys
 
+    /// - Parameter byteLimit: Maximum memory of all watches of this client.
     package func watch(
-        _ frame: CommandFrame, _ lane: some CommandLane, into reply: inout ReplyWriter
+        _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ lane: some CommandLane,
+        into reply: inout ReplyWriter
     ) {
         guard let route = admit(CommandID(.watch), frame, lane, into: &reply) else { return }
         guard transaction == nil else {
@@ -212,10 +219,11 @@ package final class ClientSession {
         guard watched.count + frame.count <= Self.watchLimit else {
             return reply.error(text: "ERR more than \(Self.watchLimit) keys are watched")
         }
-        let byteCount = (1..<frame.count).reduce(watchedBytes) { $0 + frame[$1].count }
-        guard byteCount <= Self.watchByteLimit else {
-            return reply.error(
-                text: "ERR the watched keys have more than \(Self.watchByteLimit) bytes")
+        let byteCount = (1..<frame.count).reduce(watchedBytes) {
+            $0 + frame[$1].count + Self.watchByteCount
+        }
+        guard byteCount <= byteLimit else {
+            return reply.error(text: "ERR the watched keys take more than \(byteLimit) bytes")
         }
         watchedBytes = byteCount
         guard case .slot(let slot) = route else { preconditionFailure("WATCH without a key") }

@@ -43,6 +43,8 @@ package struct Transaction {
     private var costlyCount = 0
     /// Each of them takes up to some milliseconds.
     private static let costlyLimit = 128
+    /// Each command takes time and gets a reply, also when it is refused for lack of either.
+    private static let commandLimit = 1 << 20
 
     package var count: Int { commands.count }
 
@@ -54,6 +56,9 @@ package struct Transaction {
         bytes.count + ranges.count * MemoryLayout<ArgumentRange>.stride
             + commands.count * MemoryLayout<Command>.stride
     }
+
+    /// Memory that the commands take when their values are uncompressed.
+    var expandedByteCount: Int { byteCount + uncompressedByteCount }
 
     /// Whether the disk has room for its writes.
     package func room(at gate: ServingGate) -> WriteRoom {
@@ -70,12 +75,16 @@ package struct Transaction {
 
     /// Why the command cannot be part of this transaction; nil if it can.
     func refusal(of id: CommandID) -> String? {
-        let name = CommandTable.standard[id].fullName.uppercased()
-            .replacing("|", with: " ")
+        var name: String {
+            CommandTable.standard[id].fullName.uppercased().replacing("|", with: " ")
+        }
         if CommandTable.standard[id].flags.contains(.noMulti) {
             return "ERR Command not allowed inside a transaction"
         }
         if id.standsAlone { return "ERR \(name) is not allowed inside a transaction" }
+        if count == Self.commandLimit {
+            return "ERR a transaction takes at most \(Self.commandLimit) commands"
+        }
         if id.isCostly, costlyCount == Self.costlyLimit {
             return "ERR a transaction takes at most \(Self.costlyLimit) commands like \(name)"
         }

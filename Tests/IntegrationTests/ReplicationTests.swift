@@ -56,8 +56,12 @@ extension RealProcesses {
                 #expect(try await door.redis("WAIT", "2", "30000") == "2")
                 let after = try await door.get("/v1/shards/\(shard)/replication").json
                 #expect(after["full_syncs"].int == before["full_syncs"].int)
-                let listed = try await door.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
-                #expect(listed.list.count == 2)
+                try await eventually(
+                    "both replicas are in sync",
+                    holds: {
+                        try await door.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
+                            .list.count == 2
+                    })
             }
         }
 

@@ -137,6 +137,26 @@ import Testing
         #expect(shown.sorted() == expected.sorted())
     }
 
+    @Test func `a list of keys ends at its limit of bytes`() {
+        let store = StoreHarness()
+        for index in 10..<99 { _ = store.send("SET", "{t}\(index)", "v") }
+        #expect(store.keyspace.keys(in: slot, limit: 50, byteLimit: 12).count == 3)
+    }
+
+    @Test func `the keys of an emptied store are handed to whoever frees them`() async {
+        let store = StoreHarness()
+        await confirmation { isHandedOver in
+            store.keyspace.partitions.withPartition(0) {
+                $0.lazyFree = { keyCount, free in
+                    if keyCount == 20 { isHandedOver() }
+                    free()
+                }
+            }
+            for index in 0..<20 { _ = store.send("SET", "\(index)", "v") }
+            #expect(store.send("FLUSHALL", "ASYNC") == "+OK\r\n")
+        }
+    }
+
     @Test func `a slot is drained by listing and removing a few keys at a time`() {
         let store = StoreHarness()
         for index in 0..<5_000 { _ = store.send("SET", "{t}\(index)", "v") }

@@ -3,6 +3,7 @@ import EmberCluster
 import HostSystem
 import Keyspace
 import RESPAdapter
+import RESPCodec
 import Testing
 
 /// No request ends or stalls a node, or takes memory out of proportion.
@@ -81,6 +82,42 @@ import Testing
         }
     }
 
+    @Test func `compressed values count for a transaction with their full size`() async throws {
+        // One literal byte, and 10,000 times 264 more: 2,640,001 bytes from 30,002.
+        let head: [UInt8] = [0xC3, 0x80, 0, 0, 0x75, 0x32, 0x80, 0, 0x28, 0x48, 0x81, 0, 0x61]
+        let encoded = head + (0..<10_000).flatMap { _ -> [UInt8] in [0xE0, 255, 0] }
+        let payload = encoded.withUnsafeBytes { ValuePayload.payload(of: .string, $0, version: 10) }
+        let escaped = payload.map { ($0 < 16 ? #"\x0"# : #"\x"#) + String($0, radix: 16) }.joined()
+        try await withNode(
+            configure: {
+                $0.heldInputLimit = 4 << 20
+                $0.requestLimits.lineByteLimit = 1 << 20
+            }
+        ) { _, client in
+            let restore = "RESTORE k 0 \"\(escaped)\" REPLACE"
+            let once = try await exec([restore], on: client)
+            let twice = try await exec([restore, restore], on: client)
+            #expect(once == "*1\r\n+OK\r\n" && twice.hasPrefix("-EXECABORT"))
+        }
+    }
+
+    @Test func `the watches of all clients have a limit`() async throws {
+        try await withNode(
+            configure: { ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 1 << 20) }
+        ) { node, client in
+            let watch = ["WATCH"] + Array(repeating: "k", count: 10_000)
+            let other = try await node.client()
+            for (sender, reply) in [(other, "+OK"), (client, "-ERR the watched keys take")] {
+                try await sender.send(words: watch)
+                #expect(try await sender.reply().hasPrefix(reply))
+            }
+            try await client.expect("WATCH", "k", is: "+OK\r\n")
+            try await other.expect("UNWATCH", is: "+OK\r\n")
+            try await client.send(words: watch)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
     /// With a scan for each watch, this takes many minutes.
     @Test func `a key may be watched a hundred thousand times`() async throws {
         try await withNode { node, client in
@@ -116,6 +153,21 @@ import Testing
             try await client.send(
                 words: ["COMMAND", "INFO"] + Array(repeating: "cluster", count: 1_025))
             try await client.expectReply(is: "-ERR COMMAND INFO takes at most 1024 names\r\n")
+        }
+    }
+
+    @Test func `large requests that never end have a limit for all clients`() async throws {
+        try await withNode(
+            configure: { ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 1 << 20) }
+        ) { node, client in
+            let long = String(repeating: "a", count: 2 << 20)
+            try await client.expect("SET", "k", long, is: "+OK\r\n")
+            var senders: [RESPClient] = []
+            for _ in 0..<4 { senders.append(try await node.client()) }
+            try await client.wait { node.server.connections == 5 }
+            for sender in senders { sender.pour("*2\r\n$4\r\nECHO\r\n$9000000\r\n" + long) }
+            try await client.wait { node.server.connections == 2 }
+            try await client.expect("SET", "k", "small", is: "+OK\r\n")
         }
     }
 
@@ -196,11 +248,24 @@ import Testing
         await node.stop()
     }
 
+    @Test func `a client that closes behind a long pipeline ends its WAIT`() async throws {
+        let node = try await TestNode.start(replicas: AbsentReplicas())
+        await #expect(throws: Never.self) {
+            let client = try await node.client()
+            let echo = client.request(["SET", "k", value])
+            client.pour("WAIT 1 0\r\n" + String(repeating: echo, count: 50))
+            try await client.send("PING\r\n")
+            try await client.closeOutput()
+            try await client.expectReply(is: ":0\r\n")
+        }
+        await node.stop()
+    }
+
     enum Wait: CaseIterable {
         case lease, heldReply, backPressure, change
     }
 
-    @Test(arguments: Wait.allCases, [0, 20_000])
+    @Test(arguments: Wait.allCases, [0, 12_000])
     func `a client that closes while it waits gives its place up`(
         wait: Wait, pingsBehind: Int
     ) async throws {

@@ -89,11 +89,17 @@ extension KeyspaceUnit {
     }
 }
 
+/// Calls `free` once, on a thread of its choice. That takes about 0.1 µs for each key.
+package typealias LazyFree =
+    @Sendable (_ keyCount: Int, _ free: @escaping @Sendable () -> Void) -> Void
+
 /// The former content of all partitions. Frees it when it ends.
 final class DetachedContents {
     private let contents: UnsafeMutableBufferPointer<PartitionContents>
+    private let lazyFree: LazyFree?
 
     init(_ held: UnsafeMutableBufferPointer<HeldPartition>) {
+        lazyFree = held[0].partition!.pointee.lazyFree
         contents = .allocate(capacity: held.count)
         for index in held.indices {
             contents.initializeElement(
@@ -102,7 +108,13 @@ final class DetachedContents {
     }
 
     deinit {
-        contents.deinitialize()
-        contents.deallocate()
+        // Nothing else reaches this memory.
+        nonisolated(unsafe) let contents = contents
+        let free: @Sendable () -> Void = {
+            contents.deinitialize()
+            contents.deallocate()
+        }
+        guard let lazyFree else { return free() }
+        lazyFree(contents.indices.reduce(0) { $0 + contents[$1].count }, free)
     }
 }

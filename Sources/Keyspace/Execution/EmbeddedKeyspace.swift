@@ -64,9 +64,18 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     }
 
     public func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
+        keys(in: slot, limit: limit, byteLimit: .max)
+    }
+
+    /// The same, but the list ends with the key by which it exceeds `byteLimit`.
+    package func keys(in slot: HashSlot, limit: Int, byteLimit: Int) -> [[UInt8]] {
         partitions.withPartition(layout.partition(of: slot)) { partition in
-            var keys: [[UInt8]] = []
-            partition.keys(in: slot, limit: limit) { keys.append(Array($0)) }
+            var (keys, room) = ([[UInt8]](), byteLimit)
+            partition.keys(in: slot, limit: limit) { key in
+                guard room >= 0 else { return }
+                keys.append(Array(key))
+                room -= key.count
+            }
             return keys
         }
     }

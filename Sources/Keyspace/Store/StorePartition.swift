@@ -26,6 +26,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var watches = WatchedKeys()
     var memory = MemoryShare()
     var traffic: SlotTraffic
+    /// Frees the keys when the whole store is emptied. Nil: the thread that empties it does.
+    package var lazyFree: LazyFree?
     /// Nil while nobody listens.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
     package internal(set) var role = StoreRole.primary { didSet { isObserved = mustBeObserved } }

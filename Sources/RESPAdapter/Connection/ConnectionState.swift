@@ -55,6 +55,8 @@ struct ConnectionState: ~Copyable {
     var heldBytes = 0
     /// The part of this connection's unread replies that the server's total includes.
     var unreadBytes = 0
+    /// The same for a request that has not arrived whole.
+    var incompleteBytes = 0
     /// Whether a reply that is written and not released tells of a write.
     var acknowledgesWrite = false
     /// Replies that wait in the lane until their effects are safe, and their size. The server's

@@ -9,11 +9,14 @@ import EmberCluster
 import HostSystem
 import Logging
 import NIOCore
+import RESPCodec
 import Synchronization
 
 extension RESPConnection {
     /// How often a client that does not read is looked at.
     private static let lookInterval = Duration.seconds(1)
+    /// A request up to this size is always read.
+    private static let smallRequestLimit = 256 << 10
 
     /// Whether the server accepts more requests from a client that does not read. A timer looks at
     /// the client until it reads.
@@ -41,6 +44,30 @@ extension RESPConnection {
         server.heldBytes.wrappingAdd(count - state.pointee.heldBytes, ordering: .relaxed)
         state.pointee.heldBytes = count
         precondition(count >= 0, "\(count) bytes of requests wait")
+    }
+
+    /// Refuses a large request that has not arrived whole, if those of other clients take too much.
+    func limitIncomplete(_ byteCount: Int, _ context: ChannelHandlerContext) {
+        countIncomplete(byteCount > Self.smallRequestLimit ? byteCount : 0)
+        let own = state.pointee.incompleteBytes
+        guard own > 0,
+            server.incompleteBytes.load(ordering: .relaxed) - own
+                > server.settings.totalHeldInputLimit
+        else { return }
+        lane.state.pointee.reply.error(
+            "ERR large requests of other clients use up --client-buffers-mb; try again")
+        write(context)
+        countIncomplete(0)
+        state.pointee.backlog = ByteBuffer()
+        state.pointee.phase = .closing
+    }
+
+    /// Updates this connection's part of the server's total.
+    func countIncomplete(_ count: Int) {
+        guard count != state.pointee.incompleteBytes else { return }
+        let change = count - state.pointee.incompleteBytes
+        server.incompleteBytes.wrappingAdd(change, ordering: .relaxed)
+        state.pointee.incompleteBytes = count
     }
 
     private func watch(_ context: ChannelHandlerContext) {

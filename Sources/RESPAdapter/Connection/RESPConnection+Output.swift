@@ -137,13 +137,20 @@ extension RESPConnection {
         }
         if isWritable { countUnread(0) } else if isOutputTooLarge(context) { return }
         state.pointee.isOutputFull = !isWritable
-        let waits =
-            state.pointee.phase != .serving
-            && state.pointee.backlog.readableBytes > Self.waitingInputLimit
-        let pauses = waits || !isWritable && !mayHoldMore(context)
+        let pauses = !mayReadAhead() || !isWritable && !mayHoldMore(context)
         guard pauses != state.pointee.isReadingPaused else { return }
         state.pointee.isReadingPaused = pauses
         try? context.channel.syncOptions?.setOption(.autoRead, value: !pauses)
+    }
+
+    /// Whether requests are read while earlier ones wait. A wait that the client has asked for may
+    /// never end, and only reading shows that the client has closed its socket.
+    private func mayReadAhead() -> Bool {
+        let held = state.pointee.backlog.readableBytes
+        if state.pointee.phase == .serving || held <= Self.waitingInputLimit { return true }
+        guard state.pointee.phase == .waiting else { return false }
+        countHeldInput(held)
+        return held < server.settings.heldInputLimit && !isTotalUsedUp
     }
 
     /// Closes the connection if too many replies wait for this client, or for all clients.

@@ -59,6 +59,7 @@ final class RESPConnection: ChannelInboundHandler {
         // A list of waiting connections may keep this object for a while.
         state.pointee.backlog = ByteBuffer()
         countHeldInput(0)
+        countIncomplete(0)
         countUnread(0)
     }
 
@@ -141,6 +142,7 @@ final class RESPConnection: ChannelInboundHandler {
         if input.readableBytes > 0 { state.pointee.backlog = input }
         let isHeld = state.pointee.isOutputFull || state.pointee.phase != .serving
         countHeldInput(isHeld ? input.readableBytes : 0)
+        limitIncomplete(isHeld ? 0 : input.readableBytes, context)
         state.pointee.stall?.since = lane.state.pointee.gate.lookedAt
     }
 
@@ -204,6 +206,8 @@ final class RESPConnection: ChannelInboundHandler {
                 break
             }
         }
+        // The slow requests of many clients in one turn do not make this thread a stuck one.
+        if lane.state.pointee.gate.lookedAt >= end { lane.look() }
         state.pointee.isBusy = false
         endIfServed()
     }

@@ -150,7 +150,8 @@ final class EventLoopLane: @unchecked Sendable {
         }
     }
 
-    private func look() {
+    /// Answers the watchdog and the barriers of migrations. Call it only between two batches.
+    func look() {
         let round = server.board.readers.round
         state.pointee.refresh(server, at: 0)
         state.pointee.gate.reportLook(to: server.board, in: round)

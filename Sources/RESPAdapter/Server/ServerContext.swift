@@ -26,6 +26,8 @@ final class ServerContext: Sendable {
     let heldBytes = Atomic<Int>(0)
     /// Bytes of large replies that clients have not read yet.
     let unreadBytes = Atomic<Int>(0)
+    /// Bytes of large requests that have not arrived whole.
+    let incompleteBytes = Atomic<Int>(0)
     private let resident = Mutex<(bytes: Int, at: Instant)>((0, .zero))
     let startedAt = NodeClock.now()
     let httpRequests = Mutex(Recurrence())

@@ -25,7 +25,9 @@ extension RESPConnection {
         case .watch:
             if mustWait { return postpone() }
             dependOnOpenSlots()
-            session.watch(frame, self, into: &reply)
+            // A few keys can always be watched, whatever other clients hold.
+            let room = isTotalUsedUp ? 16 << 10 : ClientSession.watchByteLimit
+            session.watch(frame, byteLimit: room, self, into: &reply)
         case .unwatch:
             state.pointee.session?.unwatch(self)
             reply.ok()
@@ -89,7 +91,7 @@ extension RESPConnection {
         let transaction = state.pointee.session?.transaction
         state.pointee.isInTransaction = transaction != nil
         card.transactionLength.store(transaction?.count ?? -1, ordering: .relaxed)
-        let size = transaction?.byteCount ?? 0
+        let size = state.pointee.session?.byteCount ?? 0
         server.heldBytes.wrappingAdd(size - state.pointee.transactionBytes, ordering: .relaxed)
         state.pointee.transactionBytes = size
     }

@@ -18,7 +18,7 @@ package struct KeyspaceSlotKeys: SlotKeys {
     package func load(of slot: HashSlot) -> SlotLoad { keyspace.load(of: slot) }
 
     package func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
-        keyspace.keys(in: slot, limit: limit)
+        keyspace.keys(in: slot, limit: limit, byteLimit: 1 << 20)
     }
 
     package var totalKeyCount: Int {

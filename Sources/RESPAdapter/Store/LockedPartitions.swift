@@ -1,5 +1,6 @@
 import EmberCluster
 package import Keyspace
+import NIOPosix
 import Synchronization
 
 /// The partitions of the node's store, each behind its own mutex.
@@ -21,7 +22,14 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
         for index in 0..<partitionCount {
             (cells + index).initialize(
                 to: Mutex(StorePartition(layout: layout, index: index, seed: seed)))
+            cells[index].withLock { $0.lazyFree = Self.free }
         }
+    }
+
+    /// Millions of keys would keep a thread from its clients or its replicas for seconds.
+    @Sendable private static func free(keyCount: Int, by free: @escaping @Sendable () -> Void) {
+        guard keyCount > 1_000_000 else { return free() }
+        NIOThreadPool.singleton.submit { _ in free() }
     }
 
     deinit {

@@ -73,7 +73,7 @@ struct SettingsReader {
         settings.maxMemory = readMaxMemory()
         settings.ioThreads = number(.ioThreads, in: 1...64) ?? 1
         settings.maxClients = number(.maxClients, in: 1...1_000_000) ?? 10_000
-        settings.clientBuffer = number(.clientBuffer, in: 0...65_536) ?? 256
+        settings.clientBuffer = number(.clientBuffer, in: 0...1_024) ?? 256
         settings.clientBuffers =
             number(.clientBuffers, in: 0...1_048_576) ?? max(1_024, settings.clientBuffer)
         if settings.clientBuffers < settings.clientBuffer {

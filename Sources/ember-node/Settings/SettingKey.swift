@@ -143,7 +143,8 @@ enum SettingKey: String, CaseIterable {
         case .maxClients: "Redis connections at a time; fewer where open files are limited"
         case .clientBuffer:
             "requests kept in memory for a client that writes a whole pipeline before it reads; "
-                + "also the size of a reply with several values, if max-memory is not less"
+                + "also the size of a reply with several values, if max-memory is not less; "
+                + "at most 1024"
         case .clientBuffers: "the same for all clients together"
         case .replicationBacklog:
             "what clients wrote last, kept for replicas that are slow or were away"

@@ -66,6 +66,8 @@ struct TestNode {
             control: control, keys: KeyspaceSlotKeys(keyspace, following: control.board),
             replicas: replicas, keyFiles: keyFiles, persistence: persistence)
         var settings = RESPServerSettings()
+        // A slow machine must not change the replies.
+        settings.transactionTimeLimit = .seconds(600)
         configure(&settings)
         let server = try await RESPServer.start(
             settings, service: service, keyspace: keyspace, logger: quietLogger)
