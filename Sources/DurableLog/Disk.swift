@@ -39,10 +39,14 @@ package protocol Disk: AnyObject {
 
     /// Free space; nil when the disk cannot tell.
     func space() -> DiskSpace?
+
+    /// Closes the file, so that its space is free when another program removes it.
+    func release(_ name: String)
 }
 
 extension Disk {
     package func space() -> DiskSpace? { nil }
+    package func release(_ name: String) {}
 }
 
 /// The bytes of a volume.

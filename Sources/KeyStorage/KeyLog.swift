@@ -238,6 +238,7 @@ package struct KeyLog<Storage: Disk> {
         try onDisk { () throws(DiskError) in
             if let id {
                 try disk.rename(name, to: id.name(of: name))
+                disk.release(id.name(of: name))
             } else {
                 try disk.remove(name)
             }

@@ -72,6 +72,7 @@ package struct SetAsideFiles: Hashable, Sendable {
         _ bytes: [UInt8], to file: String, of id: SetAsideID, on disk: some Disk
     ) throws(DiskError) {
         let name = id.name(of: file)
+        defer { disk.release(name) }
         do throws(DiskError) {
             try disk.create(name)
             try disk.write(bytes, to: name, at: 0)

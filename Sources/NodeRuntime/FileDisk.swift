@@ -96,7 +96,7 @@ package final class FileDisk: Disk, Sendable {
     }
 
     package func create(_ name: String) throws(DiskError) {
-        forget(name)
+        release(name)
         let descriptor = openat(
             self.descriptor, name, O_RDWR | O_CREAT | O_TRUNC | O_CLOEXEC, 0o600)
         guard descriptor >= 0 else { throw Self.error(.create, name) }
@@ -143,14 +143,14 @@ package final class FileDisk: Disk, Sendable {
             return replaced
         }
         if let replaced { _ = close(replaced) }
-        if isShared { forget(newName) }
+        if isShared { release(newName) }
     }
 
     package func remove(_ name: String) throws(DiskError) {
         guard unlinkat(descriptor, name, 0) == 0 || errno == ENOENT else {
             throw Self.error(.remove, name)
         }
-        forget(name)
+        release(name)
     }
 
     package func flushDirectory() throws(DiskError) {
@@ -163,6 +163,12 @@ package final class FileDisk: Disk, Sendable {
         let unit = Int(status.f_frsize)
         return DiskSpace(
             available: Int(status.f_bavail) * unit, total: Int(status.f_blocks) * unit)
+    }
+
+    package func release(_ name: String) {
+        if let descriptor = descriptors.withLock({ $0.removeValue(forKey: name) }) {
+            _ = close(descriptor)
+        }
     }
 
     // MARK: Directories
@@ -203,12 +209,6 @@ package final class FileDisk: Disk, Sendable {
         guard descriptor >= 0 else { throw Self.error(operation, name) }
         descriptors.withLock { $0[name] = descriptor }
         return descriptor
-    }
-
-    private func forget(_ name: String) {
-        if let descriptor = descriptors.withLock({ $0.removeValue(forKey: name) }) {
-            _ = close(descriptor)
-        }
     }
 
     private static func error(_ operation: DiskError.Operation, _ file: String) -> DiskError {
