@@ -4,6 +4,7 @@ import ShardReplication
 
 // A segment is a file of the log: "EMBRKEYS" (8 bytes), format version (4), zeros (4), and records.
 // Its name has the number of its first record in hexadecimal, so names sort as segments follow.
+// The version has no checksum. So records of a later version must fail the checksum of this one.
 
 enum KeySegment {
     static let preambleByteCount = 16
@@ -53,7 +54,7 @@ struct KeySegmentReader<Storage: Disk> {
     /// Whether the file begins as a segment.
     ///
     /// - Throws: ``KeyLogError/unknownFormat(file:offset:)`` for one of a later version. A version
-    ///   that is not followed by zeros is damage.
+    ///   that is not followed by zeros is damage, and so is one before a record of this version.
     mutating func hasPreamble() throws(KeyLogError) -> Bool {
         let bytes = try onDisk { () throws(DiskError) in
             try disk.read(name, from: 0, count: KeySegment.preambleByteCount)
@@ -64,6 +65,8 @@ struct KeySegmentReader<Storage: Disk> {
             bytes.starts(with: KeySegment.preamble[..<8]),
             bytes[8] != 0, bytes[9...].allSatisfy({ $0 == 0 })
         else { return false }
+        var reader = self
+        if try reader.next({ _, _ in }) { return false }
         throw .unknownFormat(file: name, offset: 8)
     }
 

@@ -9,7 +9,7 @@ import Testing
 
 /// Wrong bytes before the last flush are no torn end (DESIGN D15).
 @Suite struct DamageTests {
-    enum Harm: CaseIterable { case bit, cut, lastFile, allFiles }
+    enum Harm: CaseIterable { case bit, version, cut, lastFile, allFiles }
 
     private let volume = SimVolume()
 
@@ -26,6 +26,7 @@ import Testing
         let size = try #require(try volume.root.byteCount(of: name))
         switch harm {
         case .bit: try volume.root.write([0xFF], to: name, at: size - 5)
+        case .version: try volume.root.write([3], to: name, at: 8)
         case .cut: try volume.root.truncate(name, to: size - 5)
         case .lastFile: try volume.root.remove(name)
         case .allFiles: for name in kept.segments { try volume.root.remove(name) }
@@ -83,6 +84,14 @@ import Testing
         kept.lead(since: 2)
         #expect(kept.failure?.contains("--repair-keys") == true)
         #expect(kept.send("GET", "{t0}1").hasPrefix("-LOADING"))
+    }
+
+    @Test func `a segment of a later version is no damage`() throws {
+        let name = try #require(try primary(isFollowed: true).segments.last)
+        try volume.root.write([2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4], to: name, at: 8)
+        #expect(throws: KeyLogError.unknownFormat(file: name, offset: 8)) {
+            try KeptStore(volume, acceptsLoss: true)
+        }
     }
 
     @Test func `of a damaged base only whole slots are left`() throws {
