@@ -23,6 +23,11 @@ extension ReplicatedStore {
             + "to go on with the keys that are left"
     }
 
+    static var lateDamageMessage: String {
+        "the key files that this node needs to lead its shard are damaged; start it again, and the "
+            + "shard waits for another member that has the keys, or for a start with --repair-keys"
+    }
+
     /// Empties the store and drops its journal, so that the files can be read again.
     package func beginRecovery() {
         forget()

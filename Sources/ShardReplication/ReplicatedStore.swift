@@ -89,7 +89,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     ///   disk only, if to anybody: a later replica needs a copy first.
     package func lead(_ history: History, isFollowed: Bool) {
         if isDamaged, !isFollowed, let disk { return disk.fail(Self.loneDamageMessage) }
+        let wasIntact = !isDamaged && completeData(of: history.shard) != nil
         let isEmptied = replacePartialCopy(in: history.shard)
+        // The node was chosen for whole files. The next process reports what is left of them.
+        if wasIntact, isDamaged, let disk { return disk.fail(Self.lateDamageMessage) }
         // The log lacks some changes. No replica can continue from here if one offset is skipped.
         if hasUntoldChanges || lineage == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
         // Writes that are told from now on belong to the new history, so the fork comes first.

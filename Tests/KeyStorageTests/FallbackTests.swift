@@ -57,6 +57,16 @@ import Testing
         #expect(try KeptStore(own.volume).digest == digest)
     }
 
+    @Test(arguments: [0, 500])
+    func `a replica that finds its files damaged after a copy does not lead`(offset: Int) throws {
+        try beginCopy(from: successor(at: own.store.offset))
+        try own.disk.write([0xFF], to: own.segments[0], at: offset)
+        own.lead(since: 8, isFollowed: true)
+        #expect(own.failure?.contains("are damaged; start it again") == true)
+        #expect(own.send("GET", "{t0}1").hasPrefix("-LOADING"))
+        #expect(try KeptStore(own.volume).store.isDamaged)
+    }
+
     @Test func `a part of a first copy is not served, and what it replaces is set aside`() throws {
         let other = History(shard: ShardID(high: 4, middle: 5, low: 6), since: 7, boot: 9)
         own.store.follow(primaryOf: KeptStore.shard)
