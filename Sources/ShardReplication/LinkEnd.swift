@@ -54,14 +54,22 @@ extension LinkEnd: CustomStringConvertible {
         case .malformed(let reason): "malformed: \(reason)"
         case .storesDiffer(let reason): "the stores differ: \(reason)"
         case .diskFull(let count):
-            "the replica's disk is full or too slow: \(count) bytes wait for it"
+            "the replica's disk is full or too slow: \(count) bytes wait for it; "
+                + Self.spaceAdvice
         case .noRoom(let count):
             "the replica's disk has no room for a copy of \(count >> 20) MiB "
-                + "beside the files that are there; free some space on it"
+                + "beside the files that are there; \(Self.spaceAdvice)"
         case .noMemory:
             "the keys do not fit into the target's --max-memory, of which a tenth stays free for "
                 + "its own clients; raise that limit, or move fewer slots"
         case .roleChanged: "a node of the shard has another role now"
         }
+    }
+
+    /// A log that has filled the disk leaves no room for a rewrite or a copy, however few keys the
+    /// shard has by now.
+    private static var spaceAdvice: String {
+        "free some space on it, or, while the primary is healthy, stop the replica, move the "
+            + "folder 'keys' off that disk, and start it again"
     }
 }

@@ -87,7 +87,7 @@ import Testing
         let replica = world.nodes[1]
         #expect(replica.send("DBSIZE") == ":200\r\n")
         let end = replica.replicator.ended.last?.end.description ?? ""
-        #expect(end.contains("no room for a copy"), "\(end)")
+        #expect(end.contains("no room for a copy") && end.contains("'keys'"), "\(end)")
         disk.room = .max
         #expect(world.settle(0))
         #expect(replica.send("DBSIZE") == ":203\r\n")
