@@ -48,7 +48,8 @@ package struct ActiveExpiry {
     ) -> Duration {
         let since = interruptedAt.take() ?? gate.lookedAt
         guard let oldest = keyspace.nextExpiry() else { return Self.idleInterval }
-        guard oldest < now else { return Self.interval }
+        // Removals need room on the disk, as deletions do.
+        guard oldest < now, gate.disk.admitsDeletions else { return Self.interval }
         // Removals wait for the links as writes do. They poll more often, so they go on first.
         if gate.isThrottled {
             interruptedAt = since

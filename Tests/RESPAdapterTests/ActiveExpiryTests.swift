@@ -107,6 +107,18 @@ private final class VirtualThread {
         #expect(thread.keyspace.storedKeyCount() == 0)
     }
 
+    @Test func `removals need the room that deletions need`() {
+        let thread = VirtualThread()
+        thread.write(10)
+        thread.pass(.seconds(1))
+        for (admitsDeletions, left) in [(false, 10), (true, 0)] {
+            thread.board.effects.admit(
+                DiskAdmission(requestByteLimit: 0, admitsDeletions: admitsDeletions))
+            #expect(thread.runCycle() == ActiveExpiry.interval)
+            #expect(thread.keyspace.storedKeyCount() == left)
+        }
+    }
+
     @Test func `a node removes many keys of one slot without being asked for them`() async throws {
         try await withNode(configure: { $0.threads = 2 }) { node, client in
             let writes = (0..<20_000).map { "SET {t}\($0) v PX 10\r\n" }.joined()
