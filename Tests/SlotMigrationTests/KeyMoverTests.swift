@@ -130,6 +130,21 @@ private final class OpenSlotPair {
         #expect(stores.map { $0.keyCount(in: pair.slot) } == [2, 0])
     }
 
+    @Test func `a key waits for a rewrite at the target, and a full disk refuses it`() {
+        let store = pair.world.movers[1].store
+        let steps: [(key: String?, disk: TargetDisk?)] = [
+            ("{a}1", .rewriting), (nil, nil), ("{a}2", .full),
+        ]
+        for (count, step) in steps.enumerated() {
+            store.disk = step.disk
+            if let key = step.key { pair.migrate(key) }
+            for mover in [pair.target, pair.target, pair.source] { pair.secure(mover) }
+            #expect(pair.outcomes.count == count)
+        }
+        #expect(pair.outcomes == [.done, .refused("MISCONF No space left on device")])
+        #expect(store.keyspace.keyCount(in: pair.slot) == 1)
+    }
+
     @Test func `nobody waits without end for the other side`() {
         pair.migrate("{a}1")
         pair.secure(pair.target)

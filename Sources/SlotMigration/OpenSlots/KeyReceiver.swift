@@ -55,6 +55,7 @@ struct KeyReceiver: Identifiable, Sendable {
             guard open.peer.since == offer.sourceSince else {
                 throw .refused("the source has another primary")
             }
+            if case .store(let keys, _) = entry.request, store.awaitsRewrite(for: keys) { continue }
             pending[entry.id] = nil
             guard let reply = try execute(entry, in: store, settings: settings, now: now())
             else { continue }
@@ -125,5 +126,10 @@ extension ReplicatedStore {
     func hasDiskRoom(for keys: [DumpedKey]) -> Bool {
         let byteCount = keys.reduce(0) { $0 + $1.key.count + $1.payload.count }
         return keys.isEmpty || byteCount < disk?.admission.requestByteLimit ?? .max
+    }
+
+    /// Whether these keys do not fit, and a rewrite of the log is about to free space.
+    fileprivate func awaitsRewrite(for keys: [DumpedKey]) -> Bool {
+        disk?.admission.isRewriting == true && !hasDiskRoom(for: keys)
     }
 }

@@ -1,0 +1,19 @@
+import EmberCluster
+import ShardReplication
+import Testing
+
+/// The disk of a target, with the room that a test gives it.
+struct TargetDisk: StoreDisk {
+    static let full = TargetDisk(
+        admission: DiskAdmission(requestByteLimit: 0, admitsDeletions: true))
+    static let rewriting = TargetDisk(
+        admission: DiskAdmission(requestByteLimit: 0, admitsDeletions: true, isRewriting: true))
+
+    let admission: DiskAdmission
+    var kept: UInt64 { .max }
+
+    func hasRoom(for byteCount: Int) -> Bool { true }
+    func setAside(commands: [UInt8], as number: UInt64) -> Bool { true }
+    func reload() { Issue.record("no copy has broken off") }
+    func fail(_ message: String) { Issue.record("\(message)") }
+}
