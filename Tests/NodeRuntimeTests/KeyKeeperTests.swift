@@ -148,13 +148,17 @@ import WireCodec
 
     @Test func `an effect is safe when the disk has it`() async throws {
         let folder = try TemporaryDirectory()
-        let store = try await Store(in: try DataDirectory(folder("node")), .always)
+        let disk = ScriptedDisk(try FileDisk("keys", in: folder))
+        let store = try await Store(on: disk, .always)
         try await store.lead(as: Boot(epoch: 1, nonce: 1))
-        store.send("SET", "a", "1")
-        let offset = store.progress.writtenOffset
-        #expect(store.progress.safeOffset < offset)
-        store.keeper.commit()
-        try await Self.wait("the disk has it") { store.progress.safeOffset >= offset }
+        disk.flushing.withLock { _ in
+            store.send("SET", "a", "1")
+            store.keeper.commit()
+            #expect(store.progress.safeOffset < store.progress.writtenOffset)
+        }
+        try await Self.wait("the disk has it") {
+            store.progress.safeOffset >= store.progress.writtenOffset
+        }
         await store.replication.stop()
     }
 
@@ -176,13 +180,16 @@ import WireCodec
             store.send("SET", "a", "2")
             store.keeper.commit()
             #expect((store.kept == before) == (flushing == .always))
+            // Other threads take the writer for a moment, and that counts as writing.
             let end = ContinuousClock.now.advanced(by: .seconds(60))
-            while flushing == .always, store.replication.writingSince == nil,
-                ContinuousClock.now < end
-            {
+            var isAsExpected = false
+            while !isAsExpected, ContinuousClock.now < end {
                 Thread.sleep(forTimeInterval: 0.001)
+                isAsExpected =
+                    disk.waitingFlushCount.load(ordering: .acquiring) > 0
+                    && (store.replication.writingSince != nil) == (flushing == .always)
             }
-            #expect((store.replication.writingSince != nil) == (flushing == .always))
+            #expect(isAsExpected, "clients wait for a flush with always only")
         }
         try await Self.wait("everything is kept, and nobody waits") {
             store.kept == store.replication.backlog.journaled

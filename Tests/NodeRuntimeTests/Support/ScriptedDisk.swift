@@ -10,6 +10,8 @@ final class ScriptedDisk: Disk, Sendable {
     private let free = Mutex<DiskSpace?>(nil)
     /// Whoever has this lock holds all flushes.
     let flushing = Mutex(())
+    /// Flushes that wait for that lock.
+    let waitingFlushCount = Atomic<Int>(0)
     /// While it is false, nobody gets to know what is there.
     let isReadable = Atomic<Bool>(true)
     /// How often somebody has asked for the free space.
@@ -30,7 +32,8 @@ final class ScriptedDisk: Disk, Sendable {
     }
 
     func flush(_ name: String) throws(DiskError) {
-        flushing.withLock { _ in }
+        waitingFlushCount.wrappingAdd(1, ordering: .releasing)
+        flushing.withLock { _ in _ = waitingFlushCount.wrappingSubtract(1, ordering: .releasing) }
         try disk.flush(name)
     }
 
