@@ -33,10 +33,7 @@ extension ServingGate {
     ) -> Admission {
         let request = OpenSlotRequest(
             call.command, call.arguments, in: call.slot, isAsking: isAsking)
-        let room =
-            request.isWrite
-            ? self.room(forWriteOf: call.arguments.byteCount, isDeletion: call.command.isDeletion)
-            : .enough
+        let room = request.isWrite ? self.room(for: call.command, call.arguments) : .enough
         guard room != .afterRewrite else { return .postponed }
         let hasMemory =
             !call.command.mayNeedMemory

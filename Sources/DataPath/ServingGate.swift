@@ -185,9 +185,14 @@ package struct ServingGate {
     /// What becomes of a write that this node may serve, for the room on its disk.
     ///
     /// - Parameter byteCount: Of the request.
-    package func room(forWriteOf byteCount: Int, isDeletion: Bool) -> WriteRoom {
+    func room(forWriteOf byteCount: Int, isDeletion: Bool) -> WriteRoom {
         if byteCount < writeByteLimit || isDeletion && disk.admitsDeletions { return .enough }
         return disk.isRewriting ? .afterRewrite : .exhausted
+    }
+
+    /// A compressed value counts with its full size, which it has in the next base.
+    package func room(for id: CommandID, _ frame: CommandFrame) -> WriteRoom {
+        room(forWriteOf: frame.byteCount + frame.uncompressedByteCount, isDeletion: id.isDeletion)
     }
 
     package func refuseWrite(into reply: inout ReplyWriter) {

@@ -62,7 +62,8 @@ package struct Transaction {
 
     /// Whether the disk has room for its writes.
     package func room(at gate: ServingGate) -> WriteRoom {
-        hasWrites ? gate.room(forWriteOf: bytes.count, isDeletion: onlyDeletes) : .enough
+        guard hasWrites else { return .enough }
+        return gate.room(forWriteOf: bytes.count + uncompressedByteCount, isDeletion: onlyDeletes)
     }
 
     /// The slots that the commands touch.

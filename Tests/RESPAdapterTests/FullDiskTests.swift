@@ -1,6 +1,7 @@
 import ClusterService
 import EmberCluster
 import HostSystem
+import Keyspace
 import RESPAdapter
 import Testing
 
@@ -65,6 +66,28 @@ import Testing
         }
     }
 
+    @Test func `a compressed value needs room for its full size`() async throws {
+        // One literal byte, and 10,000 times 264 more: 2,640,001 bytes from 30,002.
+        let head: [UInt8] = [0xC3, 0x80, 0, 0, 0x75, 0x32, 0x80, 0, 0x28, 0x48, 0x81, 0, 0x61]
+        let encoded = head + (0..<10_000).flatMap { _ -> [UInt8] in [0xE0, 255, 0] }
+        let payload = encoded.withUnsafeBytes { ValuePayload.payload(of: .string, $0, version: 10) }
+        let start = "*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$\(payload.count)\r\n"
+        let restore = Array(start.utf8) + payload + Array("\r\n".utf8)
+        try await withNode { node, client in
+            let effects = node.control.board.effects
+            effects.admit(DiskAdmission(requestByteLimit: 1 << 20, admitsDeletions: true))
+            try await client.send(restore)
+            try await client.expectReply(is: Self.refusal)
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.send(restore)
+            try await client.expectReply(is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: Self.refusal)
+            effects.admit(DiskAdmission(requestByteLimit: 4 << 20, admitsDeletions: true))
+            try await client.send(restore)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
     /// A disk whose kernel takes nothing.
     private struct RefusingDisk: KeyPersistence {
         var status: PersistenceStatus { PersistenceStatus(.everysec) }
@@ -75,14 +98,19 @@ import Testing
     }
 
     @Test(arguments: [
-        "SET k 1", "SET k 1\r\nQUIT", "GET k\r\nINCR k\r\nGET k", "MULTI\r\nSET k 1\r\nEXEC",
-        "FLUSHALL", "SET k 1\r\nWAIT 0 0",
+        "SET k 1", "SET k 1\r\nQUIT", "GET k\r\nINCR k\r\nGET k", "EXEC", "FLUSHALL",
+        "SET k 1\r\nWAIT 0 0",
     ])
     func `no reply leaves for a write that the kernel has not taken`(requests: String) async throws
     {
         let node = try await TestNode.start(persistence: RefusingDisk())
         let client = try await RESPClient.connect(port: node.server.port)
         try await client.expect("GET", "other", is: "$-1\r\n")
+        // In one batch with `EXEC`, these replies would leave whenever the turn ends before it.
+        if requests == "EXEC" {
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("SET", "k", "1", is: "+QUEUED\r\n")
+        }
         try await client.send(requests + "\r\n")
         await #expect(throws: (any Error).self) { try await client.reply() }
         await node.server.stop(draining: .seconds(1))

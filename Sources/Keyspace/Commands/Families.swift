@@ -126,13 +126,13 @@ extension Command {
         ) { $0.dump($1, into: &$2) },
         Command(
             "restore", -4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
-            [.keyspace, .write, .slow, .dangerous]
+            [.keyspace, .write, .slow, .dangerous], mayTakeLong: true
         ) { $0.restore($1, into: &$2) },
         // The target of an open slot takes it without `ASKING`.
         Command(
             "restore-asking", -4, [.write, .denyOOM, .asking],
             keys: [.at(1, [.overwrite, .update])],
-            [.keyspace, .write, .slow, .dangerous]
+            [.keyspace, .write, .slow, .dangerous], mayTakeLong: true
         ) { $0.restore($1, into: &$2) },
     ]
 

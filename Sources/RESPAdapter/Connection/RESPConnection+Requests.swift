@@ -143,7 +143,9 @@ extension RESPConnection {
         let shared = lane.state
         let call = KeyspaceCall(
             id, frame, slot: slot, now: shared.pointee.wallMilliseconds)
-        if id.isKeyspaceWrite, frame.byteCount >= shared.pointee.gate.writeByteLimit,
+        // A short `RESTORE` can have a large value.
+        if id.isKeyspaceWrite,
+            frame.byteCount >= shared.pointee.gate.writeByteLimit || id.mayTakeLong,
             !hasRoom(for: id, frame)
         {
             return
@@ -159,7 +161,7 @@ extension RESPConnection {
     /// Whether the disk has room for the write. If not, it is refused or waits.
     @inline(never)
     private func hasRoom(for id: CommandID, _ frame: CommandFrame) -> Bool {
-        switch gate.room(forWriteOf: frame.byteCount, isDeletion: id.isDeletion) {
+        switch gate.room(for: id, frame) {
         case .enough: return true
         case .afterRewrite: postpone()
         case .exhausted: gate.refuseWrite(into: &lane.state.pointee.reply)

@@ -359,7 +359,7 @@ extension World {
             }
             return nil
         }
-        let room = process.gate.room(forWriteOf: frame.byteCount, isDeletion: id.isDeletion)
+        let room = process.gate.room(for: id, frame)
         guard !id.isWrite || room == .enough else {
             process.gate.refuseWrite(into: &reply)
             return nil
@@ -384,7 +384,7 @@ extension World {
             process.gate.refuseAnySlot(into: &reply)
             return nil
         }
-        guard process.gate.room(forWriteOf: frame.byteCount, isDeletion: id.isDeletion) == .enough
+        guard process.gate.room(for: id, frame) == .enough
         else {
             process.gate.refuseWrite(into: &reply)
             return nil
