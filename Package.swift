@@ -255,7 +255,8 @@ let package = Package(
             dependencies: [
                 "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "WireCodec",
                 "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem",
-                "JSONCoding", "KeyImport", "WireSpecimens",
+                "JSONCoding", "KeyImport", "Keyspace", "ShardReplication", "SlotMigration",
+                "WireSpecimens",
             ],
             path: "Tests/Fuzzing", swiftSettings: strict),
         tests("FuzzingTests", ["EmberCluster", "RaftConsensus", "DurableLog", "ember-fuzz"]),

@@ -36,7 +36,7 @@ var allTargets: [any FuzzTarget.Type] {
     [
         MessageTarget.self, StreamTarget.self, EngineTarget.self, LogTarget.self,
         StateTarget.self, RequestTarget.self, JSONTarget.self, SealedTarget.self,
-        SnapshotTarget.self, SourceTarget.self,
+        SnapshotTarget.self, SourceTarget.self, KeyLinkTarget.self,
     ]
 }
 
