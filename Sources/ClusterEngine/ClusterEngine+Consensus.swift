@@ -89,6 +89,7 @@ extension ClusterEngine {
         let wasMember = state.nodes[identity.node]?.raftID == identity.raftID.rawValue
         let (paused, open) = (state.pausedSlots, state.openSlots)
         let outcome = state.apply(command, at: entry.index.rawValue)
+        if !history.contains(entry.index) { noteClosings(among: open, at: now) }
         if raft.isLeader {
             informOfEnds(of: paused, at: now)
             informOfChanges(to: open, at: now)

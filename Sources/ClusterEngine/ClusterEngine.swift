@@ -50,6 +50,8 @@ package struct ClusterEngine: Sendable {
     var duties: LeaderDuties
     /// Where the stream of each shard ended when a primary last died, by the word of its witness.
     var streamEnds: [ShardID: StreamPosition] = [:]
+    /// The last open slot of each shard that this process has seen close.
+    var closings: [ShardID: CatchUpRule.Closing] = [:]
     /// Set while the keys of this node are being read from its disk.
     var isLoading = false
     /// Set while the data of this node stands still.

@@ -2,6 +2,7 @@
 // slots are. The leader ends the jobs.
 
 import EmberCluster
+import RaftConsensus
 
 extension ClusterEngine {
     /// Drives all migrations, at most until the leader has a change of its own to wait for.
@@ -82,6 +83,14 @@ extension ClusterEngine {
             + openSlots.filter { state.openSlots[$0.id] == nil }
         for shard in changed.flatMap({ [$0.source, $0.target] }) {
             if let primary = state.shards[shard]?.primary { inform(primary, at: now) }
+        }
+    }
+
+    /// - Parameter openSlots: Those before the last entry.
+    mutating func noteClosings(among openSlots: OrderedTable<OpenSlot>, at now: Instant) {
+        for open in openSlots where state.openSlots[open.id] == nil {
+            let closing = CatchUpRule.Closing(index: applied.rawValue, appliedAt: now)
+            (closings[open.source], closings[open.target]) = (closing, closing)
         }
     }
 

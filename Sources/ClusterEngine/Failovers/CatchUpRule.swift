@@ -20,8 +20,16 @@ struct CatchUpRule: Sendable {
 }
 
 extension CatchUpRule {
-    /// The wall clocks of two nodes are taken to differ by less than this.
-    private static let clockMargin = Duration.seconds(1)
+    /// An entry that has closed an open slot.
+    struct Closing: Sendable {
+        let index: Revision
+        let appliedAt: Instant
+    }
+
+    /// A replica must have caught up so long after a closing, because its report and the primary's
+    /// heartbeat take time. A leader that has not seen the closing also takes the wall clocks of
+    /// two nodes to differ by less than this.
+    private static let closingMargin = Duration.seconds(1)
 
     /// Nil while slots are paused on their way to the shard: the log may still commit them. Nil
     /// also while the shard has an open slot, whose moved keys only listed replicas must have.
@@ -29,18 +37,24 @@ extension CatchUpRule {
     /// - Parameters:
     ///   - silence: For how long the primary has not been heard. It has written nothing for most
     ///     of that time.
+    ///   - closing: The shard's last one that this process has seen happen.
     ///   - wallClock: Milliseconds since 1970.
-    init?(for shard: ShardID, in state: ClusterState, silence: Duration, wallClock: Int64) {
+    init?(
+        for shard: ShardID, in state: ClusterState, silence: Duration, closing: Closing?,
+        now: Instant, wallClock: Int64
+    ) {
         let isArriving = state.pausedSlots.contains { $0.move.target == shard }
         guard state.settings.durability == .async, !isArriving,
             !state.openSlots.contains(where: { $0.involves(shard) })
         else { return nil }
         // The generation of an open slot comes before its keys, so the digest proves nothing.
-        let sinceClosing = state.lastClosing(in: shard).map {
-            Duration.milliseconds(wallClock &- $0) - Self.clockMargin
+        let recorded = state.lastClosing(in: shard, after: closing?.index ?? 0)
+        let ages = [
+            closing?.appliedAt.duration(to: now), recorded.map { .milliseconds(wallClock &- $0) },
+        ]
+        ageLimit = ages.compactMap { $0 }.reduce(state.settings.lagMax + silence) {
+            min($0, $1 - Self.closingMargin)
         }
-        let limit = state.settings.lagMax + silence
-        ageLimit = min(limit, sinceClosing ?? limit)
         generationDigest = Freshness.digest(of: state.slots.slots(of: shard)) {
             state.generations[$0]
         }
@@ -48,11 +62,12 @@ extension CatchUpRule {
 }
 
 extension ClusterState {
-    /// When an open slot of the shard has closed last, in milliseconds since 1970. Its job is a
-    /// migration of one slot that has handed over no batch.
-    fileprivate func lastClosing(in shard: ShardID) -> Int64? {
+    /// When an open slot of the shard has closed last behind the index, in milliseconds since 1970.
+    /// Its job is a migration of one slot that has handed over no batch.
+    fileprivate func lastClosing(in shard: ShardID, after index: Revision) -> Int64? {
         jobs.compactMap { job in
-            guard case .migration(let plan) = job.kind, migrations[job.id] == nil,
+            guard job.revision > index, case .migration(let plan) = job.kind,
+                migrations[job.id] == nil,
                 plan.moves.count == 1, let move = plan.moves.first, move.slots.count == 1,
                 move.source == shard || move.target == shard
             else { return nil }

@@ -56,6 +56,7 @@ extension ClusterEngine {
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
         if duties.failovers.isDeciding(shard.id, since: shard.primarySince) { view.state = state }
         view.missingSince = missingSince(of: shard)
+        view.closing = closings[shard.id]
         view.streamEnd = streamEnds[shard.id].flatMap {
             $0.history == shard.primarySince ? $0 : nil
         }

@@ -60,6 +60,8 @@ struct FailoverController: Sendable {
         /// Since when the primary has been missing, if a replica lives that may meet the
         /// ``CatchUpRule``.
         var missingSince: Instant?
+        /// The last open slot of the shard that this process has seen close.
+        var closing: CatchUpRule.Closing?
     }
 
     private struct Return {
@@ -357,7 +359,8 @@ struct FailoverController: Sendable {
                     let noticed = min(attempt.start.at, view.missingSince ?? now)
                     let silence = (view.trail?.last ?? noticed).duration(to: now)
                     return CatchUpRule(
-                        for: shard.id, in: $0, silence: silence, wallClock: view.wallClock)
+                        for: shard.id, in: $0, silence: silence, closing: view.closing,
+                        now: now, wallClock: view.wallClock)
                 }))
         if !plan.awaited.isEmpty, waiting[shard.id] == nil {
             waiting[shard.id] = (shard.primarySince, now)

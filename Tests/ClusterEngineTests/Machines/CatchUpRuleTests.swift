@@ -1,7 +1,7 @@
-import EmberCluster
 import Testing
 
 @testable import ClusterEngine
+@testable import EmberCluster
 
 @Suite struct CatchUpRuleTests {
     @Test func `an unlisted replica must have caught up since an open slot has closed`() throws {
@@ -14,7 +14,9 @@ import Testing
         let job = Job(
             id: JobID(high: 2, low: 1), kind: .migration(plan), createdAt: 0, createdBy: "test")
         func ageLimit(at time: Int64) -> Duration? {
-            CatchUpRule(for: target, in: state, silence: .zero, wallClock: time)?.ageLimit
+            CatchUpRule(
+                for: target, in: state, silence: .zero, closing: nil, now: .zero, wallClock: time
+            )?.ageLimit
         }
         #expect(ageLimit(at: 0) == state.settings.lagMax)
         _ = state.apply(.openSlot(job), at: 1_000)
@@ -24,5 +26,37 @@ import Testing
             .closeSlot(SlotClosing(slot, opening: 1_000, outcome, at: 5_000)), at: 1_001)
         #expect(ageLimit(at: 8_000) == .seconds(2))
         #expect(ageLimit(at: 60_000) == state.settings.lagMax)
+    }
+
+    /// The node that closes the slot has a wall clock that is an hour behind, or ahead.
+    @Test(arguments: [-3_600_000, 3_600_000] as [Int64])
+    func `a leader that has seen the closing needs neither wall clocks nor the job`(skew: Int64)
+        throws
+    {
+        let cluster = VirtualCluster.bootstrapped(2, seed: 1)
+        let before = try #require(cluster.state(0))
+        let slot = try #require(HashSlot(0))
+        let source = try #require(before.slots.owner(of: slot).flatMap { before.shards[$0] })
+        let target = try #require(before.shards.first { $0.id != source.id }).id
+        let plan = MigrationPlan([SlotMove(SlotSet(slot), from: source.id, to: target)])
+        let job = Job(
+            id: JobID(high: 2, low: 1), kind: .migration(plan), createdAt: 0, createdBy: "test")
+        _ = cluster.answer(0, .propose(.openSlot(job)))
+        let opening = try #require(cluster.state(0)?.openSlots[slot]).opening
+        let outcome = SlotClosing.Outcome.moved(sourceSince: source.primarySince)
+        _ = cluster.answer(
+            0, .propose(.closeSlot(SlotClosing(slot, opening: opening, outcome, at: skew))))
+        let engine = try #require(cluster.nodes[0].engine)
+        var forgetful = engine.state
+        forgetful.jobs[job.id] = nil
+        for state in [engine.state, forgetful] {
+            for shard in [source.id, target] {
+                let closing = try #require(engine.closings[shard])
+                let rule = CatchUpRule(
+                    for: shard, in: state, silence: .zero, closing: closing,
+                    now: closing.appliedAt.advanced(by: .seconds(3)), wallClock: 0)
+                #expect(rule?.ageLimit == .seconds(2))
+            }
+        }
     }
 }
