@@ -3,6 +3,7 @@
 
 import ClusterEngine
 package import EmberCluster
+import GossipProtocol
 
 /// The four forms of `CLUSTER SETSLOT`. Nodes are named as the client has written them.
 package enum SlotAction: Hashable, Sendable {
@@ -61,14 +62,19 @@ extension ClusterService {
     }
 
     /// Closes an open slot of which one side is gone for good. The other side gets the slot with
-    /// the keys that it has, and the job fails with the loss.
+    /// the keys that it has, and the job fails with the loss. A repeat completes a request that has
+    /// ended between these two entries.
     ///
-    /// - Throws: ``ClusterError/unsupported(_:)`` for another job, or unless the primary of exactly
-    ///   one side is gone.
+    /// - Throws: ``ClusterError/unsupported(_:)`` for another job, or unless all nodes of exactly
+    ///   one side are gone.
     package func abandonSlot(of text: String) async throws(ClusterError) -> Job {
         let view = try await linearizableView()
         let job = try job(text)
-        guard !job.status.isEnded else { throw .jobEnded(job.id) }
+        guard !job.status.isEnded else {
+            guard let rest = view.state.pendingAssignment(of: job) else { throw .jobEnded(job.id) }
+            try await assign([rest])
+            return job
+        }
         guard let open = view.state.openSlot(of: job.id) else {
             throw .unsupported("only the operation of an open slot can be cancelled unsafely")
         }
@@ -78,6 +84,12 @@ extension ClusterService {
                 isSourceGone
                     ? "the primaries of both shards are gone; start one of them"
                     : "the primaries of both shards are alive; cancel without unsafe")
+        }
+        let replicas = view.state.shards[isSourceGone ? open.source : open.target]?.replicas ?? []
+        if let replica = replicas.first(where: { view.health(of: $0).isPresent }) {
+            throw .unsupported(
+                "replica \(replica) may have the keys of the primary that is gone; let it take "
+                    + "over, if need be by an unsafe failover, or stop it")
         }
         try await close(open, isSourceGone ? .sourceLost : .targetLost)
         if isSourceGone {
@@ -171,6 +183,16 @@ extension ClusterService {
 }
 
 extension ClusterState {
+    /// The slot of a failed job, if it has no owner and the keys of the job's target are valid.
+    fileprivate func pendingAssignment(of job: Job) -> SlotAssignment? {
+        guard case .failed = job.status, case .migration(let plan) = job.kind,
+            plan.slots.count == 1, let move = plan.moves.first,
+            let slot = move.slots.ranges.first?.start, slots.owner(of: slot) == nil,
+            generations.holder(of: slot) == move.target
+        else { return nil }
+        return SlotAssignment(shard: move.target, slots: move.slots)
+    }
+
     /// - Parameter unknown: The words for a name that no member has.
     fileprivate func shard(ledBy name: String, else unknown: String) throws(ClusterError) -> ShardID
     {
