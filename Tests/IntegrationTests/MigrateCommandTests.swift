@@ -21,31 +21,32 @@ extension RealProcesses {
                         ["redis-cli", "-p", "\(here)", "MIGRATE", "127.0.0.1", "\(there)"] + words
                     ).line
                 }
-                #expect(try await migrate("nothing", "0", "1000") == "NOKEY")
-                _ = try await ask(here, "SET", "{a}1", "one", "PX", "100000")
+                #expect(try await migrate("nothing", "0", "30000") == "NOKEY")
+                _ = try await ask(here, "SET", "{a}1", "one", "PX", "10000000")
                 _ = try await ask(here, "SET", "{a}2", "two")
                 #expect(
-                    try await migrate("", "0", "1000", "KEYS", "{a}1", "{a}2", "{a}3") == "OK")
+                    try await migrate("", "0", "30000", "KEYS", "{a}1", "{a}2", "{a}3") == "OK")
                 #expect(try await ask(here, "EXISTS", "{a}1", "{a}2") == "0")
                 #expect(try await ask(there, "MGET", "{a}1", "{a}2") == "one\ntwo")
                 let time = try #require(Int(try await ask(there, "PTTL", "{a}1")))
-                #expect((1...100_000).contains(time))
+                #expect((1...10_000_000).contains(time))
 
                 // Somebody else has the name there.
                 _ = try await ask(here, "SET", "{a}2", "new")
-                let refusal = try await migrate("{a}2", "0", "1000")
+                let refusal = try await migrate("{a}2", "0", "30000")
                 #expect(refusal.hasPrefix("ERR Target instance replied with error: BUSYKEY"))
-                #expect(try await migrate("{a}2", "0", "1000", "COPY", "REPLACE") == "OK")
+                #expect(try await migrate("{a}2", "0", "30000", "COPY", "REPLACE") == "OK")
                 #expect(try await ask(here, "GET", "{a}2") == "new")
                 #expect(try await ask(there, "GET", "{a}2") == "new")
                 #expect(
-                    try await migrate("b", "0", "1000", "KEYS", "c").hasPrefix("ERR When using"))
-                #expect(try await migrate("", "0", "1000", "KEYS", "b", "c").hasPrefix("CROSSSLOT"))
+                    try await migrate("b", "0", "30000", "KEYS", "c").hasPrefix("ERR When using"))
+                #expect(
+                    try await migrate("", "0", "30000", "KEYS", "b", "c").hasPrefix("CROSSSLOT"))
 
                 let back = try await run(
                     [
                         "redis-cli", "-p", "\(there)", "MIGRATE", "127.0.0.1", "\(here)", "{a}1",
-                        "0", "1000",
+                        "0", "30000",
                     ])
                 #expect(back.line == "OK")
                 #expect(try await ask(here, "GET", "{a}1") == "one")
@@ -74,7 +75,8 @@ extension RealProcesses {
                     return nil
                 }
                 var wrong: [String?] = []
-                for number in 1...1_000 where wrong.isEmpty {
+                for number in 1...1_000_000 {
+                    guard wrong.isEmpty, number <= 1_000 || mover.moveCount <= 10 else { break }
                     let replies = [
                         reply(to: "SET", "k", "\(number)", "XX"), reply(to: "GET", "k"),
                     ]
@@ -97,16 +99,18 @@ private final class KeyMover: Sendable {
             let servers = [ClusterConnections([first]), ClusterConnections([second])]
             while !thread.isStopping {
                 for (server, port) in zip(servers, [second, first]) {
-                    let words = ["MIGRATE", "127.0.0.1", "\(port)", key, "0", "5000"]
+                    let words = ["MIGRATE", "127.0.0.1", "\(port)", key, "0", "30000"]
                     if server.ask(words, in: key) == "+OK" { count.withLock { $0 += 1 } }
                 }
             }
         }
     }
 
+    var moveCount: Int { count.withLock { $0 } }
+
     /// - Returns: How often the key has moved.
     func stop() async -> Int {
         await thread.stop()
-        return count.withLock { $0 }
+        return moveCount
     }
 }

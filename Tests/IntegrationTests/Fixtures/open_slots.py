@@ -61,6 +61,14 @@ class Cluster:
             text = text.replace(f"127.0.0.1:{node.port}", f"<port {number}>")
         return text
 
+    def agrees(self):
+        """Until all servers of Redis know the same epochs, old gossip can take a slot back."""
+        def view(node):
+            lines = sorted(line.split() for line in node.ask("CLUSTER", "NODES").splitlines())
+            epoch = re.search(r"current_epoch:\d+", node.ask("CLUSTER", "INFO"))[0]
+            return repr((epoch, [(line[0], line[6], line[8:]) for line in lines]))
+        return len({view(node) for node in self.nodes}) == 1
+
     def marks(self, node):
         return self.neutral(" ".join(re.findall(r"\[.*?\]", self.nodes[node].own_line())))
 
@@ -86,6 +94,7 @@ def form(redis):
     wait_until(
         lambda: all("cluster_state:ok" in node.ask("CLUSTER", "INFO") for node in redis.nodes),
         "the servers of Redis form a cluster")
+    wait_until(redis.agrees, "the servers of Redis agree")
 
 
 class Run:
@@ -197,10 +206,7 @@ class Run:
         for node in [self.target, self.owner, 3 - self.target - self.owner]:
             self.both(node, *words)
         self.owner, self.target = self.target, None
-        # The next owner must begin with the latest epoch, or Redis takes the slot from it again.
-        wait_until(
-            lambda: len({re.search(r"current_epoch:\d+", node.ask("CLUSTER", "INFO"))[0]
-                         for node in self.redis.nodes}) == 1, "Redis has one epoch")
+        wait_until(self.redis.agrees, "the servers of Redis agree")
 
     def give_up(self):
         """Difference: STABLE brings the keys back, and those of the source count. On Redis the
