@@ -6,7 +6,7 @@ extension RealProcesses {
     /// Key files that are damaged, and disks that fill up.
     @Suite struct KeyDisks {
         /// Whether this machine lets us mount a small file system. Asked once.
-        private static let mayMount =
+        static let mayMount =
             "unshare -m mount -t tmpfs x /mnt >/dev/null 2>&1"
             .withCString { Glibc.system($0) } == 0
 

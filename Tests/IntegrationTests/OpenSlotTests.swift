@@ -1,4 +1,5 @@
 import Foundation
+import Glibc
 import RedisTools
 import Testing
 
@@ -47,6 +48,13 @@ extension NodeDoor {
             })
     }
 
+    /// For commands that may be repeated. A node refuses them while it waits for another one.
+    fileprivate func waitForReply(_ reply: String, to words: String...) async throws {
+        try await eventually(
+            "node \(port) answers \(reply) to \(words)",
+            holds: { try await run(["redis-cli", "-c", "-p", "\(port)"] + words).line == reply })
+    }
+
     /// A client that begins here finds every key.
     fileprivate func expectKeys() async throws {
         for number in 0..<10 {
@@ -57,11 +65,31 @@ extension NodeDoor {
     }
 }
 
+extension TestNode {
+    /// Returns when all threads have stopped. That is a moment after the signal.
+    fileprivate func suspend() async throws {
+        let info = try await door.redis("INFO", "server")
+        let pid = try #require(info.firstMatch(of: /process_id:(\d+)/)).1
+        send(SIGSTOP)
+        try await eventually(
+            "node \(door.port) has stopped",
+            holds: {
+                try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task").allSatisfy
+                {
+                    try String(contentsOfFile: "/proc/\(pid)/task/\($0)/stat", encoding: .utf8)
+                        .contains(") T ")
+                }
+            })
+    }
+}
+
 extension RealProcesses {
     /// Slots whose keys move one by one.
     @Suite struct OpenSlots {
-        private func withThree(_ body: ([TestNode]) async throws -> Void) async throws {
-            try await withNodes(3) { nodes in
+        private func withThree(
+            options: [String] = [], _ body: ([TestNode]) async throws -> Void
+        ) async throws {
+            try await withNodes(3, options: options) { nodes in
                 try await Cluster.bootstrap(nodes.map(\.door))
                 try await eventually(
                     "one node may fail",
@@ -99,7 +127,9 @@ extension RealProcesses {
                     try await source.redis("CLUSTER", "DELSLOTS", "5061").contains("in the way"))
                 let job = try await slot.job
                 #expect(try await source.send("POST", "/v1/operations/\(job)/cancel").status == 200)
-                #expect(try await source.redis("GET", "{bar}new") == "made there")
+                try await eventually(
+                    "the source serves the key",
+                    holds: { try await source.redis("GET", "{bar}new") == "made there" })
                 try await source.waitUntilClosed(withKeys: 11)
                 try await target.waitUntilClosed(withKeys: 0)
                 #expect(
@@ -143,17 +173,20 @@ extension RealProcesses {
             try await withThree { nodes in
                 let (source, target) = (nodes[0].door, nodes[1].door)
                 let slot = try await HalfMovedSlot(from: source, to: target)
-                nodes[1].send(SIGSTOP)
-                #expect(try await slot.migrate(9, timeout: 200).hasPrefix("IOERR"))
-                #expect(try await source.redis("GET", "{bar}9") == "9")
+                try await nodes[1].suspend()
+                // The stopped node may have been the leader, which renews the source's lease.
+                try await eventually(
+                    "the key is under way",
+                    holds: { try await slot.migrate(9, timeout: 200).hasPrefix("IOERR") })
+                try await source.waitForReply("9", to: "GET", "{bar}9")
                 try await nodes[0].kill()
                 nodes[1].send(SIGCONT)
                 try await nodes[0].start()
                 try await source.expectKeys()
                 try await eventually(
                     "the key is removed", holds: { try await source.redis("DEL", "{bar}9") == "1" })
-                #expect(try await source.redisCluster("EXISTS", "{bar}9") == "0")
-                #expect(try await source.redisCluster("SET", "{bar}9", "9") == "OK")
+                try await source.waitForReply("0", to: "EXISTS", "{bar}9")
+                try await source.waitForReply("OK", to: "SET", "{bar}9", "9")
                 try await nodes[1].kill()
                 try await nodes[1].start()
                 try await source.expectKeys()
@@ -164,6 +197,15 @@ extension RealProcesses {
         @Test func `an open slot outlives the failover of both sides`() async throws {
             try await withReplicas { nodes in
                 for node in nodes { try await waitUntilReady(node.door) }
+                // Only a listed replica takes over while a slot is open.
+                for door in nodes[..<2].map(\.door) {
+                    let path = "/v1/shards/\(try await Cluster.shard(of: door.id, seenFrom: door))"
+                    try await eventually(
+                        "the replica of node \(door.port) is in sync",
+                        holds: {
+                            try await door.get(path).json["in_sync_replica_ids"].list.count == 1
+                        })
+                }
                 _ = try await HalfMovedSlot(from: nodes[0].door, to: nodes[1].door)
                 let (source, target) = (nodes[3].door, nodes[4].door)
                 // A replica has no answer for a key that it lacks.
@@ -216,6 +258,63 @@ extension RealProcesses {
                 try await eventually(
                     "the rest is served",
                     holds: { try await door.redis("GET", "{bar}\(key)") == "\(key)" })
+            }
+        }
+
+        /// Moves large keys until the target refuses one. That key is served where it was, and
+        /// moves when `makeRoom` has made room.
+        private func expectRefusal(
+            with code: String, in nodes: [TestNode], makeRoom: () async throws -> Void
+        ) async throws {
+            let (source, target) = (nodes[0].door, nodes[1].door)
+            let slot = try await HalfMovedSlot(from: source, to: target, moved: 0)
+            var (reply, moved) = ("OK", -1)
+            while reply == "OK", moved < 9 {
+                moved += 1
+                let set = "head -c 2000001 /dev/zero | redis-cli -x -p \(source.port) SET {bar}"
+                try await eventually(
+                    "key \(moved) is large",
+                    holds: { try await run(["bash", "-c", set + "\(moved)"]).line == "OK" })
+                reply = try await slot.migrate(moved)
+            }
+            #expect(reply.hasPrefix("ERR Target instance replied with error: \(code)"), "\(reply)")
+            #expect(moved > 0)
+            #expect(try await source.redis("STRLEN", "{bar}\(moved)") == "2000001")
+            #expect(try await source.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(10 - moved)")
+            #expect(try await target.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(moved)")
+            try await makeRoom()
+            try await eventually(
+                "the key moves", holds: { try await slot.migrate(moved) == "OK" })
+            try await nodes[1].kill()
+            try await nodes[1].start()
+            try await source.waitForReply("2000001", to: "STRLEN", "{bar}\(moved)")
+            #expect(try await source.redis("CLUSTER", "COUNTKEYSINSLOT", "5061") == "\(9 - moved)")
+        }
+
+        @Test func `a key that does not fit into the target's memory stays`() async throws {
+            try await withThree(options: ["--max-memory", "8000000"]) { nodes in
+                try await expectRefusal(with: "OOM", in: nodes) {
+                    try await nodes[0].door.waitForReply("1", to: "DEL", "{bar}0")
+                }
+            }
+        }
+
+        @Test(.enabled(if: KeyDisks.mayMount, "needs `mount -t tmpfs` as root"))
+        func `a key that does not fit on the target's disk stays`() async throws {
+            try await withThree { nodes in
+                let folder = nodes[1].data + "/keys"
+                _ = try await nodes[1].terminate()
+                let script = """
+                    mv \(folder) \(folder).old && mkdir \(folder) &&
+                    mount -t tmpfs -o size=16m x \(folder) && cp -a \(folder).old/. \(folder)
+                    """
+                defer { _ = umount2(folder, Int32(MNT_DETACH)) }
+                try #require(try await run(["bash", "-c", script]).succeeded)
+                try await nodes[1].start()
+                for node in nodes { try await waitUntilReady(node.door) }
+                try await expectRefusal(with: "MISCONF", in: nodes) {
+                    _ = try await run(["mount", "-o", "remount,size=200m", folder])
+                }
             }
         }
 

@@ -5,6 +5,16 @@ import Testing
 
 @testable import SlotMigration
 
+private final class SmallDisk: StoreDisk {
+    let kept = UInt64.max
+    var admission = DiskAdmission.unlimited
+
+    func hasRoom(for byteCount: Int) -> Bool { true }
+    func setAside(commands: [UInt8], as number: UInt64) -> Bool { true }
+    func reload() { Issue.record("no copy has broken off") }
+    func fail(_ message: String) { Issue.record("\(message)") }
+}
+
 /// The two primaries of an open slot, with the keys `{a}1` and `{a}2` at the source. A test says
 /// when a stream is secured.
 private final class OpenSlotPair {
@@ -16,14 +26,18 @@ private final class OpenSlotPair {
     let slot = keySlot("{a}")
     private(set) var outcomes: [KeyTransfer.Outcome] = []
     private var opening: Revision = 0
+    let disks = [SmallDisk(), SmallDisk()]
+    private var now: Instant
 
     init() {
         let world = MoveWorld(seed: 1)
         self.world = world
+        now = world.now
         source = Mover(world.movers[0].store) { 0 }
         target = Mover(world.movers[1].store) { 0 }
         world.commit(.raiseLevel(.third, seen: .max))
         for key in ["{a}1", "{a}2"] { world.set(key, "value") }
+        for (mover, disk) in zip(world.movers, disks) { mover.store.disk = disk }
         follow()
         let move = SlotMove(SlotSet(slot), from: world.shard(0), to: world.shard(1))
         let kind = Job.Kind.migration(MigrationPlan([move]))
@@ -44,8 +58,8 @@ private final class OpenSlotPair {
     }
 
     private func follow() {
-        source.follow(world.movers[0].duty, at: world.now)
-        target.follow(world.movers[1].duty, at: world.now)
+        source.follow(world.movers[0].duty, at: now)
+        target.follow(world.movers[1].duty, at: now)
     }
 
     private func exchange() {
@@ -53,16 +67,42 @@ private final class OpenSlotPair {
             for (from, to) in [(source, target), (target, source)] {
                 var bytes: [UInt8] = []
                 from.write(from.links[0], into: &bytes, limit: .max)
-                to.receive(bytes, on: to.links[0], at: world.now)
+                to.receive(bytes, on: to.links[0], at: now)
             }
         }
-        for case .finish(_, let outcome) in source.takeEffects() { outcomes.append(outcome) }
+        for effect in source.takeEffects() {
+            if case .finish(_, let outcome) = effect { outcomes.append(outcome) }
+            guard case .propose(let command) = effect else { continue }
+            world.commit(command)
+            follow()
+        }
+        for mover in [source, target] { mover.checkInvariants() }
     }
 
-    func migrate(_ key: String) {
+    /// Lets time pass, while both sides secure all that they have.
+    func pass(milliseconds: Int) {
+        follow()
+        for _ in 0..<milliseconds / 100 {
+            now = now.advanced(by: .milliseconds(100))
+            for mover in [source, target] { mover.tick(at: now) }
+            exchange()
+            for mover in [target, source] { secure(mover) }
+        }
+    }
+
+    /// Of the slot, at the source and at the target.
+    var keyCounts: [Int] { world.movers.map { $0.store.keyspace.keyCount(in: slot) } }
+
+    /// Sets the memory limit of a node, so that so many bytes are free.
+    func leaveFree(_ byteCount: Int, at node: Int) {
+        let keyspace = world.movers[node].store.keyspace
+        keyspace.limitMemory(to: keyspace.bytesUsed() + byteCount)
+    }
+
+    func migrate(_ keys: String...) {
         let transfer = KeyTransfer(
-            of: [Array(key.utf8)], in: slot, opening: opening, timeout: .seconds(60))
-        source.transfer(transfer, for: 1, at: world.now)
+            of: keys.map { Array($0.utf8) }, in: slot, opening: opening, timeout: .seconds(60))
+        source.transfer(transfer, for: 1, at: now)
         exchange()
     }
 
@@ -74,7 +114,7 @@ private final class OpenSlotPair {
     }
 
     func secure(_ mover: Mover) {
-        mover.secured(through: .max, at: world.now)
+        mover.secured(through: .max, at: now)
         exchange()
     }
 
@@ -157,5 +197,96 @@ private final class OpenSlotPair {
         }
         #expect(pair.verdict(on: "{a}2", isWrite: true, at: 0) == .stalled)
         #expect(pair.verdict(on: "{a}1", "{a}2", isWrite: true, at: 1) == .stalled)
+    }
+
+    // MARK: No room
+
+    private static let noMemory = KeyTransfer.Outcome.refused("OOM \(LinkEnd.noMemory)")
+
+    /// The target secures nothing in this test, as on a full disk or without its replicas.
+    @Test(arguments: [
+        (DiskAdmission.stalled, false, "MISCONF No space left on device"),
+        (DiskAdmission.unlimited, true, "NOREPLICAS Not enough good replicas to write."),
+    ])
+    func `a target that takes no writes says why, and the key stays writable`(
+        admission: DiskAdmission, lacksReplicas: Bool, line: String
+    ) {
+        pair.disks[1].admission = admission
+        pair.world.movers[1].store.keyspace.setLacksReplicas(lacksReplicas)
+        pair.migrate("{a}1")
+        pair.secure(pair.source)
+        #expect(pair.outcomes == [.refused(line)])
+        #expect(pair.verdict(on: "{a}1", isWrite: true, at: 0) == .serve)
+        #expect(pair.keyCounts == [2, 0])
+    }
+
+    @Test func `keys wait for a rewrite that makes room at the target`() {
+        pair.disks[1].admission = DiskAdmission(
+            requestByteLimit: 0, admitsDeletions: true, isRewriting: true)
+        pair.migrate("{a}1")
+        pair.pass(milliseconds: 300)
+        #expect(pair.outcomes == [])
+        pair.disks[1].admission = .unlimited
+        pair.pass(milliseconds: 100)
+        #expect(pair.outcomes == [.done])
+        #expect(pair.keyCounts == [1, 1])
+    }
+
+    @Test func `a key that would take the target's last tenth stays, and the others move`() {
+        pair.world.set("{a}1", String(repeating: "x", count: 950_000))
+        pair.leaveFree(1_000_000, at: 1)
+        pair.migrate("{a}1", "{a}2")
+        pair.pass(milliseconds: 100)
+        #expect(pair.outcomes == [Self.noMemory])
+        #expect(pair.keyCounts == [1, 1])
+        #expect(pair.verdict(on: "{a}1", isWrite: true, at: 0) == .serve)
+        #expect(pair.verdict(on: "{a}2", isWrite: true, at: 0) == .ask)
+    }
+
+    @Test func `a migration fails when the rest of an open slot does not fit`() throws {
+        pair.leaveFree(0, at: 1)
+        let job = try #require(pair.world.move(SlotSet(pair.slot), from: 0))
+        pair.pass(milliseconds: 1_000)
+        #expect(pair.world.state.jobs[job]?.status == .running)
+        pair.pass(milliseconds: 3_000)
+        let reason = "slot \(pair.slot) stays open: the target has answered OOM \(LinkEnd.noMemory)"
+        #expect(pair.world.state.jobs[job]?.status == .failed(.notReady(reason)))
+        #expect(pair.world.state.openSlots[pair.slot] != nil)
+        #expect(pair.keyCounts == [2, 0])
+    }
+
+    @Test(arguments: ["OOM", "disk"])
+    func `keys return when the source has room again`(lack: String) {
+        pair.migrate("{a}1")
+        pair.pass(milliseconds: 100)
+        if lack == "OOM" { pair.leaveFree(0, at: 0) } else { pair.disks[0].admission = .stalled }
+        pair.cancel()
+        pair.pass(milliseconds: 3_000)
+        #expect(pair.keyCounts == [1, 1])
+        #expect(pair.verdict(on: "{a}1", isWrite: false, at: 0) == .stalled)
+        let obstacles = pair.world.state.jobs[JobID(high: 1, low: 1)]?.obstacles ?? []
+        let reason =
+            lack == "OOM"
+            ? "the source has answered OOM command not allowed when used memory > 'maxmemory'."
+            : "the disk of the source is full"
+        #expect(obstacles.map(\.reason) == [.notReady(reason)])
+        pair.leaveFree(1_000_000, at: 0)
+        pair.disks[0].admission = .unlimited
+        pair.pass(milliseconds: 500)
+        #expect(pair.keyCounts == [2, 0])
+        #expect(pair.world.state.openSlots.isEmpty)
+    }
+
+    // MARK: Bad bytes
+
+    @Test(arguments: [(count: 1, isEmpty: true), (count: 2, isEmpty: false)])
+    func `fetched keys that contradict themselves end the link`(count: Int, isEmpty: Bool) {
+        let key = DumpedKey(Array("{a}1".utf8), payload: [], expiry: 0)
+        let reply = KeyReply.fetched(
+            Array(repeating: key, count: count), answered: 0, isEmpty: isEmpty)
+        var (link, bytes) = (KeyLink(at: .zero), [UInt8]())
+        link.send(.reply(reply, pair.slot, opening: 1))
+        link.write(into: &bytes, limit: .max)
+        #expect(throws: LinkEnd.self) { try link.receive(bytes, at: .zero) }
     }
 }

@@ -46,7 +46,7 @@ enum KeyRequest: Hashable, Sendable {
     case release
 }
 
-/// The target replies when its disk and its replicas have what the reply says.
+/// The target replies when its disk and its replicas have the changes that the reply reports.
 enum KeyReply: Hashable, Sendable {
     case stored(errors: [String])
     case discarded
@@ -246,7 +246,13 @@ extension BodyReader {
         case 111: return .discarded
         default:
             let (answered, isEmpty) = (Int(try next(UInt32.self)), try next(UInt8.self) != 0)
-            return .fetched(try dumps(in: slot), answered: answered, isEmpty: isEmpty)
+            let keys = try dumps(in: slot)
+            // The source would close the slot without these keys.
+            guard keys.isEmpty || !isEmpty else { throw .malformed("keys of an empty slot") }
+            guard Set(keys.map(\.key)).count == keys.count else {
+                throw .malformed("a key comes twice")
+            }
+            return .fetched(keys, answered: answered, isEmpty: isEmpty)
         }
     }
 

@@ -49,7 +49,7 @@ struct KeyReceiver: Identifiable, Sendable {
         for entry in pending {
             guard let open = imports(entry.id), open.entry.opening == entry.opening,
                 open.peer.shard == offer.source, open.peer.since >= offer.sourceSince,
-                store.keyspace.leads(entry.id)
+                store.keyspace.leads(entry.id), !awaitsRewrite(entry.request, in: store)
             else { continue }
             // The next primary decides which keys are duplicates.
             guard open.peer.since == offer.sourceSince else {
@@ -60,12 +60,22 @@ struct KeyReceiver: Identifiable, Sendable {
             guard let reply = try execute(entry, in: store, settings: settings, now: now())
             else { continue }
             let message = KeyMessage.reply(reply, entry.id, opening: entry.opening)
-            if entry.request == .discard([]) || Mutant.replyBeforeSecured.isPlanted {
+            if entry.request == .discard([]) || reply.isRefusal
+                || Mutant.replyBeforeSecured.isPlanted
+            {
                 link.send(message)
             } else {
                 held.append((store.offset, message))
             }
         }
+    }
+
+    /// Keys wait for a rewrite that is about to free space, as the writes of clients do.
+    private func awaitsRewrite<Partitions, Log>(
+        _ request: KeyRequest, in store: ReplicatedStore<Partitions, Log>
+    ) -> Bool {
+        guard case .store(let keys, _) = request else { return false }
+        return store.disk?.admission.isRewriting == true && !store.hasDiskRoom(for: keys)
     }
 
     private func execute<Partitions, Log>(
@@ -79,9 +89,13 @@ struct KeyReceiver: Identifiable, Sendable {
             guard store.hasDiskRoom(for: keys) else {
                 return .stored(errors: keys.map { _ in "MISCONF No space left on device" })
             }
+            let fitsWhole = keyspace.makeRoom(forArrivalOf: keys.byteCount)
             return .stored(
-                errors: keys.map {
-                    keyspace.restore($0, in: slot, replaces: replaces, now: now) ?? ""
+                errors: keys.map { key in
+                    guard fitsWhole || keyspace.makeRoom(forArrivalOf: [key].byteCount) else {
+                        return "OOM \(LinkEnd.noMemory)"
+                    }
+                    return keyspace.restore(key, in: slot, replaces: replaces, now: now) ?? ""
                 })
         case .discard(let keys):
             let copies = keys.filter { keyspace.contains($0, in: slot, now: now) }
@@ -108,6 +122,19 @@ struct KeyReceiver: Identifiable, Sendable {
     }
 }
 
+extension KeyReply {
+    /// Whether the target has taken none of the keys. Such a reply does not wait for its disk or
+    /// its replicas: they may be the reason, and the keys stay pinned at the source until it comes.
+    fileprivate var isRefusal: Bool {
+        guard case .stored(let errors) = self else { return false }
+        return !errors.contains("")
+    }
+}
+
+extension [DumpedKey] {
+    fileprivate var byteCount: Int { reduce(0) { $0 + $1.key.count + $1.payload.count } }
+}
+
 extension OpenSlotRules {
     fileprivate mutating func pin(only keys: [[UInt8]]) {
         (pinned, pinsAll, pinnedSince, isStalled) = (Set(keys), false, nil, false)
@@ -124,8 +151,7 @@ extension OpenSlotRules {
 extension ReplicatedStore {
     /// Whether the disk takes these keys as it takes the writes of clients.
     func hasDiskRoom(for keys: [DumpedKey]) -> Bool {
-        let byteCount = keys.reduce(0) { $0 + $1.key.count + $1.payload.count }
-        return keys.isEmpty || byteCount < disk?.admission.requestByteLimit ?? .max
+        keys.isEmpty || keys.byteCount < disk?.admission.requestByteLimit ?? .max
     }
 
     /// Whether these keys do not fit, and a rewrite of the log is about to free space.

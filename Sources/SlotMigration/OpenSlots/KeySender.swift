@@ -312,7 +312,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             }
             // Keys that are sent into a dead link would stay pinned until the target is back.
             guard isLinked else { return }
-            orders[0].position = first
+            (orders[0].position, failure) = (first, nil)
             send(rest[first...], for: order, at: now)
         }
     }
@@ -348,7 +348,13 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
                 orders[index].outcome = error.map { .refused($0) } ?? .done
             }
         } else if let error, taken.isEmpty {
-            return retry(because: "the target has answered \(error)", at: now)
+            let reason = "the target has answered \(error)"
+            // As in any migration, an operator has to decide about keys that do not fit.
+            if isStalled, error.hasPrefix("OOM "), let job = assignment.finishingJob {
+                let failure = ClusterError.notReady("slot \(slot) stays open: \(reason)")
+                propose(.endJob(job, .failed(failure), at: wallClock()))
+            }
+            return retry(because: reason, at: now)
         }
         // The count comes first, so that the offset covers the removal of the last key.
         let isLast = !hasKeys

@@ -14,21 +14,21 @@ package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
 
     package let entry: OpenSlot
     package let peer: Peer
-    /// Whether a migration wants the slot at the target. The source then sends the remaining keys
+    /// The migration that wants the slot at the target. The source then sends the remaining keys
     /// and closes the slot by itself.
-    package let isFinishing: Bool
+    package let finishingJob: JobID?
     /// Whether the job's record says that something is in the way.
     package let isObstructed: Bool
 
     package var id: HashSlot { entry.slot }
     package var isSource: Bool { peer.shard == entry.target }
+    var isFinishing: Bool { finishingJob != nil }
 
     /// The open slots that involve the shard.
     static func all(of shard: ShardID, in state: ClusterState) -> [OpenSlotAssignment] {
         let entries = state.openSlots.filter { $0.involves(shard) }
         guard !entries.isEmpty else { return [] }
         let due = state.migrationQueue.filter { state.options(of: $0.job, $0.plan).allowsCutOver }
-            .flatMap(\.plan.moves)
         return entries.compactMap { entry in
             let other = entry.source == shard ? entry.target : entry.source
             guard let peer = state.shards[other] else { return nil }
@@ -37,10 +37,12 @@ package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
                 peer: Peer(
                     shard: other, since: peer.primarySince, node: peer.primary,
                     address: state.nodes[peer.primary]?.address.resp ?? ""),
-                isFinishing: due.contains {
-                    $0.source == entry.source && $0.target == entry.target
-                        && $0.slots.contains(entry.slot)
-                }, isObstructed: state.jobs[entry.job]?.obstacles.isEmpty == false)
+                finishingJob: due.first { _, plan in
+                    plan.moves.contains {
+                        $0.source == entry.source && $0.target == entry.target
+                            && $0.slots.contains(entry.slot)
+                    }
+                }?.job, isObstructed: state.jobs[entry.job]?.obstacles.isEmpty == false)
         }
     }
 }
