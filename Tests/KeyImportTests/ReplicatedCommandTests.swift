@@ -18,7 +18,6 @@ import Testing
 
     @Test func `some commands concern no key, or all`() {
         #expect(command("PING") == .nothing)
-        #expect(command("REPLCONF GETACK *") == .nothing)
         #expect(command("PUBLISH channel message") == .nothing)
         #expect(command("SELECT 3") == .selects(3))
         #expect(command("FLUSHALL") == .changesAll)
@@ -35,8 +34,19 @@ import Testing
         #expect(command("cluster flushslot 5") == .empties(SlotSet(HashSlot(5)!)))
         #expect(command("TRIMSLOTS RANGES 1 9 99999") == .trims(.all))
         #expect(command("CLUSTER SYNCSLOTS CONF ASM-TASK x") == .nothing)
+        #expect(command("CLUSTER SETSLOT 5 NODE id") == .nothing)
         #expect(command("FUNCTION RESTORE 0123456789 REPLACE") == .nothing)
         #expect(command("FUNCTION RESTORE a-real-library") == .leavesOut(LeftOut(.functions)))
+    }
+
+    @Test func `a source that asks for the offset gets it at once`() throws {
+        let stream = SourceStream()
+        _ = stream.greeting(nil)
+        let (file, question) = (RDBSample().file, request("REPLCONF", "GETACK", "*"))
+        stream.receive(Array("+OK\r\n+FULLRESYNC h 5\r\n$\(file.count)\r\n".utf8) + file)
+        while try stream.next() != nil {}
+        stream.receive(question)
+        #expect(try stream.next() == .ask(request("REPLCONF", "ACK", "\(5 + question.count)")))
     }
 
     @Test func `what is not understood is named`() {

@@ -24,6 +24,8 @@ enum ReplicatedCommand: Hashable, Sendable {
     case unknown(String, [[UInt8]])
     /// A script in place of its effects. It may change keys that it does not name.
     case script
+    /// The source waits for the offset of the import. Valkey does so in each `CLUSTER SETSLOT`.
+    case asksForOffset
     case nothing
 
     private enum Keys {
@@ -80,9 +82,10 @@ enum ReplicatedCommand: Hashable, Sendable {
     /// Nil for a command, or a form of one, that is not known.
     private static func special(_ name: String, _ frame: CommandFrame) -> Self? {
         switch (name, word(1, in: frame)) {
+        case ("replconf", "getack"): return .asksForOffset
         case ("ping", _), ("replconf", _), ("multi", _), ("exec", _), ("publish", _),
-            ("spublish", _), ("script", _), ("cluster", "syncslots"), ("function", "flush"),
-            ("function", "delete"):
+            ("spublish", _), ("script", _), ("cluster", "syncslots"), ("cluster", "setslot"),
+            ("function", "flush"), ("function", "delete"):
             return .nothing
         case ("function", "restore") where frame.count > 2:
             // Redis sends its functions with every slot that it moves, also if it has none.

@@ -271,6 +271,7 @@ package final class SourceStream {
             throw .interrupted(
                 "the source sends scripts to its replicas, and not their effects; set its "
                     + "lua-replicate-commands to yes, and start the import again")
+        case .asksForOffset: return acknowledgement.map(Event.ask)
         case .nothing: return nil
         }
     }
