@@ -24,8 +24,10 @@ final class ImportConnection: ChannelInboundHandler {
 
     private init(_ report: @escaping (Event) -> Void) { self.report = report }
 
+    /// - Parameter resolver: Nil for that of the system.
     static func open(
-        _ address: ImportAddress, on loop: any EventLoop, report: @escaping (Event) -> Void
+        _ address: ImportAddress, on loop: any EventLoop,
+        resolver: (any Resolver & Sendable)? = nil, report: @escaping (Event) -> Void
     ) -> ImportConnection {
         let connection = ImportConnection(report)
         let bound = NIOLoopBound(connection, eventLoop: loop)
@@ -37,14 +39,19 @@ final class ImportConnection: ChannelInboundHandler {
                 .recvAllocator, value: FixedSizeRecvByteBufferAllocator(capacity: readByteCount)
             )
             .connectTimeout(.seconds(5))
-            .channelInitializer { channel in
-                channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(bound.value)
-                }
-            }
+            .resolver(resolver)
             .connect(host: address.host, port: Int(address.port))
+            .flatMapThrowing { try bound.value.adopt($0) }
             .whenFailure { bound.value.end(importReason(of: $0)) }
         return connection
+    }
+
+    /// A host with several addresses gets a channel for each attempt. Only the one that has
+    /// connected gets this handler.
+    private func adopt(_ channel: any Channel) throws {
+        guard let report else { return channel.close(promise: nil) }
+        try channel.pipeline.syncOperations.addHandler(self)
+        report(.opened)
     }
 
     func send(_ bytes: [UInt8]) {
@@ -68,10 +75,6 @@ final class ImportConnection: ChannelInboundHandler {
     func handlerAdded(context: ChannelHandlerContext) { self.context = context }
 
     func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
-
-    func channelActive(context: ChannelHandlerContext) {
-        if let report { report(.opened) } else { context.close(promise: nil) }
-    }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         report?(.received(Array(unwrapInboundIn(data).readableBytesView)))
