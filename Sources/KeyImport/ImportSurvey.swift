@@ -31,6 +31,9 @@ package struct ImportSurvey: Hashable, Sendable {
     package private(set) var hasModules = false
     /// Estimated memory of the keys of each slot, in bytes.
     private var byteCounts = [Double](repeating: 0, count: HashSlot.count)
+    /// The slot of the last key, and whether no key had a lower slot than the one before it.
+    private var lastSlot = 0
+    private var isInSlotOrder = true
 
     /// About what the store needs for a key beside its name and value.
     private static let keyOverhead = 48
@@ -39,8 +42,9 @@ package struct ImportSurvey: Hashable, Sendable {
 
     /// Counts a key that this cluster would store.
     package mutating func count(_ name: [UInt8], valueByteCount: Int) {
-        byteCounts[keySlot(name).index] +=
-            Double(name.count + Self.keyOverhead) + Double(max(0, valueByteCount))
+        let slot = keySlot(name).index
+        (isInSlotOrder, lastSlot) = (isInSlotOrder && slot >= lastSlot, slot)
+        byteCounts[slot] += Double(name.count + Self.keyOverhead) + Double(max(0, valueByteCount))
     }
 
     /// Counts a key of a file, and checks its value as the store would.
@@ -84,10 +88,19 @@ package struct ImportSurvey: Hashable, Sendable {
     }
 
     /// Only `seen` of `total` keys or bytes were counted. The others are taken to be alike.
-    package mutating func extrapolate(from seen: Int, to total: Int) {
+    /// Nodes of a cluster list their keys slot by slot. The others are then in the later slots.
+    ///
+    /// - Parameter slots: Those that the source has.
+    package mutating func extrapolate(from seen: Int, to total: Int, in slots: SlotSet = .all) {
         isIncomplete = true
         guard seen > 0, total > seen else { return }
-        byteCounts = byteCounts.map { $0 * Double(total) / Double(seen) }
+        let later = slots.slots.map(\.index).filter { $0 >= lastSlot }
+        guard isInSlotOrder, byteCounts.count(where: { $0 > 0 }) > 1, !later.isEmpty else {
+            byteCounts = byteCounts.map { $0 * Double(total) / Double(seen) }
+            return
+        }
+        let rest = byteCounts.reduce(0, +) * Double(total - seen) / Double(seen)
+        for slot in later { byteCounts[slot] += rest / Double(later.count) }
     }
 
     /// Adds the survey of another primary.

@@ -40,6 +40,48 @@ import Testing
         #expect(topology.primaries.count == 2 && topology.report(of: address(1)) == nil)
     }
 
+    @Test func `a source is not complete while an owner of slots has no address`() throws {
+        let own = "aa h:1@17001 myself,master - 0 1 2 connected 0-99"
+        let lost = "\nbb :0@0 master,fail,noaddr - 0 1 1 disconnected 100-16383"
+        var topology = SourceTopology(seeds: [address(1)])
+        topology.update([try report(1, "role:master", nodes: own + lost)])
+        #expect(topology.primaryReports == nil)
+        #expect(topology.obstacle?.contains("slot 100 has no address") == true)
+        topology.update([try report(1, "role:master", nodes: own + " 100-16383" + lost)])
+        #expect(topology.primaryReports?.count == 1)
+    }
+
+    @Test func `a dry run expects the keys that a cluster has not listed in its later slots`()
+        throws
+    {
+        var state = try oneNode()
+        let second = NodeID(high: 2, middle: 0, low: 0)
+        let high = SlotSet([SlotRange(start: 8_192, end: 16_383)!])
+        let place = NodeAddress(host: "h", respPort: 4, httpPort: 5, busPort: 6)
+        let commands: [ClusterCommand] = [
+            .addNode(NodeAdmission(id: second, address: place, slots: SlotSet(), nonce: 1)),
+            .unassignSlots(high, from: nil), .releaseSlots(state.shards.first!.id, upTo: 4),
+            .assignSlots([SlotAssignment(shard: ShardID(ofFirstPrimary: second), slots: high)]),
+        ]
+        for (number, command) in commands.enumerated() {
+            #expect(state.apply(command, at: Revision(3 + number)) == .changed)
+        }
+        let names = (0..<2_000).map { Array("\($0)".utf8) }.sorted { keySlot($0) < keySlot($1) }
+        var survey = ImportSurvey(sources: [])
+        for name in names.prefix(200) { survey.count(name, valueByteCount: 950) }
+        survey.extrapolate(from: 200, to: 2_000)
+        let order = ImportOrder(from: .file("f"), by: second, boot: 1)
+        func fits(_ room: Int) -> Int {
+            var survey = survey
+            let targets = [1, 4].map {
+                ImportSurvey.Target(address($0), keyCount: 0, info: "maxmemory:\(room)")
+            }
+            survey.check(order, ImportRoutes(state), targets)
+            return 2 - survey.blockers.count
+        }
+        #expect(fits(1_200_000) == 2 && fits(800_000) == 0)
+    }
+
     @Test func `a stand-alone source is followed to the replica that takes its place`() throws {
         let first = try report(
             1, "role:master master_replid:a slave0:ip=h,port=2 slave1:ip=h,port=0")

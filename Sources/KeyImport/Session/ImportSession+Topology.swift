@@ -169,6 +169,7 @@ extension ImportSession {
     /// Why the writers of the source should not be held back now; nil if nothing is in the way.
     package var cutOverObstacle: String? {
         guard let topology else { return nil }
+        if let obstacle = topology.obstacle { return obstacle }
         if let second = topology.secondPrimary {
             return "\(second) takes writes again, beside \(topology.addresses[0]); stop one of "
                 + "them, or make it a replica"

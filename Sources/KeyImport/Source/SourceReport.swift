@@ -1,4 +1,4 @@
-import EmberCluster
+package import EmberCluster
 
 /// What one node of a source says in `INFO` and `CLUSTER NODES`.
 package struct SourceReport: Sendable {
@@ -39,6 +39,9 @@ package struct SourceReport: Sendable {
     let primary: ImportAddress?
     let replicas: [ImportAddress]
     private(set) var nodes: [Node] = []
+
+    /// A stand-alone server has all slots.
+    package var slots: SlotSet { nodes.first(where: \.isSelf)?.slots ?? .all }
 
     /// The practical size of a Redis Cluster by its specification.
     static let nodeLimit = 1_000

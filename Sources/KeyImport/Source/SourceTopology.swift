@@ -25,6 +25,8 @@ package struct SourceTopology: Sendable {
     private(set) var hasAtomicMoves = false
     /// Whether any node so far was Valkey 9 or later.
     private(set) var hasNewValkey = false
+    /// Slots of a primary that has no address. Nobody can read their keys.
+    private var unreachableSlots = SlotSet()
     /// Stand-alone servers that were the primary before.
     private var formerPrimaries: [ImportAddress] = []
 
@@ -53,7 +55,14 @@ package struct SourceTopology: Sendable {
     /// The latest reports of the primaries; nil unless each has answered as a primary.
     package var primaryReports: [SourceReport]? {
         let found = primaries.compactMap { report(of: $0.address) }.filter(\.isPrimary)
-        return !found.isEmpty && found.count == primaries.count ? found : nil
+        return !found.isEmpty && found.count == primaries.count && obstacle == nil ? found : nil
+    }
+
+    /// Why some keys of the source cannot be read from any node; nil if all can.
+    package var obstacle: String? {
+        unreachableSlots.ranges.first.map {
+            "the owner of its slot \($0.start) has no address; repair the source first"
+        }
     }
 
     /// A primary that has not answered in the latest round, or the first seed.
@@ -111,15 +120,18 @@ package struct SourceTopology: Sendable {
         ids = Set(nodes.map(\.id))
         // As in the cluster itself, the claim with the highest epoch wins.
         var taken = SlotSet()
-        primaries = []
+        (primaries, unreachableSlots) = ([], SlotSet())
         for node in nodes.sorted(by: { $0.epoch > $1.epoch }) where node.isPrimary {
             let slots = node.slots.subtracting(taken)
-            guard let address = node.address, !slots.isEmpty || !node.importing.isEmpty,
-                !isPrimary(address)
-            else { continue }
+            guard !slots.isEmpty || !node.importing.isEmpty else { continue }
+            guard let address = node.address, !isPrimary(address) else {
+                unreachableSlots = unreachableSlots.union(slots)
+                continue
+            }
             taken = taken.union(slots)
             primaries.append(Primary(address: address, slots: slots, importing: node.importing))
         }
+        unreachableSlots = unreachableSlots.subtracting(taken)
         let found = (primaries.map(\.address) + nodes.compactMap(\.address)).withoutRepeats
         if !found.isEmpty { addresses = found }
     }

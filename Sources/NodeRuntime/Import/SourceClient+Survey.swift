@@ -26,7 +26,7 @@ extension SourceClient {
             try await talk(to: primary.address) { (conversation) throws(ImportError) in
                 try await Self.checkExtensions(conversation, &survey)
                 if let seen = try await Self.scan(conversation, &survey, until: end) {
-                    survey.extrapolate(from: seen, to: primary.keyCount)
+                    survey.extrapolate(from: seen, to: primary.keyCount, in: primary.slots)
                 }
             }
         } catch {

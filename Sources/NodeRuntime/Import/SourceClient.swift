@@ -68,6 +68,7 @@ final class SourceClient: Sendable {
             if let reports = topology.primaryReports { return reports }
             if topology.addresses == asked { break }
         }
+        if let obstacle = topology.obstacle { throw .busy(obstacle) }
         _ = try round.first { $0.address == topology.missingAddress }?.result.get()
         throw .busy("\(topology.missingAddress) is no primary with slots, and knows none")
     }
