@@ -29,7 +29,7 @@ struct ImportAttempt {
     /// may have ended since, or gone to another node.
     private static let leaseTime = Duration.seconds(6)
     private static let renewalInterval = Duration.seconds(1)
-    /// After so long, no key of a former process is on its way any more.
+    /// After so long, a former process sends no more keys.
     static let fenceTime = leaseTime + lastKeyLimit
     /// Lower: more load on the source. Higher: its failovers and moves are noticed later.
     private static let pollInterval = Duration.seconds(1)
@@ -138,7 +138,8 @@ struct ImportAttempt {
         return true
     }
 
-    /// Returns when no key is on its way to the cluster.
+    /// Sends no more keys, and waits a little for the last ones. A slow primary may execute them
+    /// later, until a ``TargetFence``.
     private func stopCopy() async {
         let end = NodeClock.now().advanced(by: Self.lastKeyLimit)
         await onLoop { $0.halt() }
@@ -270,25 +271,6 @@ struct ImportAttempt {
             return now.advanced(by: Self.pauseAfterImport / 2)
         } catch {
             return heldSince.advanced(by: Self.pauseTime * 3 / 4)
-        }
-    }
-}
-
-extension ClusterState {
-    /// Why a shard may lack keys that it had taken; nil if none does.
-    fileprivate func lossOfKeys(since former: ClusterState) -> String? {
-        for shard in former.shards where shards[shard.id]?.primary == shard.primary {
-            let boot = former.processes[shard.primary]?.boot
-            if let boot, processes[shard.primary]?.boot != boot {
-                return "node \(shard.primary.short) has restarted"
-            }
-        }
-        let failover = failovers.last { failover in
-            former.failovers[failover.id] == nil && failover.account.mode != .graceful
-                && failover.account.lostBytes != 0
-        }
-        return failover.map {
-            "node \($0.formerPrimary.short) has died, and its last keys may be lost"
         }
     }
 }

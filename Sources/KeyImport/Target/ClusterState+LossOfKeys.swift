@@ -1,0 +1,40 @@
+package import EmberCluster
+
+extension ClusterState {
+    /// Why the cluster may lack keys that it had taken; nil if it has them all.
+    package func lossOfKeys(since former: ClusterState) -> String? {
+        func hasSlots(_ shard: ShardID) -> Bool {
+            !slots.slots(of: shard).isEmpty || !former.slots.slots(of: shard).isEmpty
+        }
+        for shard in former.shards where shards[shard.id]?.primary == shard.primary {
+            let boot = former.processes[shard.primary]?.boot
+            if let boot, processes[shard.primary]?.boot != boot, hasSlots(shard.id) {
+                return "node \(shard.primary.short) has restarted"
+            }
+        }
+        let failover = failovers.last { failover in
+            former.failovers[failover.id] == nil && failover.account.mode != .graceful
+                && failover.account.lostBytes != 0 && hasSlots(failover.shard)
+        }
+        if let failover {
+            return "node \(failover.formerPrimary.short) has died, and its last keys may be lost"
+        }
+        return reassignedSlot(since: former).map {
+            "slot \($0) has gone to another shard without its keys"
+        }
+    }
+
+    /// A slot that has another shard now, and that no migration has moved.
+    private func reassignedSlot(since former: ClusterState) -> HashSlot? {
+        guard generations != former.generations else { return nil }
+        var migrated = SlotSet()
+        for job in Array(former.jobs) + Array(jobs)
+        where former.jobs[job.id]?.status.isEnded != true {
+            if case .migration(let plan) = job.kind { migrated = migrated.union(plan.slots) }
+        }
+        return SlotSet.all.slots.first { slot in
+            generations[slot] != former.generations[slot]
+                && (former.slots.owner(of: slot) == nil || !migrated.contains(slot))
+        }
+    }
+}
