@@ -82,13 +82,19 @@ extension ClusterService {
             let job = view.state.jobs[id]
             return job?.status == .running && job?.phase == ImportOrder.cancelPhase
         }
+        guard view.state.jobs[id]?.status == .running else { return }
+        try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
         // A node that hears nothing of this has lost its lease for writing keys by then.
         let end = deadline(.seconds(10))
         // The node may note a phase of its own at the same time.
         while view.state.jobs[id]?.status == .running, control.now() < end {
-            try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
+            if !isCancelling(view) {
+                try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
+            }
             _ = await control.board.view(by: end) { !isCancelling($0) }
         }
+        // The node may be slow or gone, and primaries may still have requests of it.
+        await imports.fence(ImportRoutes(view.state))
     }
 
     // MARK: For the node that runs the job

@@ -15,6 +15,9 @@ package protocol KeyImports: Sendable {
     /// Runs a job that another process has begun, and that names this one now.
     func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService)
 
+    /// Returns when the primaries that answer execute no more requests of any import.
+    func fence(_ routes: ImportRoutes) async
+
     /// Tries the source and the primaries of this cluster, for some seconds, and changes nothing.
     func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
@@ -42,6 +45,7 @@ package struct NoImports: KeyImports {
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
     package func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
+    package func fence(_ routes: ImportRoutes) async {}
     package func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
     ) async -> ImportSurvey {

@@ -5,7 +5,7 @@ import Testing
 extension RealProcesses.Import {
     private static let atOnce = ["--repl-diskless-sync-delay", "0"]
     private static let needsServers: Comment =
-        "set EMBER_TEST_SERVERS to the paths of Redis 8.4 or later and of Valkey 9, with colons"
+        "set EMBER_TEST_SERVERS to the paths of other versions of Redis and Valkey, with colons"
 
     @Test func `the import goes on at a promoted replica, and from another node`() async throws {
         let primary = try RedisServer(isCluster: false, options: Self.atOnce)
@@ -39,12 +39,12 @@ extension RealProcesses.Import {
                 holds: { try await doors[0].redisCluster("get", "key:1") == "promoted" })
             #expect(try await ask(new, "info stats").contains("sync_full:0"))
 
+            try await ask(new, "acl setuser default -psync")
             try await nodes[2].kill()
             try await ask(new, "del key:2")
             try await nodes[2].start()
-            try await wait(for: "resuming", id, doors[0])
-            try await ask(new, "acl setuser default -psync")
-            try await wait(for: "following", id, doors[0])
+            try await waitForCopies(1, of: new)
+            for door in doors { try await wait(for: "following", id, door) }
             try await cutOver(id, doors[0])
             try await expectSameKeys(in: [new], and: doors)
             let places = nodes.flatMap { [$0.data, $0.log] }
@@ -90,16 +90,21 @@ extension RealProcesses.Import {
         }
         let ports = servers.map { Int($0.port) }
         try await formCluster(ports)
-        // `{b}` is in slot 3300.
+        // `{b}` is in slot 3300, and `{a}` in 15495.
         for key in 0..<100 { try await ask(ports[0], "set {b}\(key) old") }
+        try await ask(ports[1], "mset {a}0 old {a}1 old")
         try await withNodes(1) { nodes in
             let door = nodes[0].door
             try await Cluster.bootstrap([door])
             let id = try await begin(#"{"source":"127.0.0.1:\#(ports[0])"}"#, door)
             try await wait(for: "following", id, door)
-            if try await ask(ports[2], "cluster migration import 3300 3300").hasPrefix("ERR") {
-                let target = try await ask(ports[2], "cluster myid")
-                try await ask(ports[0], "cluster migrateslots slotsrange 3300 3300 node \(target)")
+            try await moveKeyByKey(15_495, from: ports[1], to: ports[2])
+            let target = try await ask(ports[2], "cluster myid")
+            let atomic = "cluster migrateslots slotsrange 3300 3300 node \(target)"
+            if try await ask(ports[2], "cluster migration import 3300 3300").hasPrefix("ERR"),
+                try await ask(ports[0], atomic).hasPrefix("ERR")
+            {
+                try await moveKeyByKey(3_300, from: ports[0], to: ports[2])
             }
             try await eventually(
                 "the slot has moved", holds: { try await ask(ports[2], "set {b}0 new") == "OK" })
@@ -109,6 +114,26 @@ extension RealProcesses.Import {
             try await cutOver(id, door)
             try await expectSameKeys(in: ports, and: [door])
         }
+    }
+
+    /// As `redis-cli --cluster reshard` does it. Valkey sends these steps to its replicas, and
+    /// refuses one that they do not acknowledge in time.
+    private func moveKeyByKey(_ slot: Int, from: Int, to: Int) async throws {
+        func set(_ port: Int, _ step: String) async throws {
+            try await eventually(
+                "\(port) takes \(step)",
+                holds: { try await ask(port, "cluster setslot \(slot) \(step)") == "OK" })
+        }
+        let (old, new) = try await (ask(from, "cluster myid"), ask(to, "cluster myid"))
+        try await set(to, "importing \(old)")
+        try await set(from, "migrating \(new)")
+        let keys = try await ask(from, "cluster getkeysinslot \(slot) 1000")
+        let move = [
+            "redis-cli", "-p", "\(from)", "migrate", "127.0.0.1", "\(to)", "", "0", "60000",
+        ]
+        let names = keys.split(separator: "\n").map(String.init)
+        #expect(try await run(move + ["keys"] + names).line == "OK")
+        for port in [to, from] { try await set(port, "node \(new)") }
     }
 
     @Test(

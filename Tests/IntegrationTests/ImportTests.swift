@@ -19,8 +19,8 @@ extension RealProcesses {
                 try await nodes[1].start()
                 try await Cluster.waitUntilHealthy(doors)
                 // The copy begins anew, because the node may have lost keys.
-                try await wait(for: "copying", id, doors[1])
-                try await wait(for: "following", id, doors[1])
+                try await waitForCopies(2, of: source)
+                try await wait(for: "following", id, doors[0])
 
                 try await cutOver(id, doors[1])
                 try await expectSameKeys(in: [source], and: doors)
@@ -91,8 +91,12 @@ extension RealProcesses {
                 let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, door)
                 try await eventually(
                     "keys come", holds: { Int(try await door.redis("dbsize")) ?? 0 > 10_000 })
+                // It stands for a connection whose requests the primary has not executed yet.
+                let slow = ClusterConnections([door.port])
+                #expect(slow.ask(["CLIENT", "SETNAME", "ember-import"], in: "") == "+OK")
                 let reply = try await door.send("POST", "/v1/operations/\(id)/cancel")
                 #expect(try reply.json["state"].string == "cancelled", "\(reply.text)")
+                #expect(slow.ask(["CLIENT", "GETNAME"], in: "") != "ember-import")
                 #expect(try await door.redis("flushall") == "OK")
                 for _ in 0..<20 { #expect(try await door.redis("dbsize") == "0") }
             }
@@ -142,6 +146,19 @@ extension RealProcesses {
                         throw Loopback.Failure(description: progress.text)
                     }
                     return try progress.json["phase"].string == phase
+                })
+        }
+
+        /// A phase may be too short to be seen. The source counts its snapshots.
+        func waitForCopies(_ count: Int, of source: Int) async throws {
+            try await eventually(
+                "the source has begun \(count) snapshots",
+                holds: {
+                    let info = try await ask(source, "info stats")
+                    let field = info.split(whereSeparator: \.isNewline).first {
+                        $0.hasPrefix("sync_full:")
+                    }
+                    return field.flatMap { Int($0.drop { !$0.isNumber }) } ?? 0 >= count
                 })
         }
 

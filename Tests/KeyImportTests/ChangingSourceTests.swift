@@ -117,6 +117,27 @@ import Testing
             world.end == .anew("the source has moved or emptied slots without naming their keys"))
     }
 
+    @Test func `a write on a lost connection does not follow a newer one`() throws {
+        let world = try following()
+        world.stallTargets()
+        world.model.set("{0}1", to: "old")
+        world.run(steps: 400)
+        world.cutWrites()
+        world.model.set("{0}1", to: "new")
+        try world.run(until: { world.cluster["{0}1"] == "new" })
+        world.resumeTargets()
+        try expectEqualKeys(world)
+    }
+
+    @Test func `a primary that hangs does not hold up its successor`() throws {
+        let world = try following()
+        world.stallTargets()
+        world.model.set("{0}1", to: "new")
+        world.run(steps: 400)
+        world.move(.all)
+        try expectEqualKeys(world)
+    }
+
     @Test func `no key is written after the lease`() throws {
         let world = try following()
         world.write(until: .zero)

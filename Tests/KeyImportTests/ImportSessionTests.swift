@@ -54,11 +54,22 @@ import Testing
             Issue.record("\(effects)")
             return
         }
-        _ = session.opened(node, at: time)
-        let sent = session.received(sample.file, on: file, at: time)
-        #expect(sent.count == 1)
+        #expect(session.opened(node, at: time) == [.send(node, KeyWriter.greeting)])
+        // The key waits until older connections are closed.
+        #expect(session.received(sample.file, on: file, at: time).isEmpty)
+        #expect(session.received(Array("+OK\r\n".utf8), on: node, at: time).isEmpty)
+        #expect(session.received(Array(":0\r\n".utf8), on: node, at: time).count == 1)
         #expect(session.received(Array("+OK\r\n".utf8), on: node, at: time) == [.end(.finished)])
         #expect(session.progress.keyCount == 1)
+    }
+
+    @Test func `a primary that takes no more clients is tried again`() throws {
+        var writer = KeyWriter(to: NodeID(high: 1, middle: 0, low: 0))
+        writer.write(ImportedKey([1], payload: nil))
+        writer.receive(Array("-ERR max number of clients reached\r\n".utf8))
+        #expect(try writer.next() == nil)
+        #expect(writer.takeRequests().isEmpty)
+        #expect(writer.reset("closed").count == 1)
     }
 
     @Test func `a file that ends too early is damaged`() throws {

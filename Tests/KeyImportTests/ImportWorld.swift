@@ -19,6 +19,9 @@ final class ImportWorld {
         /// How many bytes of the source's commands it has sent; nil unless it serves a replica.
         var sent: Int?
         var isAsking = false
+        /// A primary of this cluster has received `input`, and does not execute it for now.
+        var isStalled = false
+        var name: String?
 
         init(port: UInt16) { self.port = port }
     }
@@ -37,6 +40,8 @@ final class ImportWorld {
     /// In the order in which they were opened.
     private var links: [ImportLink] = []
     private var peers: [ImportLink: Peer] = [:]
+    /// They outlive the import's end of their connection.
+    private var stalled: [Peer] = []
     private var state: ClusterState
     private var time: Int64 = 1
     private(set) var end: ImportEnd?
@@ -167,6 +172,24 @@ final class ImportWorld {
         if let link = links.last(where: { $0.purpose == .values(0) }) { cut(link) }
     }
 
+    /// The primaries of this cluster execute nothing more on their present connections.
+    func stallTargets() {
+        stalled = links.filter(\.leadsToTarget).compactMap { peers[$0] }
+        for peer in stalled { peer.isStalled = true }
+    }
+
+    func resumeTargets() {
+        for peer in stalled {
+            peer.isStalled = false
+            answer([], peer)
+        }
+        stalled = []
+    }
+
+    func cutWrites() {
+        for link in links where link.leadsToTarget { cut(link) }
+    }
+
     private func cut(_ link: ImportLink) {
         peers[link] = nil
         links.removeAll { $0 == link }
@@ -174,8 +197,7 @@ final class ImportWorld {
     }
 
     /// Gives half of the slots to the other primary, or back.
-    private func move() {
-        let half = SlotRange(start: 0, end: 8_000)!
+    func move(_ half: SlotRange = SlotRange(start: 0, end: 8_000)!) {
         let owner = state.slots.owner(of: half.start)!
         let other = Self.shards[owner == Self.shards[0] ? 1 : 0]
         var slots = state.slots
@@ -214,7 +236,7 @@ final class ImportWorld {
 
     private func answer(_ bytes: [UInt8], _ peer: Peer) {
         peer.input += bytes
-        while true {
+        while !peer.isStalled {
             let step = peer.input.withUnsafeBytes { input -> ([String], Int)? in
                 guard case .request(let frame, let count) = peer.parser.next(input) else {
                     return nil
@@ -282,6 +304,14 @@ final class ImportWorld {
 
     /// A primary of this cluster. Both keep their keys in one table, so moved keys are there.
     private func take(_ words: [String], _ peer: Peer) {
+        if words[0] == "CLIENT" {
+            if words[1] == "SETNAME" { peer.name = words[2] }
+            if words[1] == "KILL" {
+                stalled.removeAll { $0.port == peer.port && $0.name == words[3] }
+            }
+            peer.output += "+OK\r\n".utf8
+            return
+        }
         if words[0] == "CLUSTER" {
             let owner = state.slots.owner(of: HashSlot(Int(words[2])!)!)
             return list(

@@ -233,6 +233,22 @@ import Testing
         }
     }
 
+    @Test func `a killed client has no more requests executed`() async throws {
+        let node = try await TestNode.start(replicas: AbsentReplicas())
+        await #expect(throws: Never.self) {
+            let (old, new, other) = try await (node.client(), node.client(), node.client())
+            try await new.expect("CLIENT", "SETNAME", "n", is: "+OK\r\n")
+            try await old.send("CLIENT SETNAME n\r\nWAIT 1 0\r\nSET k 1\r\n")
+            try await old.expectReply(is: "+OK\r\n")
+            try await new.expectInline("CLIENT KILL ID 1", begins: "-ERR this version offers only")
+            try await new.send("CLIENT KILL NAME n\r\nCLIENT KILL NAME n\r\nGET k\r\n")
+            for reply in [":1\r\n", ":0\r\n", "$-1\r\n"] { try await new.expectReply(is: reply) }
+            try await old.waitForClose()
+            try await other.expect("GET", "k", is: "$-1\r\n")
+        }
+        await node.stop()
+    }
+
     @Test func `WAIT ends with the input of its client`() async throws {
         let node = try await TestNode.start(replicas: AbsentReplicas()) {
             $0.halfClosedTimeout = .seconds(600)

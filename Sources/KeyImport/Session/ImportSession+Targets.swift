@@ -13,7 +13,7 @@ extension ImportSession {
     /// The slots have moved, or a shard has another primary.
     ///
     /// Writes under way are answered first. Otherwise an old value could arrive after a new one
-    /// that took the other way.
+    /// that took the other way. The next input returns the effects.
     package func follow(_ routes: ImportRoutes) {
         newRoutes = routes
         adoptRoutes()
@@ -21,7 +21,14 @@ extension ImportSession {
 
     func adoptRoutes() {
         guard let routes = newRoutes else { return }
-        for number in targets.indices where !targets[number].link.isOpen {
+        for number in targets.indices {
+            // A former primary executes no more writes, and one that hangs never answers them.
+            if !routes.nodes.contains(where: { $0.id == targets[number].node }),
+                let link = targets[number].link.abandon(at: time.instant)
+            {
+                effects.append(.close(link))
+            }
+            guard !targets[number].link.isOpen else { continue }
             for answer in targets[number].writer.reset("no connection") { take(answer, of: number) }
         }
         guard targets.allSatisfy(\.writer.isIdle) else { return }

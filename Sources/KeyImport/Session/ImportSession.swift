@@ -152,7 +152,9 @@ package final class ImportSession {
             case .values(let number):
                 sources[number].valuesLink.opened()
                 send(link, sources[number].values.greeting(credentials))
-            case .target(let number): targets[number].link.opened()
+            case .target(let number):
+                targets[number].link.opened()
+                send(link, KeyWriter.greeting)
             }
         }
     }

@@ -21,6 +21,8 @@ struct KeyWriter: Sendable {
     private var asked = Line<Request>()
     private var requests: [UInt8] = []
     private var replies = ReplyReader()
+    /// Replies to ``TargetFence`` that are missing.
+    private var fenceReplyCount = TargetFence.requests.count
     /// The replies to the first listing so far.
     private var parts: [Reply] = []
     /// Slots whose keys are being listed.
@@ -79,7 +81,11 @@ struct KeyWriter: Sendable {
         appendWord(digits, to: &requests)
     }
 
+    /// The first bytes for a new connection.
+    static let greeting = Array(TargetFence.requests.joined())
+
     mutating func takeRequests() -> [UInt8] {
+        guard fenceReplyCount == 0 else { return [] }
         defer { requests = [] }
         return requests
     }
@@ -89,6 +95,11 @@ struct KeyWriter: Sendable {
     /// Nil when more bytes are needed.
     mutating func next() throws(ImportError) -> Answer? {
         while let reply = try replies.next() {
+            // A node that takes no more clients says so once, and closes the connection.
+            if fenceReplyCount > 0 {
+                fenceReplyCount -= 1
+                continue
+            }
             switch asked.first {
             case nil: throw .protocolBroken
             case .write(let key)?:

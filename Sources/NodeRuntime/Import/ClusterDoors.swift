@@ -1,3 +1,6 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
 import KeyImport
 import NIOCore
 
@@ -25,11 +28,39 @@ struct ClusterDoors: Sendable {
     ///
     /// - Returns: Whether the job goes on.
     func empty(for run: ImportRun) async throws(ImportError) -> Bool {
+        let before = run.service.view.state
         for address in routes().addresses {
-            guard await run.confirm(.copying) else { return false }
-            _ = try await ask("FLUSHALL", address)
+            let conversation = try await Conversation.open(address, on: loop)
+            defer { conversation.close() }
+            do throws(ImportError) {
+                _ = try await conversation.replies(to: TargetFence.requests)
+                guard await run.confirm(.copying) else { return false }
+                try await conversation.ask("FLUSHALL")
+            } catch {
+                throw .notTaken("\(address): \(error)")
+            }
         }
-        return run.isRunning
+        guard await run.confirm(.copying) else { return false }
+        // Keys may have gone to an emptied shard, or a promoted replica may still have them.
+        let after = run.service.view.state
+        guard after.slots == before.slots, after.lossOfKeys(since: before) == nil else {
+            throw .notTaken("its shards changed while it was emptied")
+        }
+        return true
+    }
+
+    /// Returns when the primaries execute no more requests of any import. It does not wait long
+    /// for one that is silent.
+    func fence() async {
+        await withTaskGroup { group in
+            for address in routes().addresses {
+                group.addTask {
+                    let conversation = try? await Conversation.open(address, on: loop)
+                    _ = try? await conversation?.replies(to: TargetFence.requests)
+                    conversation?.close()
+                }
+            }
+        }
     }
 
     private func keyCount(of address: ImportAddress) async throws(ImportError) -> Int {

@@ -39,12 +39,19 @@ struct ImportRun: Sendable {
             do throws(ImportError) {
                 let topology = await run.prepare()
                 try await run.copy(from: topology, on: loop)
+                await fence(on: loop)
                 // Otherwise the job has ended before.
                 if await end(.cancelled) { log.notice("import cancelled") }
             } catch {
+                await fence(on: loop)
                 await run.fail(error)
             }
         }
+    }
+
+    /// No key arrives after the end of the job.
+    private func fence(on loop: any EventLoop) async {
+        if hasNoEnd { await doors(on: loop).fence() }
     }
 
     private func fail(_ error: ImportError) async {
@@ -123,7 +130,7 @@ struct ImportRun: Sendable {
             await noteObstacle("\(reason)")
             // Keys that the source has removed meanwhile would stay.
             guard !order.merges else { throw .interrupted("\(reason); start the import again") }
-            if window.value.progress.copiedKeyCount > 0 {
+            if window.value.progress.copiedKeyCount > 0 || isSteady {
                 failures = isSteady ? 1 : failures + 1
                 silentSince = nil
             }
@@ -148,6 +155,7 @@ struct ImportRun: Sendable {
         on loop: any EventLoop
     ) async throws(ImportError) -> Bool {
         if isFirst, !order.merges {
+            await fence(on: loop)
             let count = try await doors(on: loop).keyCount()
             guard count == 0 else { throw .notEmpty(count) }
         }

@@ -63,6 +63,10 @@ final class ImportRunner: KeyImports {
         return window?.value.progress
     }
 
+    func fence(_ routes: ImportRoutes) async {
+        await withImportThread { loop in await ClusterDoors(loop: loop) { routes }.fence() }
+    }
+
     func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
     ) async -> ImportSurvey {

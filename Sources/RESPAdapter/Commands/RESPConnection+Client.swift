@@ -1,6 +1,7 @@
 import EmberCluster
 import HostSystem
 import Keyspace
+import NIOCore
 import RESPCodec
 import Synchronization
 
@@ -38,6 +39,8 @@ extension RESPConnection {
             reply.integer(-1)
         } else if equalsIgnoringCase(name, "unpause"), frame.count == 2 {
             reply.ok()
+        } else if equalsIgnoringCase(name, "kill") {
+            clientKill(frame, into: &reply)
         } else {
             return false
         }
@@ -94,6 +97,23 @@ extension RESPConnection {
         reply.verbatim(cards.map { $0.line(at: now) + "\n" }.joined())
     }
 
+    /// `CLIENT KILL NAME name`, as of Valkey 9. It spares the caller. The reply leaves when the
+    /// other connections are closed, so none of their requests is executed after it.
+    private func clientKill(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+        guard frame.count == 4, equalsIgnoringCase(frame[2], "name"), !frame[3].isEmpty else {
+            return reply.error("ERR this version offers only CLIENT KILL NAME name")
+        }
+        let name = String(decoding: frame[3], as: UTF8.self)
+        let channels = server.registry.cards.filter { other in
+            other !== card && other.details.withLock { $0.name == name }
+        }.map(\.channel)
+        for channel in channels { channel.close(promise: nil) }
+        answerLater { () async throws(ClusterError) -> LateReply in
+            for channel in channels { try? await channel.closeFuture.get() }
+            return .integer(channels.count)
+        }
+    }
+
     /// `NO-EVICT` and `NO-TOUCH`: there is no eviction, so either position holds.
     private func clientSwitch(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         if equalsIgnoringCase(frame[2], "on") || equalsIgnoringCase(frame[2], "off") {
@@ -144,6 +164,7 @@ private let clientHelp = [
     "GETREDIR", "    Always -1: nothing is tracked.",
     "ID", "    The number of this connection.",
     "INFO", "    This connection's line of LIST.",
+    "KILL NAME name", "    Closes the other connections that have this name.",
     "LIST [TYPE type] [ID id ...]", "    One line per connection.",
     "NO-EVICT (ON|OFF)", "    Accepted; no connection is ever evicted.",
     "NO-TOUCH (ON|OFF)", "    Accepted; no access time is kept.",

@@ -1,0 +1,13 @@
+/// A primary executes the requests that it has received, also when their sender has closed the
+/// connection or has stopped. An old value or an old `FLUSHALL` could then follow newer writes.
+///
+/// So every connection of an import has the same name, and first closes the others of that name.
+/// It sends nothing else until it has both replies. An older node answers the second request with
+/// an error, and closes nothing.
+package enum TargetFence {
+    private static let name = "ember-import"
+
+    package static let requests = [
+        request("CLIENT", "SETNAME", name), request("CLIENT", "KILL", "NAME", name),
+    ]
+}
