@@ -72,17 +72,17 @@ final class DurableCommitChecker: Checker {
     private func holds(
         _ index: LogIndex, _ term: Term, _ voter: RaftID, _ cluster: ClusterID, in world: World
     ) -> Bool {
-        guard
-            let node = world.nodes.first(where: {
-                $0.identity?.cluster == cluster && $0.identity?.raftID == voter
-            })
-        else {
-            // Its disk was replaced since; what was on it nobody can say.
-            return world.nodes.contains(where: \.hasLostDisk)
+        // A disk that was copied gives several nodes one identity.
+        let nodes = world.nodes.filter {
+            $0.identity?.cluster == cluster && $0.identity?.raftID == voter
         }
-        if node.isRotten || node.hasForgotten { return true }
-        guard let holding = holding(of: node) else { return false }
-        return index <= holding.snapshotIndex || holding.terms[index] == term
+        // Its disk was replaced since; what was on it nobody can say.
+        if nodes.isEmpty { return world.nodes.contains(where: \.hasLostDisk) }
+        return nodes.contains { node in
+            if node.isRotten || node.hasForgotten { return true }
+            guard let holding = holding(of: node) else { return false }
+            return index <= holding.snapshotIndex || holding.terms[index] == term
+        }
     }
 
     private func holding(of node: SimNode) -> Holding? {
