@@ -39,8 +39,23 @@ extension DataDirectory {
     static func place(of descriptor: Int32) -> BootPlace {
         var status = stat()
         guard let kernel = kernelBoot(), fstat(descriptor, &status) == 0 else { return .unknown }
-        let text = "\(kernel) \(status.st_dev) \(status.st_ino)"
-        // 64 bits of FNV-1a.
+        return place(named: "\(kernel) \(status.st_dev) \(status.st_ino)")
+    }
+
+    /// The place of the files in a subdirectory. It changes when they are replaced by a copy, which
+    /// may be old: no copy can keep the change time of the empty file `origin` among them.
+    func place(ofFilesIn folder: FileDisk) -> BootPlace {
+        let file = openat(folder.descriptor, "origin", O_RDONLY | O_CREAT | O_CLOEXEC, 0o600)
+        guard file >= 0 else { return .unknown }
+        defer { _ = Glibc.close(file) }
+        var status = stat()
+        guard place != .unknown, fstat(file, &status) == 0 else { return .unknown }
+        let time = status.st_ctim
+        return Self.place(named: "\(place.rawValue) \(time.tv_sec) \(time.tv_nsec)")
+    }
+
+    /// 64 bits of FNV-1a.
+    private static func place(named text: String) -> BootPlace {
         let hash = text.utf8.reduce(0xCBF2_9CE4_8422_2325) { (hash: UInt64, byte) in
             (hash ^ UInt64(byte)) &* 0x0000_0100_0000_01B3
         }

@@ -83,6 +83,36 @@ extension RealProcesses {
             }
         }
 
+        @Test func `a primary with an older copy of its key files waits for its replicas`()
+            async throws
+        {
+            try await withShard(options: ["--restart-wait-ms", "600000"]) { nodes in
+                let (door, data) = (nodes[0].door, nodes[0].data)
+                let shard = try await Cluster.shard(of: door.id, seenFrom: door)
+                try await fill(door, count: 10, size: 1_000)
+                _ = try await shell("cp -a \(data)/keys \(data)/backup")
+                try await fill(door, count: 100, size: 1_000)
+                for node in nodes { try await waitForKeys(100, at: node.door) }
+                try await eventually(
+                    "both replicas are in sync",
+                    holds: {
+                        try await door.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
+                            .list.count == 2
+                    })
+                for node in nodes { node.send(SIGSTOP) }
+                for node in nodes { try await node.kill() }
+                // The second node only makes a quorum.
+                _ = try await shell(
+                    "rm -r \(data)/keys \(nodes[1].data)/keys; cp -a \(data)/backup \(data)/keys")
+                for node in nodes[..<2] { try await node.start() }
+                try await eventually(
+                    "the shard says that it waits",
+                    holds: { try await door.get("/v1/failovers").text.contains("no_candidate") })
+                try await nodes[2].start()
+                for node in nodes { try await waitForKeys(100, at: node.door) }
+            }
+        }
+
         @Test(.enabled(if: mayMount, "needs `mount -t tmpfs` as root"))
         func `a full primary keeps what it has acknowledged, and hands its shard over`()
             async throws

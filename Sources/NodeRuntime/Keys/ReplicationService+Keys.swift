@@ -26,7 +26,8 @@ extension ReplicationService {
         _ settings: KeyLogSettings = KeyLogSettings(), acceptsLoss: Bool = false
     ) throws -> any KeyPersistence {
         let disk = try directory.root.directory(DataDirectory.keysName)
-        return keep(on: disk, at: directory.place, flushing, settings, acceptsLoss: acceptsLoss)
+        let place = directory.place(ofFilesIn: disk)
+        return keep(on: disk, at: place, flushing, settings, acceptsLoss: acceptsLoss)
     }
 
     /// - Parameter place: Of this process. It tells whether a former one can have lost anything.
