@@ -40,15 +40,13 @@ final class FailoverChecker: Checker {
         if let former, !candidates.contains(former) {
             return world.fail("F3", "\(failover.successor.id.short) gets a shard without its data")
         }
+        let fork = node.process?.engine.state.failovers[failover.primarySince]?.fork
+        let chosen = failover.account.candidates.first?.position
+        let isBeyondFork = fork.map { chosen?.contains($0) == true } ?? false
         for member in failover.account.candidates where member.node != failover.successor.id {
             guard isWhole(member.node, failover, in: world) else { continue }
-            // A successor that has gone beyond the fork has all that this member has.
-            if let own = process(of: member.node, in: world)?.reported?.position,
-                let chosen = failover.account.candidates[0].position,
-                own.history == chosen.history, own.offset <= chosen.offset
-            {
-                continue
-            }
+            // A successor beyond the fork lacks only what the last primary has written.
+            if isBeyondFork, member.position?.history != failover.primarySince { continue }
             world.fail(
                 "F3",
                 "\(failover.successor.id.short) gets a shard whose data \(member.node.short) has")
@@ -95,14 +93,11 @@ final class FailoverChecker: Checker {
         }
     }
 
-    private func process(of id: NodeID, in world: World) -> SimProcess? {
-        world.nodes.lazy.compactMap(\.process).first { $0.board.view.selfID == id }
-    }
-
     /// By what the process has told, when its data stood still.
     private func isWhole(_ id: NodeID, _ failover: Failover, in world: World) -> Bool {
-        guard let process = process(of: id, in: world), let report = process.reported,
-            report.isComplete, let position = report.position
+        let process = world.nodes.lazy.compactMap(\.process).first { $0.board.view.selfID == id }
+        guard let process, let report = process.reported, report.isComplete,
+            let position = report.position
         else { return false }
         // A member that has not reached the last primary yet has a part of its data.
         let fork = process.engine.state.failovers[failover.primarySince]?.fork
