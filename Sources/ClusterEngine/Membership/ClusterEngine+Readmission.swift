@@ -20,6 +20,8 @@ struct Readmission: Sendable {
     let nonce: UInt64
     /// The latest life that others have seen.
     var lastLife: Boot
+    /// The process that the log named during the last search; nil if there was no search.
+    var searchedBoot: Boot?
 }
 
 extension ClusterEngine {
@@ -83,7 +85,20 @@ extension ClusterEngine {
         emit(.reply(id: 0, .superseded(by: latest.next(nonce: 0))), to: address)
     }
 
+    /// Another process of this node says that it is alive only when the log names it. So the search
+    /// is repeated when the log has admitted one since.
+    private mutating func repeatSearchIfDue(at now: Instant) {
+        guard readmission != nil else { return }
+        let named = state.processes[identity.node]?.boot
+        if twins.search != nil {
+            readmission?.searchedBoot = named
+        } else if let searched = readmission?.searchedBoot, searched != named {
+            twins.begin(isSilent: false, at: now)
+        }
+    }
+
     mutating func requestReadmission(at now: Instant) {
+        repeatSearchIfDue(at: now)
         guard let readmission, twins.search == nil, state.nodes[identity.node] != nil,
             !calls.hasDuty
         else { return }
