@@ -171,7 +171,7 @@ struct ember_witness *ember_witness_start(int argument_count, char **arguments) 
     return witness;
 }
 
-void ember_witness_tell(
+void ember_witness_set_notice(
     struct ember_witness *witness, const void *message, size_t byte_count,
     ptrdiff_t checksum_position, const uint8_t *header, const uint8_t *key,
     const struct sockaddr_storage *receivers, size_t receiver_count

@@ -34,8 +34,8 @@ struct DiskWatch: Sendable {
     /// How long the oldest write has taken since it began, or since this process last resumed from
     /// a pause. A paused process does not know yet which writes have ended.
     mutating func age(at now: Instant) -> Duration {
-        if lookedAt.duration(to: now) > Self.stall { ranSince = now }
-        lookedAt = now
+        if checkedAt.duration(to: now) > Self.stall { ranSince = now }
+        checkedAt = now
         return age(of: writingSince, at: now)
     }
 
@@ -44,13 +44,13 @@ struct DiskWatch: Sendable {
     }
 
     /// Whether a write has taken too long.
-    mutating func hangs(at now: Instant, patience: Duration) -> Bool {
-        let hangs = age(at: now) >= patience
-        holdsClients = age(of: keysSince, at: now) >= patience
+    mutating func hangs(at now: Instant, timeout: Duration) -> Bool {
+        let hangs = age(at: now) >= timeout
+        holdsClients = age(of: keysSince, at: now) >= timeout
         return hangs
     }
 
-    private var lookedAt = Instant.zero
+    private var checkedAt = Instant.zero
     private var ranSince = Instant.zero
     /// A longer gap between two checks means that the process was paused. It is more than twice the
     /// interval of the checks.
@@ -72,7 +72,7 @@ extension ClusterEngine {
 
     /// Call this when time has passed or a write has ended.
     mutating func watchDisk(at now: Instant) {
-        let hangs = disk.hangs(at: now, patience: settings.diskPatience)
+        let hangs = disk.hangs(at: now, timeout: settings.diskTimeout)
         if hangs, disk.hangsSince == nil, let since = disk.writingSince {
             disk.hangsSince = since
             // A full disk has an event of its own.
@@ -126,7 +126,7 @@ extension ClusterEngine {
         if isWithoutLeader { condition.askedForLeader = guide.asked }
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
         condition.knowsPast = past == .known
-        condition.rival = rival
+        condition.secondLeader = secondLeader
         return condition
     }
 }

@@ -8,12 +8,12 @@ import WireCodec
 extension ClusterEngine {
     /// Whether there was anything to do.
     mutating func drainRaft(at now: Instant) -> Bool {
-        guard raft.mayHaveEffects else { return false }
-        let batch = raft.takeEffects()
+        guard raft.mayHaveActions else { return false }
+        let batch = raft.takeActions()
         guard !batch.isEmpty else { return false }
         if let write = batch.write {
             disk.began(write.token, at: now)
-            effects.append(.persist(write))
+            actions.append(.persist(write))
         }
         for envelope in batch.messages { post(envelope, at: now) }
         if let snapshot = batch.installedSnapshot { install(snapshot, at: now) }
@@ -78,7 +78,7 @@ extension ClusterEngine {
         }
         if isAdopting { return }
         followLevel()
-        settleDisputeIfDue(at: now)
+        resolveDisputeIfDue(at: now)
         saveSnapshotIfDue()
     }
 
@@ -136,7 +136,7 @@ extension ClusterEngine {
         topologyHint = TopologyHint(revision: state.revision, hash: state.topologyHash64)
         gossip.setTopologyHint(topologyHint, at: now)
         addresses.list(state.nodes)
-        endDecidedStandstill(at: now)
+        endDecidedPause(at: now)
         isViewStale = true
         nextHousekeeping = now
     }
@@ -147,7 +147,7 @@ extension ClusterEngine {
         switch change {
         case .becameLeader(let term):
             history.metLeader()
-            duties = LeaderDuties(settings: settings)
+            controllers = LeaderControllers(settings: settings)
             levels.knownSince = nil
             beganToGrant(at: now)
             note(.becameLeader(term: term.rawValue))
@@ -168,7 +168,7 @@ extension ClusterEngine {
         // After a restart the entry may be on disk and not applied yet.
         guard identity.isFounder, state.nodes.isEmpty, !addresses.hasMembersOnDisk else { return }
         let level = settings.highestLevel
-        proposeDuty(
+        proposeInternally(
             level > .first
                 ? .found(founder: identity.node, address: address, at: level)
                 : .form(founder: identity.node, address: address), at: now)
@@ -193,7 +193,7 @@ extension ClusterEngine {
         }
         adoptMembership(wasMember: wasMember)
         snapshots.trust()
-        if follower.dispute != nil { disputeSettled() }
+        if follower.dispute != nil { disputeResolved() }
     }
 
     /// A snapshot of a version that this node does not speak, or of nothing at all, is not taken:
@@ -225,7 +225,7 @@ extension ClusterEngine {
         snapshots.beginSaving()
         let distance = applied.rawValue - raft.snapshotPoint.index.rawValue
         let dropThrough = LogIndex(applied.rawValue - min(settings.snapshotTail, distance))
-        effects.append(
+        actions.append(
             .saveSnapshot(
                 SnapshotToInstall(point: point, bytes: state.wireBytes), dropThrough: dropThrough))
     }
@@ -238,7 +238,7 @@ extension ClusterEngine {
         snapshots.saved()
         raft.compacted(to: point, dropThrough: dropThrough)
         if snapshots.isWrong { saveSnapshot() }
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// A peer whose entries are compacted gets the state as it is when the sending begins. Peers

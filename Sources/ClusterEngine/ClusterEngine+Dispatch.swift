@@ -13,12 +13,12 @@ extension ClusterEngine {
         if let tombstone = state.tombstones[peer.node], state.nodes[peer.node] == nil,
             !message.isOfMember(laterThan: tombstone.revision), !Mutant.tombstoneIgnored.isPlanted
         {
-            if Mutant.tombstoneNotTold.isPlanted { return }
+            if Mutant.tombstoneNotSent.isPlanted { return }
             return emit(.removed(tombstone.revision), to: peer.address)
         }
-        // The sender of `findTwin` may run on a copied disk, so its address is not recorded.
-        if isSilent || peer.node == identity.node || message.seeksTwin {
-            return dispatchOfTwins(message, from: peer, at: now)
+        // The sender of `findClone` may run on a copied disk, so its address is not recorded.
+        if isSilent || peer.node == identity.node || message.seeksClone {
+            return dispatchOfClones(message, from: peer, at: now)
         }
         followAddress(of: peer, at: now)
         acquaint(with: peer, at: now)
@@ -29,7 +29,7 @@ extension ClusterEngine {
             addresses.heard(from, at: peer.address)
             guard to == identity.raftID, readmission == nil, isReadable(body, from: peer)
             else { return }
-            if isForcedSoleVoter, body.isOfLeader { return rivalFound(peer, at: now) }
+            if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
             if case .append(let request) = body.body {
                 history.noteCommitted(through: request.commit)
             }
@@ -46,11 +46,11 @@ extension ClusterEngine {
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .topology(let reply)):
             topologyCame(reply, to: id, from: peer, at: now)
-        case .reply(let id, .twin(let answer)):
-            twinAnswered(answer, to: id, from: peer, at: now)
-        case .reply(let id, .settled(let member)):
-            memberSettled(member, to: id, of: peer.node, peer.boot, at: now)
-        case .reply(let id, .inquired(let answer)): primaryAnswered(answer, peer.node, for: id)
+        case .reply(let id, .clone(let answer)):
+            cloneAnswered(answer, to: id, from: peer, at: now)
+        case .reply(let id, .quiesced(let member)):
+            memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
+        case .reply(let id, .queried(let answer)): primaryAnswered(answer, peer.node, for: id)
         case .reply(_, .superseded(let later)):
             if boot.isOutdated(by: later) { superseded(by: later, at: now) }
         case .reply(let id, let reply): answered(id, with: reply, at: now)
@@ -76,13 +76,13 @@ extension ClusterEngine {
             self.request(.admission(admission.by(peer, at: state)), for: origin, at: now)
         case .standing: standingAsked(as: id, by: peer, at: now)
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
-        case .findTwin: break
+        case .findClone: break
         case .transfer(let node): transfer(to: node, for: origin, at: now)
-        case .settle(let settle): settleAsked(settle, as: id, by: peer, at: now)
+        case .quiesce(let quiesce): quiesceRequested(quiesce, as: id, by: peer, at: now)
         case .resume(let shard): resumeAsked(shard, at: now)
         case .shareImport(let access): keep(access)
         case .findImport(let job): accessAsked(of: job, by: peer)
-        case .inquire(let question):
+        case .query(let question):
             askOwnData(question, for: .peer(request: id, peer.address))
         }
     }
@@ -98,7 +98,7 @@ extension ClusterEngine {
         case .request(let id, .join(let admission, let cluster)):
             admissionAsked(admission, into: cluster, request: id, from: peer, at: now)
         case .reply(let id, .introduced(let introduction)):
-            introduced(introduction.told(by: peer), answering: id, at: now)
+            introduced(introduction.withLevel(by: peer), answering: id, at: now)
         case .reply(_, .joined(let acceptance)): joinAccepted(acceptance, from: peer, at: now)
         case .reply(_, .withdrawn(let nonce)): joinWithdrawn(with: nonce, from: peer, at: now)
         case .reply(let id, .refused(let error)):
@@ -115,8 +115,8 @@ extension BusMessage {
         if case .raft(let sender, _, _) = self { sender.rawValue > revision } else { false }
     }
 
-    fileprivate var seeksTwin: Bool {
-        if case .request(_, .findTwin) = self { true } else { false }
+    fileprivate var seeksClone: Bool {
+        if case .request(_, .findClone) = self { true } else { false }
     }
 
     /// Whether most messages of this kind lead to nothing.

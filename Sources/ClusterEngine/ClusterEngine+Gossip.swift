@@ -7,15 +7,15 @@ import WireCodec
 
 extension ClusterEngine {
     mutating func drainGossip(at now: Instant) {
-        guard gossip.hasEffects else { return }
-        for effect in gossip.drainEffects() { gossiped(effect, at: now) }
+        guard gossip.hasActions else { return }
+        for action in gossip.drainActions() { gossiped(action, at: now) }
     }
 
-    private mutating func gossiped(_ effect: GossipEffect, at now: Instant) {
-        switch effect {
+    private mutating func gossiped(_ action: GossipAction, at now: Instant) {
+        switch action {
         case .send(let packet, let node):
             if let address = state.nodes[node]?.address, address != .none {
-                effects.append(.datagram(packet, to: address))
+                actions.append(.datagram(packet, to: address))
             }
         case .sync(let sync, let node):
             if let address = state.nodes[node]?.address { emit(.gossipSync(sync), to: address) }
@@ -29,7 +29,7 @@ extension ClusterEngine {
             if event.old == .dead || event.new == .dead,
                 let address = state.nodes[event.id]?.address
             {
-                effects.append(.renewStreams(to: address))
+                actions.append(.renewStreams(to: address))
             }
             if hasEnded(event.id) { processEnded(event.id, at: now) }
         case .restarted(let node, let boot, _, _):

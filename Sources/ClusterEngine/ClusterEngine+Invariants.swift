@@ -13,7 +13,7 @@ extension ClusterEngine {
         follower.checkInvariants()
         holder.checkInvariants()
         granter.checkInvariants(applied: applied)
-        duties.failovers.checkInvariants()
+        controllers.failovers.checkInvariants()
         checkAnswers()
         guard !isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
@@ -36,19 +36,19 @@ extension ClusterEngine {
     private func checkAnswers() {
         let open =
             calls.servicedCalls.count + transfers.servicedCallers.count + meetings.servicedCount
-            + (levels.survey?.callers.count ?? 0) + inquiries.count
+            + (levels.survey?.callers.count ?? 0) + queries.count
         precondition(
             tally.begun == tally.answered + open,
             "\(tally.begun) calls, \(tally.answered) answers, \(open) under way")
-        for inquiry in inquiries {
-            precondition(!inquiry.awaited.isEmpty, "inquiry \(inquiry.request) waits for nobody")
+        for query in queries {
+            precondition(!query.awaited.isEmpty, "inquiry \(query.request) waits for nobody")
         }
     }
 
     /// Only the primary of a shard can serve, and only while nothing is wrong with it.
     private func checkLease() {
         guard leaseDeadline != .zero else { return }
-        precondition(standstill == nil, "a node serves while its data stands still")
+        precondition(dataPause == nil, "a node serves while its data stands still")
         precondition(state.processes[identity.node]?.boot == boot, "the log does not name \(boot)")
         precondition(readmission == nil, "a node serves although it waits to be readmitted")
         precondition(follower.dispute == nil, "a node serves from a wrong topology")

@@ -47,7 +47,7 @@ package struct ClusterEngine: Sendable {
     var snapshots = SnapshotShelf()
     var holder: LeaseHolder
     var granter: LeaseGranter
-    var duties: LeaderDuties
+    var controllers: LeaderControllers
     /// Where the stream of each shard ended when a primary last died, by the word of its witness.
     var streamEnds: [ShardID: StreamPosition] = [:]
     /// The last open slot of each shard that this process has seen close.
@@ -55,17 +55,17 @@ package struct ClusterEngine: Sendable {
     /// Set while the keys of this node are being read from its disk.
     var isLoading = false
     /// Set while the data of this node stands still.
-    var standstill: Standstill?
+    var dataPause: DataPause?
     /// Until then this node expects a lease, because it has just become the primary, or because its
     /// data stood still for a handover.
     var expectsLeaseUntil = Instant.zero
-    var patience = ClientPatience()
+    var clientDeadline = ClientDeadline()
     var joiner = Joiner()
-    var twins: TwinWatch
+    var clones: CloneWatch
     var disk = DiskWatch()
     var watchdog = ThreadWatchdog()
     var levels: LevelWatch
-    var inquiries: [Inquiry] = []
+    var queries: [Query] = []
     /// Of the running import; in memory only.
     var importAccess: ImportAccess?
     /// Set while this node is not what its disk says.
@@ -74,7 +74,7 @@ package struct ClusterEngine: Sendable {
     var lastOutdated: PeerIdentity?
     /// An operator has made this node the only voter, while it was stopped.
     var isForced: Bool
-    var rivals: [Rival] = []
+    var secondLeaders: [SecondLeader] = []
     var poll = LeaderPoll()
 
     // MARK: This process
@@ -104,9 +104,9 @@ package struct ClusterEngine: Sendable {
     /// The latest reading of both clocks, to date jobs.
     private var wallClock: (milliseconds: Int64, at: Instant)
 
-    var effects: [EngineEffect] = []
+    var actions: [EngineAction] = []
     /// When the last input came that no effects were taken after.
-    private var unsettledSince: Instant?
+    private var dirtySince: Instant?
     /// Whether the view that the service layer reads is out of date.
     package internal(set) var isViewStale = true
     var nextHousekeeping: Instant
@@ -156,15 +156,15 @@ package struct ClusterEngine: Sendable {
         transfers = LeadershipTransfers(settings: settings)
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
-        duties = LeaderDuties(settings: settings)
-        twins = TwinWatch(settings: settings)
+        controllers = LeaderControllers(settings: settings)
+        clones = CloneWatch(settings: settings)
         nextHousekeeping = now
         // Entries up to here were logged by an earlier process.
         history = LogHistory(through: raft.lastIndex)
         shareMembership(at: now)
         learnAddresses(from: recovered.entries)
         if stored.place != .unknown, !place.provesEnd(ofProcessAt: stored.place) {
-            twins.begin(isSilent: true, at: now)
+            clones.begin(isSilent: true, at: now)
         }
         let isMissing = recovered.isEmpty && recovered.snapshot.configuration.voters.isEmpty
         if hasForgotten || isMissing { missingLog(at: now) }
@@ -179,22 +179,22 @@ package struct ClusterEngine: Sendable {
         wallClock = (milliseconds, now)
         guard !isAdopting else { return }
         if isSilent {
-            seekTwin(at: now)
-            return settleLater(at: now)
+            seekClone(at: now)
+            return markDirty(at: now)
         }
         raft.tick(at: now)
         gossip.tick(at: now)
         // An idle node keeps house when it is awake anyway.
-        let earliest = lastHousekeeping.advanced(by: Self.idleLook.lowerBound)
+        let earliest = lastHousekeeping.advanced(by: Self.idleTickInterval.lowerBound)
         if now >= min(nextHousekeeping, earliest) { keepHouse(at: now) }
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     package mutating func receive(_ packet: GossipPacket, at now: Instant) {
         guard !isAdopting, !isSilent else { return }
         if let end = packet.streamEnd { streamEnded(at: end, of: packet.sender, packet.boot) }
         gossip.receive(packet, at: now)
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// - Returns: Whether a turn must follow. A leader's peers mostly say that they are there, and
@@ -207,12 +207,12 @@ package struct ClusterEngine: Sendable {
         let deadline = nextDeadline
         dispatch(message, from: peer, at: now)
         if message.isOftenIdle, !hasNews, nextDeadline >= deadline { return false }
-        settleLater(at: now)
+        markDirty(at: now)
         return true
     }
 
     private var hasNews: Bool {
-        raft.mayHaveEffects || gossip.hasEffects || !effects.isEmpty || isViewStale
+        raft.mayHaveActions || gossip.hasActions || !actions.isEmpty || isViewStale
     }
 
     /// A write, and every one before it, is durable: what waited for it may leave.
@@ -224,7 +224,7 @@ package struct ClusterEngine: Sendable {
         raft.persisted(token, at: now)
         disk.finished(through: token)
         watchDisk(at: now)
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// - Parameter cluster: The one that the call is meant for, which this node may have left
@@ -235,9 +235,9 @@ package struct ClusterEngine: Sendable {
         if cluster == nil || cluster == identity.cluster {
             begin(call, for: id, at: now)
         } else {
-            effects.append(.answer(id, .failure(.joining(target: identity.cluster))))
+            actions.append(.answer(id, .failure(.joining(target: identity.cluster))))
         }
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// The disk of the log has no room for more, or has room again.
@@ -247,7 +247,7 @@ package struct ClusterEngine: Sendable {
         disk.isFull = isFull
         note(.storageFull(isFull))
         isViewStale = true
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// A datagram to an address could not be sent.
@@ -256,7 +256,7 @@ package struct ClusterEngine: Sendable {
             return
         }
         gossip.sendFailed(to: node.id, at: now)
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// The stream to an address broke, or could not be opened.
@@ -270,7 +270,7 @@ package struct ClusterEngine: Sendable {
         followingUnreachable(address, at: now)
         meetingsUnreachable(address, failure, at: now)
         if state.seal != nil { joiner.unreachable(address) }
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// The topology that the slowest I/O thread of this node uses. Slots that were taken from this
@@ -304,7 +304,7 @@ package struct ClusterEngine: Sendable {
         hasLeft = true
         if let heir = raft.bestHeir(at: now) { try? raft.transferLeadership(to: heir, at: now) }
         gossip.leave(at: now)
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     // MARK: Outputs
@@ -312,7 +312,7 @@ package struct ClusterEngine: Sendable {
     /// When ``tick(at:wallClock:)`` must be called at the latest.
     package var nextDeadline: Instant {
         if isAdopting { return .distantFuture }
-        if isSilent, let search = twins.search { return search.nextRound }
+        if isSilent, let search = clones.search { return search.nextRound }
         // A leader sends its probes with its heartbeats, and wakes once for both.
         let leeway = raft.isLeader ? settings.gossip.probeInterval / 2 : .zero
         return min(raft.nextDeadline, gossip.nextDeadline(probeLeeway: leeway), nextHousekeeping)
@@ -321,20 +321,20 @@ package struct ClusterEngine: Sendable {
     /// Everything that the inputs since the last call have led to. Calls, messages and finished
     /// writes that come between two calls share one write, one message to each peer and one round
     /// of heartbeats.
-    package mutating func takeEffects() -> [EngineEffect] {
-        if let now = unsettledSince { settle(at: now) }
-        unsettledSince = nil
-        defer { effects = [] }
-        return effects
+    package mutating func takeActions() -> [EngineAction] {
+        if let now = dirtySince { runUntilIdle(at: now) }
+        dirtySince = nil
+        defer { actions = [] }
+        return actions
     }
 
     // MARK: Steps
 
     /// To be called at the end of every input.
-    mutating func settleLater(at now: Instant) { unsettledSince = now }
+    mutating func markDirty(at now: Instant) { dirtySince = now }
 
     /// Folds the machines' effects into one batch until none is left.
-    private mutating func settle(at now: Instant) {
+    private mutating func runUntilIdle(at now: Instant) {
         repeat {
             // The machines of the old cluster may still want to write. That would end up in the log
             // of the new cluster.
@@ -345,7 +345,7 @@ package struct ClusterEngine: Sendable {
     }
 
     /// Time between two looks while nothing waits.
-    static let idleLook = Duration.milliseconds(200)...Duration.milliseconds(300)
+    static let idleTickInterval = Duration.milliseconds(200)...Duration.milliseconds(300)
 
     /// Does the regular work that follows no input: retries, deadlines, leases, duties.
     private mutating func keepHouse(at now: Instant) {
@@ -360,31 +360,31 @@ package struct ClusterEngine: Sendable {
         continueJoin(at: now)
         readPast(at: now)
         reportSelf(at: now)
-        watchRivals(at: now)
+        watchSecondLeaders(at: now)
         seekLeader(at: now)
         pullTopology(at: now)
-        seekTwin(at: now)
+        seekClone(at: now)
         followLevel()
         endLateSurvey(at: now)
-        endLateInquiries(at: now)
+        endLateQueries(at: now)
         forgetEndedImport()
-        endLateStandstill(at: now)
+        endLatePause(at: now)
         if readmission != nil { requestReadmission(at: now) }
         nextHousekeeping = .distantFuture
-        performDuties(at: now)
+        runControllers(at: now)
         watchLeader(at: now)
-        lookAgain(
-            by: now.advanced(by: isBusy(at: now) ? .milliseconds(50) : Self.idleLook.upperBound))
-        lookAgain(by: followerDeadline(at: now))
-        if let until = standstill?.until { lookAgain(by: until) }
-        if holder.nextRequest > now { lookAgain(by: holder.nextRequest) }
+        scheduleTick(
+            by: now.advanced(by: isBusy(at: now) ? .milliseconds(50) : Self.idleTickInterval.upperBound))
+        scheduleTick(by: followerDeadline(at: now))
+        if let until = dataPause?.until { scheduleTick(by: until) }
+        if holder.nextRequest > now { scheduleTick(by: holder.nextRequest) }
         isViewStale = true
     }
 
     /// Whether something waits that only the next look moves on.
     private func isBusy(at now: Instant) -> Bool {
         !calls.isEmpty || !meetings.isEmpty || !transfers.isEmpty || state.seal != nil
-            || duties.jobs.isBusy || duties.failovers.isBusy || isSeeking(at: now)
+            || controllers.jobs.isBusy || controllers.failovers.isBusy || isSeeking(at: now)
             || !isFed(at: now) && holder.unansweredSince != nil || lacksLease(at: now)
     }
 
@@ -394,7 +394,7 @@ package struct ClusterEngine: Sendable {
     }
 
     /// The next look comes at this instant, or before.
-    mutating func lookAgain(by deadline: Instant) {
+    mutating func scheduleTick(by deadline: Instant) {
         nextHousekeeping = min(nextHousekeeping, deadline)
     }
 
@@ -416,11 +416,11 @@ package struct ClusterEngine: Sendable {
     mutating func emit(_ message: BusMessage, to address: NodeAddress) {
         // This member has no known address, because another node has taken it over.
         if address == .none { return }
-        effects.append(.message(message, to: address))
+        actions.append(.message(message, to: address))
     }
 
     mutating func note(_ event: EngineEvent) {
-        effects.append(.log(event))
+        actions.append(.log(event))
     }
 
     /// How this node introduces itself on a stream.

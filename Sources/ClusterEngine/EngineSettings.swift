@@ -28,7 +28,7 @@ package struct EngineSettings: Sendable {
     /// How long a meeting continues while the address refuses connections, or while its name is
     /// unknown. Default 2 s: enough for a node that is just starting. Other failures may last more
     /// than twice as long, because a route may come back.
-    package var refusalPatience: Duration = .seconds(2)
+    package var refusalTimeout: Duration = .seconds(2)
 
     /// Pause between repetitions of a request to a peer that has not answered. Default 300 ms.
     package var retryInterval: Duration = .milliseconds(300)
@@ -63,7 +63,7 @@ package struct EngineSettings: Sendable {
     /// How long a write of the log may take before the disk counts as hanging and the leader hands
     /// leadership over. Default 1.5 s: five election timeouts. Lower: leadership moves at every
     /// short delay of a slow disk. Higher: a leader that cannot apply entries stays longer.
-    package var diskPatience: Duration = .milliseconds(1_500)
+    package var diskTimeout: Duration = .milliseconds(1_500)
 
     /// The feature levels that this binary knows, ascending. Only tests change it, to act as an
     /// older or a later version.
@@ -72,12 +72,12 @@ package struct EngineSettings: Sendable {
     /// How long every member must have known a higher feature level before the leader raises the
     /// cluster to it. Default 24 h: time to notice a fault of the new version and to go back to the
     /// old one. The time begins anew with each leader.
-    package var levelPatience: Duration = .seconds(86_400)
+    package var levelDelay: Duration = .seconds(86_400)
 
     /// How long a shard must have been without a replica before it gets one from another shard.
     /// Default 15 s: a replica that restarts is back by then. Lower: a restart costs a copy of all
     /// keys. Higher: the shard is longer without a successor.
-    package var orphanPatience: Duration = .seconds(15)
+    package var orphanDelay: Duration = .seconds(15)
 
     /// After all nodes of a shard have stopped: how long those that are back wait for the others of
     /// their in-sync set, which may have more data. In `sync` they wait until an operator decides.

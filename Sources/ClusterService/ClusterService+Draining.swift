@@ -24,7 +24,7 @@ extension ClusterService {
         var drain = try await planningView().drain(of: node, idempotencyKey)
         // Operators drain one node after the other, and the last drain may still bring slots here.
         if case .migrate(let plan) = drain {
-            drain = try await control.board.view(by: deadline(.seconds(5))) {
+            drain = try await control.published.view(by: deadline(.seconds(5))) {
                 $0.state.migration(to: plan.drained) == nil
             }.drain(of: node, idempotencyKey)
         }

@@ -92,7 +92,7 @@ extension ClusterService {
         // A node that stops may be unable to follow the log, so it does not wait for a newer view.
         let job = try await startFailover(
             order, in: self.view, createdBy: "shutdown:\(self.view.selfID)", idempotencyKey: nil)
-        let view = await control.board.view(by: deadline) { view in
+        let view = await control.published.view(by: deadline) { view in
             view.ownShard.map { !view.hasSuccessor(of: $0) } ?? true
                 || view.state.jobs[job.id]?.status.isEnded ?? true
         }

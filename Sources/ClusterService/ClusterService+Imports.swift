@@ -11,7 +11,7 @@ extension ClusterService {
         isPartial: Bool, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         let order = order(from: source, merges: merges, isPartial: isPartial)
-        let state = try await settledState()
+        let state = try await stableState()
         if let earlier = state.job(repeating: order, idempotencyKey) {
             // Its first request may not have heard that the log has taken it.
             begin(earlier, credentials)
@@ -46,7 +46,7 @@ extension ClusterService {
         plan.steps = survey.sources.map { .importKeys(from: $0) }
         plan.importBlockers = survey.blockers.map { .init(source: source, reason: $0) }
         plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: isPartial) }
-        if survey.isIncomplete { plan.warnings.append(.looksAtSomeKeys) }
+        if survey.isIncomplete { plan.warnings.append(.keysAreSampled) }
         if survey.hasModules, !isPartial { plan.warnings.append(.sourceHasModules) }
         return plan
     }
@@ -91,7 +91,7 @@ extension ClusterService {
             if !isCancelling(view) {
                 try await commit(.advanceJob(id, phase: ImportOrder.cancelPhase))
             }
-            _ = await control.board.view(by: end) { !isCancelling($0) }
+            _ = await control.published.view(by: end) { !isCancelling($0) }
         }
         // The node may be slow or gone, and primaries may still have requests of it.
         await imports.fence(ImportRoutes(view.state))

@@ -95,10 +95,10 @@ extension ClusterService {
 
     /// Nil if the cluster does not know the job.
     private func ended(_ job: Job, by end: Instant) async -> Job? {
-        let view = await control.board.view(by: end) { view in
-            view.isSettled && view.state.job(standingFor: job)?.status.isEnded ?? true
+        let view = await control.published.view(by: end) { view in
+            view.isStable && view.state.job(standingFor: job)?.status.isEnded ?? true
         }
-        return view.state.job(standingFor: job) ?? (view.isSettled ? nil : job)
+        return view.state.job(standingFor: job) ?? (view.isStable ? nil : job)
     }
 
     func start(

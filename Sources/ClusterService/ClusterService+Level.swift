@@ -13,7 +13,7 @@ package struct LevelStatus: Sendable {
 extension ClusterService {
     /// Asks every member what its binary knows. This takes up to a second when some do not answer.
     package func levelStatus() async throws(ClusterError) -> LevelStatus {
-        let view = await settledView()
+        let view = await stableView()
         guard view.remembered == nil else { throw .noLeader }
         let level = view.state.featureLevel
         let survey = try await surveyLevels()
@@ -41,7 +41,7 @@ extension ClusterService {
     package func planLevel(
         _ number: Int
     ) async throws(ClusterError) -> (plan: ChangePlan, command: ClusterCommand?) {
-        let state = try await settledState()
+        let state = try await stableState()
         var plan = ChangePlan(revision: state.revision)
         if state.featureLevel.number == number { return (plan, nil) }
         let survey = try await surveyLevels()

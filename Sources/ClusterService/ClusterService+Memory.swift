@@ -13,7 +13,7 @@ extension ClusterService {
         let targets = Set(migration.moves.map(\.target)).subtracting(view.absentShards)
         guard !targets.isEmpty else { return }
         var rooms: [MemoryRoom] = []
-        if case .primaries(.rooms(let all))? = try? await control.call(.inquire(.room, of: targets))
+        if case .primaries(.rooms(let all))? = try? await control.call(.query(.room, of: targets))
         {
             rooms = all.sorted { $0.shard < $1.shard }
         }

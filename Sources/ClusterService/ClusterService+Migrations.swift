@@ -127,7 +127,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> SlotWeights {
         guard
             case .primaries(.weights(let weights)) = try await control.call(
-                .inquire(.weights(measure), of: shards))
+                .query(.weights(measure), of: shards))
         else { preconditionFailure("the answer has no weights") }
         return weights
     }
@@ -137,7 +137,7 @@ extension ClusterService {
         let sources = Set(plan.moves.map(\.source))
         guard
             case .primaries(.moves(let moves))? = try? await control.call(
-                .inquire(.moves, of: sources))
+                .query(.moves, of: sources))
         else { return [] }
         return moves.filter { $0.job == job }
     }
@@ -183,7 +183,7 @@ extension ClusterService {
     package func bring(
         _ slots: SlotSet, to node: NodeID, createdBy author: String
     ) async throws(ClusterError) {
-        let state = try await settledState()
+        let state = try await stableState()
         guard let target = state.nodes[node]?.shard else { throw .unknownNode(node) }
         let free = slots.intersection(state.slots.unassigned)
         if !free.isEmpty { try await assign([SlotAssignment(shard: target, slots: free)]) }
@@ -209,12 +209,12 @@ extension ClusterService {
         let end = deadline(.seconds(5))
         switch error {
         case .slotBusy(let slot, target):
-            let view = await control.board.view(by: end) {
+            let view = await control.published.view(by: end) {
                 $0.state.slots.owner(of: slot) == target
             }
             return view.state.slots.owner(of: slot) == target
         case .conflictingJob(let id):
-            let view = await control.board.view(by: end) { $0.state.jobs[id] != nil }
+            let view = await control.published.view(by: end) { $0.state.jobs[id] != nil }
             guard let job = view.state.jobs[id], case .migration(let plan) = job.kind else {
                 return false
             }
@@ -238,8 +238,8 @@ extension ClusterService {
             areThere(view) || view.state.jobs[job.id]?.status.isEnded ?? true
         }
         let end = deadline(.seconds(60))
-        _ = await control.board.view(by: deadline(.seconds(5)), satisfying: isOver)
-        let view = await control.board.view(by: end) { view in
+        _ = await control.published.view(by: deadline(.seconds(5)), satisfying: isOver)
+        let view = await control.published.view(by: end) { view in
             isOver(view) || view.state.jobs[job.id].map { !view.obstacles(of: $0).isEmpty } == true
         }
         if areThere(view) { return }
@@ -252,7 +252,7 @@ extension ClusterService {
     /// The slots may have moved a moment ago. The leader ends such a job a little later, and until
     /// then it stands in the way of the next one.
     func waitForEnd(ofMovesOf slots: SlotSet) async {
-        _ = await control.board.view(by: deadline(.seconds(1))) { view in
+        _ = await control.published.view(by: deadline(.seconds(1))) { view in
             !view.state.jobs.contains { job in
                 guard !job.status.isEnded, case .migration(let plan) = job.kind else {
                     return false

@@ -25,7 +25,7 @@ extension ClusterService {
     package func removeNode(
         _ id: NodeID, expecting condition: Precondition? = nil
     ) async throws(ClusterError) {
-        let state = try await settledState()
+        let state = try await stableState()
         guard let node = state.nodes[id] else {
             if state.tombstones[id] != nil { return }
             throw .unknownNode(id)
@@ -39,7 +39,7 @@ extension ClusterService {
     /// slots first go to the shards that have the fewest. `redis-cli --cluster del-node` does that
     /// too, but only after it has begun to forget the primary.
     package func forgetNode(_ id: NodeID) async throws(ClusterError) {
-        let state = try await settledState()
+        let state = try await stableState()
         let serving = Set(state.slots.runs.map(\.shard))
         // The replicas may have the last keys of slots without an owner. A shard that is getting
         // slots needs them too. A migration that begins during this call is not seen.
@@ -62,7 +62,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/notJoining`` when this node is not joining another cluster.
     package func withdrawJoin() async throws(ClusterError) {
         _ = try await control.call(.withdrawJoin)
-        _ = await control.board.view(by: deadline(.seconds(5))) { $0.state.seal == nil }
+        _ = await control.published.view(by: deadline(.seconds(5))) { $0.state.seal == nil }
     }
 
     /// `CLUSTER RESET SOFT`: drops this node's slots and leaves the cluster. During a join into
@@ -92,7 +92,7 @@ extension ClusterService {
         if view.state.nodes.count > 1 {
             try await commit(.removeNode(node.id))
             let cluster = view.state.id
-            _ = await control.board.view(by: deadline(.seconds(5))) { $0.state.id != cluster }
+            _ = await control.published.view(by: deadline(.seconds(5))) { $0.state.id != cluster }
         }
     }
 

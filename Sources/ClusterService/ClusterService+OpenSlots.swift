@@ -28,7 +28,7 @@ extension ClusterService {
     package func setSlot(
         _ slot: HashSlot, _ action: SlotAction, createdBy author: String
     ) async throws(ClusterError) {
-        _ = try await settledState()
+        _ = try await stableState()
         var view = try await linearizableView()
         if action != .stable, view.state.openSlots[slot]?.isReturning == true {
             await waitForReturn(of: SlotSet(slot))
@@ -148,7 +148,7 @@ extension ClusterService {
     private func drain(
         _ slot: HashSlot, opening: Revision, at owner: ShardID
     ) async throws(ClusterError) -> Revision {
-        switch try await control.call(.inquire(.drain(slot, opening: opening), of: [owner])) {
+        switch try await control.call(.query(.drain(slot, opening: opening), of: [owner])) {
         case .primaries(.drain(.drained(let since))): return since
         case .primaries(.drain(.hasKeys)):
             throw .refusal(
@@ -168,12 +168,12 @@ extension ClusterService {
 
     /// Gives a cancelled job a moment to close its slot.
     func waitForReturn(by job: JobID) async {
-        _ = await board.view(by: deadline(Self.returnGrace)) { $0.state.openSlot(of: job) == nil }
+        _ = await published.view(by: deadline(Self.returnGrace)) { $0.state.openSlot(of: job) == nil }
     }
 
     /// Returns when none of the slots has keys on their way back, or that takes too long.
     func waitForReturn(of slots: SlotSet) async {
-        _ = await board.view(by: deadline(Self.returnTimeout)) { view in
+        _ = await published.view(by: deadline(Self.returnTimeout)) { view in
             !view.state.openSlots.contains { open in
                 open.isReturning && slots.contains(open.slot)
                     && view.absentShards.isDisjoint(with: [open.source, open.target])

@@ -64,7 +64,7 @@ package struct ChangePlan: Hashable, Sendable {
         /// The source has something that is not stored here. The import fails unless it may leave
         /// things out.
         case leavesOut(LeftOut, isPartial: Bool)
-        case looksAtSomeKeys
+        case keysAreSampled
         case sourceHasModules
     }
 

@@ -9,7 +9,7 @@ extension ClusterService {
     package func setVoting(
         of node: NodeID, to preference: VotingPreference, expecting condition: Precondition? = nil
     ) async throws(ClusterError) {
-        guard try await settledState().nodes[node] != nil else { throw .unknownNode(node) }
+        guard try await stableState().nodes[node] != nil else { throw .unknownNode(node) }
         try await commit(.preferVoting(node, preference).expecting(condition))
     }
 
@@ -25,7 +25,7 @@ extension ClusterService {
             case .leads(let leader, let term) = try await control.call(
                 .transferLeadership(to: node))
         else { throw .internal("a transfer was answered as something else") }
-        _ = await control.board.view(by: deadline(.seconds(5))) {
+        _ = await control.published.view(by: deadline(.seconds(5))) {
             $0.leader?.id == leader || $0.raft.term > term
         }
         return (leader, term)

@@ -9,7 +9,7 @@ extension ClusterService {
     package func replicate(
         _ node: NodeID, from primary: NodeID, expecting condition: Precondition? = nil
     ) async throws(ClusterError) {
-        _ = try await settledState()
+        _ = try await stableState()
         let view = view
         let plan = try Self.planReplication(of: node, from: primary, in: view)
         if let refusal = plan.blockers.first { throw refusal }

@@ -37,7 +37,7 @@ extension ClusterService {
         if let seal = view.state.seal { return .no(owned + "is joining cluster \(seal.target)") }
         if let stall = threadStall { return .no(owned + "cannot serve them, because \(stall)") }
         guard holdsLease else { return .no(owned + "has no lease to serve them") }
-        guard !board.isHeldBack else {
+        guard !published.isHeldBack else {
             return .no(owned + "serves none, because the cluster requires full coverage")
         }
         guard let refusal = writeRefusal else { return .yes(owned + "serves them") }
@@ -56,7 +56,7 @@ extension ClusterService {
             shard.primary == view.selfID
         else { return nil }
         // The leader tells the others of a full disk later.
-        return board.effects.refusesWrites ? .diskFull : state.writeRefusal(of: shard)
+        return published.effects.refusesWrites ? .diskFull : state.writeRefusal(of: shard)
     }
 
     /// Whether this node answers reads of its shard with the present data.

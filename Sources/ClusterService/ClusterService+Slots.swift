@@ -16,7 +16,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/slotBusy(_:owner:)`` also for slots that this node owns already, as
     ///   Redis does.
     package func addSlotsHere(_ slots: SlotSet) async throws(ClusterError) {
-        let state = try await settledState()
+        let state = try await stableState()
         let shard = try shardHere()
         for run in state.slots.runs where !slots.intersection(SlotSet([run.range])).isEmpty {
             let busy = slots.intersection(SlotSet([run.range])).ranges[0].start
@@ -31,7 +31,7 @@ extension ClusterService {
     package func unassign(_ slots: SlotSet) async throws(ClusterError) {
         // `redis-cli --cluster fix` sends this right behind `SETSLOT STABLE`.
         await waitForReturn(of: slots)
-        let state = try await settledState()
+        let state = try await stableState()
         if let free = state.slots.unassigned.intersection(slots).ranges.first {
             throw .slotUnassigned(free.start)
         }
@@ -47,7 +47,7 @@ extension ClusterService {
 
     /// `CLUSTER FLUSHSLOTS`: takes all slots from this node.
     package func flushSlotsHere() async throws(ClusterError) {
-        let state = try await settledState()
+        let state = try await stableState()
         let shard = try shardHere()
         let slots = state.slots.slots(of: shard)
         if !slots.isEmpty { try await commit(.unassignSlots(slots, from: shard)) }
@@ -57,7 +57,7 @@ extension ClusterService {
     ///
     /// - Returns: The epoch, and whether it was raised.
     package func bumpEpochHere() async throws(ClusterError) -> (epoch: Revision, isRaised: Bool) {
-        _ = try await settledState()
+        _ = try await stableState()
         let shard = try shardHere()
         let outcome = try await commit(.bumpEpoch(shard))
         let epoch = view.state.shards[shard]?.configEpoch ?? 0
@@ -118,7 +118,7 @@ extension ClusterService {
             case .remove(let slots): try await unassign(slots)
             case .stabilize(let slot): try await setSlot(slot, .stable, createdBy: "")
             case .bumpEpoch:
-                let state = try await settledState()
+                let state = try await stableState()
                 let epoch = state.shards[try shardHere()]?.configEpoch ?? 0
                 let isHighest = epoch == state.shards.map(\.configEpoch).max()
                 return .success(.epoch(isHighest ? (epoch, false) : try await bumpEpochHere()))

@@ -32,10 +32,10 @@ package struct ClusterService: Sendable {
 
     // MARK: Reading
 
-    package var board: ViewBoard { control.board }
+    package var published: PublishedState { control.published }
 
     /// The present knowledge of this node.
-    package var view: ClusterView { control.board.view }
+    package var view: ClusterView { control.published.view }
 
     package func now() -> Instant { control.now() }
 
@@ -51,7 +51,7 @@ package struct ClusterService: Sendable {
         guard case .readable(let index) = try await control.call(.readIndex) else {
             throw .internal("a read was answered as something else")
         }
-        let view = await control.board.view(by: deadline(.seconds(5))) {
+        let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= index
         }
         // An index of one cluster says nothing about the log of another.
@@ -62,17 +62,17 @@ package struct ClusterService: Sendable {
     }
 
     /// Whether this node may serve its slots at this moment.
-    package var holdsLease: Bool { control.board.leaseDeadline > control.now() }
+    package var holdsLease: Bool { control.published.leaseDeadline > control.now() }
 
     // MARK: Steps
 
     /// Waits until this node knows its cluster, then returns the view. After a start, or during a
     /// join, this takes a moment. Clients send changes from the first PONG on, so they wait here,
     /// at most as long as a change may take.
-    func settledView() async -> ClusterView {
+    func stableView() async -> ClusterView {
         let view = view
-        if view.isSettled { return view }
-        return await control.board.view(by: deadline(.seconds(5)), satisfying: \.isSettled)
+        if view.isStable { return view }
+        return await control.published.view(by: deadline(.seconds(5)), satisfying: \.isStable)
     }
 
     /// The view on which a change is planned or checked. It shows everything that was committed
@@ -81,7 +81,7 @@ package struct ClusterService: Sendable {
     /// - Throws: ``ClusterError/noLeader`` when no quorum confirms that, or this node does not
     ///   catch up in time.
     package func planningView() async throws(ClusterError) -> ClusterView {
-        let known = await settledView()
+        let known = await stableView()
         guard known.remembered == nil else { throw .noLeader }
         do throws(ClusterError) {
             return try await linearizableView()
@@ -92,7 +92,7 @@ package struct ClusterService: Sendable {
             case .notReady, .joining:
                 // The newest state may be that this node has left its cluster, or joined another.
                 let cluster = known.state.id
-                let next = await board.view(by: deadline(.seconds(2))) { $0.state.id != cluster }
+                let next = await published.view(by: deadline(.seconds(2))) { $0.state.id != cluster }
                 guard next.state.id != cluster else { throw error }
                 return try await planningView()
             default: throw error
@@ -101,7 +101,7 @@ package struct ClusterService: Sendable {
     }
 
     /// The state of ``planningView()``.
-    func settledState() async throws(ClusterError) -> ClusterState {
+    func stableState() async throws(ClusterError) -> ClusterState {
         try await planningView().state
     }
 
@@ -110,14 +110,14 @@ package struct ClusterService: Sendable {
     /// Commits a change and waits for it here.
     @discardableResult
     func commit(_ command: ClusterCommand) async throws(ClusterError) -> ApplyOutcome {
-        let cluster = await settledView().state.id
+        let cluster = await stableView().state.id
         guard
             case .applied(let outcome, let revision) = try await control.call(
                 .propose(command), in: cluster)
         else { throw .internal("a proposal was answered as something else") }
         if case .refused(let error) = outcome { throw error }
         // The answer may overtake the view that shows the change.
-        let view = await control.board.view(by: deadline(.seconds(5))) {
+        let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= revision || $0.state.id != cluster
         }
         // Committed, but not to be seen here yet: no success to report.
@@ -141,7 +141,7 @@ package struct ClusterService: Sendable {
                 else { throw error }
                 // Until that very slot is free: each attempt is an entry in the log, and two that
                 // wait for any change would wake each other for ever.
-                let view = await control.board.view(by: deadline) { view in
+                let view = await control.published.view(by: deadline) { view in
                     view.state.id != cluster
                         || !view.state.quarantine.contains {
                             $0.shard == shard && $0.slots.contains(slot)
@@ -157,5 +157,5 @@ package struct ClusterService: Sendable {
 
 extension ClusterView {
     /// Whether this node is a member of the cluster that it shows, and stays in it.
-    var isSettled: Bool { selfNode != nil && state.seal == nil }
+    var isStable: Bool { selfNode != nil && state.seal == nil }
 }

@@ -65,7 +65,7 @@ package struct ClusterSummary: Hashable, Sendable {
         replicasBehind = view.state.shards.flatMap { shard in
             shard.replicas.filter { !view.isInSync($0, in: shard) }
         }
-        if view.raft.leader == nil || view.condition.rival != nil || slotsDead > 0
+        if view.raft.leader == nil || view.condition.secondLeader != nil || slotsDead > 0
             || !readOnly.isEmpty
         {
             health = .failing

@@ -4,7 +4,7 @@ package import EmberCluster
 /// The node around the service layer. `NodeRuntime` implements it over the engine.
 package protocol ControlPlane: Sendable {
     /// Where the engine publishes what it knows.
-    var board: ViewBoard { get }
+    var published: PublishedState { get }
 
     /// Hands a call to the engine and waits for its answer, or its time-out.
     ///

@@ -130,20 +130,20 @@ package final class EffectProgress: Sendable {
             safe.store(offset, ordering: .sequentiallyConsistent)
             return true
         }
-        if isCurrent { tellListeners() }
+        if isCurrent { notifyListeners() }
     }
 
     /// Lets go of replies whose effects are safe although this node serves nothing any more. An I/O
     /// thread may miss this, so it is to be repeated while ``hasWaiting``.
     package func handOver(through offset: UInt64) {
         handedOver.store(offset, ordering: .releasing)
-        tellListeners()
+        notifyListeners()
     }
 
     /// The disk has the effects up to `offset`. Until the first call nobody waits for it.
     package func flush(through offset: UInt64) {
         flushed.store(offset, ordering: .sequentiallyConsistent)
-        tellListeners()
+        notifyListeners()
     }
 
     /// Whether the keys are being read from the disk, so that none can be served.
@@ -156,10 +156,10 @@ package final class EffectProgress: Sendable {
         admitted.store(offset, ordering: .relaxed)
         guard next != diskAdmission else { return }
         admission.store(next.rawValue, ordering: .sequentiallyConsistent)
-        if next.isStalled { tellListeners() }
+        if next.isStalled { notifyListeners() }
     }
 
-    private func tellListeners() {
+    private func notifyListeners() {
         for listener in listeners.withLock({ $0 }) { listener() }
     }
 

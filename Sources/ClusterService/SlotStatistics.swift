@@ -3,7 +3,7 @@ package import EmberCluster
 /// Keys, memory and traffic of one slot on this node.
 package struct SlotStatistics: Hashable, Sendable {
     /// A figure that slots can be ordered by.
-    package enum Figure: Hashable, Sendable {
+    package enum Metric: Hashable, Sendable {
         case keyCount
         case memoryBytes
         case receivedBytes
@@ -25,17 +25,17 @@ package struct SlotStatistics: Hashable, Sendable {
 extension [SlotStatistics] {
     /// Of slots with equal figures, the lower number comes first.
     package func ordered(
-        by figure: SlotStatistics.Figure, ascending: Bool = false
+        by metric: SlotStatistics.Metric, ascending: Bool = false
     ) -> [SlotStatistics] {
         ascending
-            ? sorted { ($0.load[figure], $0.slot) < ($1.load[figure], $1.slot) }
-            : sorted { ($1.load[figure], $0.slot) < ($0.load[figure], $1.slot) }
+            ? sorted { ($0.load[metric], $0.slot) < ($1.load[metric], $1.slot) }
+            : sorted { ($1.load[metric], $0.slot) < ($0.load[metric], $1.slot) }
     }
 }
 
 extension SlotLoad {
-    package subscript(figure: SlotStatistics.Figure) -> UInt64 {
-        switch figure {
+    package subscript(metric: SlotStatistics.Metric) -> UInt64 {
+        switch metric {
         case .keyCount: UInt64(keyCount)
         case .memoryBytes: UInt64(memoryBytes)
         case .receivedBytes: receivedBytes

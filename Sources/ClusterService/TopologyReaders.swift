@@ -81,7 +81,7 @@ package final class TopologyReaders: Sendable {
 
     /// Wakes every thread, and calls `done` when each of them has looked at the board after this
     /// call. From then on nobody executes commands by what the board showed before.
-    package func whenAllHaveLooked(_ done: @escaping @Sendable () -> Void) {
+    package func whenAllHaveRefreshed(_ done: @escaping @Sendable () -> Void) {
         let isAlone = state.withLock { state in
             guard !state.readers.isEmpty else { return true }
             state.lastRound += 1
@@ -97,7 +97,7 @@ package final class TopologyReaders: Sendable {
     package var round: Int { state.withLock { $0.lastRound } }
 
     /// The thread has looked at the board since it read the number of this round.
-    package func looked(by id: ID, in number: Int) {
+    package func acknowledge(by id: ID, in number: Int) {
         let done = state.withLock { state in
             precondition(number <= state.lastRound, "round \(number) has not begun")
             for index in state.rounds.indices where state.rounds[index].number <= number {

@@ -46,7 +46,7 @@ package struct ActiveExpiry {
         on keyspace: EmbeddedKeyspace<some PartitionAccess>, gate: ServingGate, now: Int64,
         clock: () -> Instant
     ) -> Duration {
-        let since = interruptedAt.take() ?? gate.lookedAt
+        let since = interruptedAt.take() ?? gate.refreshedAt
         guard let oldest = keyspace.nextExpiry() else { return Self.idleInterval }
         // Removals need room on the disk, as deletions do.
         guard oldest < now, gate.disk.admitsDeletions else { return Self.interval }
@@ -56,9 +56,9 @@ package struct ActiveExpiry {
             return Self.pause
         }
         let lag = now - max(oldest, now - Self.shareMax * Self.parityLag)
-        let share = since.duration(to: gate.lookedAt) * lag / Self.parityLag
-        let end = gate.lookedAt.advanced(by: min(max(share, Self.budgetMin), Self.budgetMax))
-        var time = gate.lookedAt
+        let share = since.duration(to: gate.refreshedAt) * lag / Self.parityLag
+        let end = gate.refreshedAt.advanced(by: min(max(share, Self.budgetMin), Self.budgetMax))
+        var time = gate.refreshedAt
         while gate.holdsLease(at: time),
             keyspace.expireSome(now: now, limit: Self.keysPerLock) >= Self.keysPerLock
         {

@@ -46,7 +46,7 @@ package final class ClientSession {
     ///
     /// - Parameter byteLimit: Maximum memory of the transaction.
     package func queue(
-        _ id: CommandID, _ frame: CommandFrame, byteLimit: Int, _ lane: some CommandLane,
+        _ id: CommandID, _ frame: CommandFrame, byteLimit: Int, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) {
         if let refusal = transaction?.refusal(of: id) {
@@ -54,14 +54,14 @@ package final class ClientSession {
             return abort()
         }
         let mark = reply.count
-        guard let route = admit(id, frame, lane, into: &reply) else { return }
+        guard let route = admit(id, frame, thread, into: &reply) else { return }
         reply.simple("QUEUED")
         // A copy of the transaction in a variable would make `append` copy all its commands.
         guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
         // Redis keeps nothing after a watched key has changed. That shows only if the command would
         // bring in another slot: `EXEC` then replies null, and not `CROSSSLOT`.
         if route != .anywhere, routing != .anywhere, routing != .crossSlot, route != routing {
-            isWatchBroken = isWatchBroken || Self.hasChanges(watched, lane)
+            isWatchBroken = isWatchBroken || Self.hasChanges(watched, thread)
             if isWatchBroken { return }
         }
         self.transaction?.append(id, frame, route)
@@ -74,15 +74,15 @@ package final class ClientSession {
     /// After an error between `MULTI` and `EXEC`.
     package func abort() { transaction?.abort() }
 
-    package func discard(_ lane: some CommandLane, into reply: inout ReplyWriter) {
+    package func discard(_ thread: some CommandThread, into reply: inout ReplyWriter) {
         guard transaction != nil else { return reply.error("ERR DISCARD without MULTI") }
-        reset(lane)
+        reset(thread)
         reply.ok()
     }
 
     /// `EXEC` with a wrong number of arguments ends the transaction, too.
-    package func refuseExec(_ lane: some CommandLane, into reply: inout ReplyWriter) {
-        if transaction != nil { reset(lane) }
+    package func refuseExec(_ thread: some CommandThread, into reply: inout ReplyWriter) {
+        if transaction != nil { reset(thread) }
         reply.error(
             """
             EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command
@@ -90,50 +90,50 @@ package final class ClientSession {
     }
 
     /// Ends transaction and watches.
-    package func reset(_ lane: some CommandLane) {
+    package func reset(_ thread: some CommandThread) {
         transaction = nil
-        unwatch(lane)
+        unwatch(thread)
     }
 
     /// Executes the commands as one unit, unless a watched key has changed.
     ///
     /// - Parameter isOverdue: Whether the transaction has taken too long for further slow reads.
     package func execute(
-        _ lane: some CommandLane, isOverdue: () -> Bool = { false }, into reply: inout ReplyWriter
+        _ thread: some CommandThread, isOverdue: () -> Bool = { false }, into reply: inout ReplyWriter
     ) {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
         // The transaction is over, so its commands see none.
         let (watched, byteCount) = (watched, watchedBytes)
         (self.transaction, self.watched, watchedBytes) = (nil, [], 0)
-        let admission = execute(transaction, watching: watched, lane, isOverdue, into: &reply)
+        let admission = execute(transaction, watching: watched, thread, isOverdue, into: &reply)
         guard admission == .postponed else {
-            return lane.keyspace.release(watched)
+            return thread.keyspace.release(watched)
         }
         (self.transaction, self.watched, watchedBytes) = (transaction, watched, byteCount)
-        lane.postpone()
+        thread.postpone()
     }
 
     private func execute(
-        _ transaction: Transaction, watching watched: [WatchedKey], _ lane: some CommandLane,
+        _ transaction: Transaction, watching watched: [WatchedKey], _ thread: some CommandThread,
         _ isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) -> Admission {
-        let open = Self.openRoute(transaction.routing, isWrite: transaction.hasWrites, lane)
-        guard open != nil || admit(transaction, lane, into: &reply) else { return .refused }
-        guard mayExecute(transaction, watching: watched, lane, into: &reply) else {
+        let open = Self.openRoute(transaction.routing, isWrite: transaction.hasWrites, thread)
+        guard open != nil || admit(transaction, thread, into: &reply) else { return .refused }
+        guard mayExecute(transaction, watching: watched, thread, into: &reply) else {
             return .refused
         }
-        let copied = open == nil ? copiedSlot(of: transaction, lane) : nil
-        let now = lane.wallMilliseconds
+        let copied = open == nil ? copiedSlot(of: transaction, thread) : nil
+        let now = thread.wallMilliseconds
         var run = TransactionRun(transaction, reply)
-        defer { run.executeOthers(lane, isOverdue: isOverdue, into: &reply) }
-        return lane.keyspace.withUnit(transaction.scope, watching: watched) { unit in
-            if let copied, !unit.isCopy(of: copied), !lane.gate.mayReadWhenDown(copied) {
-                lane.gate.refuse(copied, into: &reply)
+        defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
+        return thread.keyspace.withUnit(transaction.scope, watching: watched) { unit in
+            if let copied, !unit.isCopy(of: copied), !thread.gate.mayReadWhenDown(copied) {
+                thread.gate.refuse(copied, into: &reply)
                 return .refused
             }
             if let open {
-                let admission = lane.gate.admit(
-                    OpenSlotRequest(transaction, in: open.id, isAsking: lane.isAsking), by: open,
+                let admission = thread.gate.admit(
+                    OpenSlotRequest(transaction, in: open.id, isAsking: thread.isAsking), by: open,
                     in: unit, now: now, into: &reply)
                 guard admission == .admitted else { return admission }
             }
@@ -146,7 +146,7 @@ package final class ClientSession {
                     replicas to write.
                     """)
             } else {
-                run.executeOnKeys(in: unit, lane, isOverdue: isOverdue, into: &reply)
+                run.executeOnKeys(in: unit, thread, isOverdue: isOverdue, into: &reply)
             }
             return .admitted
         }
@@ -154,17 +154,17 @@ package final class ClientSession {
 
     /// False if the reply is written, or comes later.
     private func mayExecute(
-        _ transaction: Transaction, watching watched: [WatchedKey], _ lane: some CommandLane,
+        _ transaction: Transaction, watching watched: [WatchedKey], _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) -> Bool {
         if transaction.isAborted {
             reply.error("EXECABORT Transaction discarded because of previous errors.")
         } else if transaction.changesSlots {
-            Self.hasChanges(watched, lane)
-                ? reply.nullArray() : lane.changeSlots(transaction, into: &reply)
-        } else if transaction.room(at: lane.gate) != .enough {
-            lane.gate.refuseWrite(into: &reply)
-        } else if transaction.mayNeedMemory, !hasMemory(for: transaction, lane) {
+            Self.hasChanges(watched, thread)
+                ? reply.nullArray() : thread.changeSlots(transaction, into: &reply)
+        } else if transaction.room(at: thread.gate) != .enough {
+            thread.gate.refuseWrite(into: &reply)
+        } else if transaction.mayNeedMemory, !hasMemory(for: transaction, thread) {
             reply.error(
                 """
                 EXECABORT Transaction discarded because of: OOM command not allowed when used \
@@ -176,29 +176,29 @@ package final class ClientSession {
         return false
     }
 
-    private func hasMemory(for transaction: Transaction, _ lane: some CommandLane) -> Bool {
+    private func hasMemory(for transaction: Transaction, _ thread: some CommandThread) -> Bool {
         let byteCount = transaction.expandedByteCount
         guard case .slot(let slot) = transaction.routing else {
-            return lane.keyspace.hasMemory(for: byteCount)
+            return thread.keyspace.hasMemory(for: byteCount)
         }
-        return lane.keyspace.hasMemory(for: byteCount, in: slot)
+        return thread.keyspace.hasMemory(for: byteCount, in: slot)
     }
 
     /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.
-    package func readsCopy(_ lane: some CommandLane) -> Bool {
+    package func readsCopy(_ thread: some CommandThread) -> Bool {
         guard let transaction else { return false }
-        if case .slot(let slot) = transaction.routing, lane.gate.openRoute(slot) != nil {
+        if case .slot(let slot) = transaction.routing, thread.gate.openRoute(slot) != nil {
             return false
         }
         return transaction.routing == .anywhere
-            ? !lane.gate.mayRead : copiedSlot(of: transaction, lane) != nil
+            ? !thread.gate.mayRead : copiedSlot(of: transaction, thread) != nil
     }
 
     /// The slot of the transaction if this node has only a copy of it.
     private func copiedSlot(
-        of transaction: Transaction, _ lane: some CommandLane
+        of transaction: Transaction, _ thread: some CommandThread
     ) -> HashSlot? {
-        guard case .slot(let slot) = transaction.routing, !lane.gate.admits(slot, isWrite: false)
+        guard case .slot(let slot) = transaction.routing, !thread.gate.admits(slot, isWrite: false)
         else {
             return nil
         }
@@ -209,10 +209,10 @@ package final class ClientSession {
 
     /// - Parameter byteLimit: Maximum memory of all watches of this client.
     package func watch(
-        _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ lane: some CommandLane,
+        _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) {
-        guard let route = admit(CommandID(.watch), frame, lane, into: &reply) else { return }
+        guard let route = admit(CommandID(.watch), frame, thread, into: &reply) else { return }
         guard transaction == nil else {
             return reply.error("ERR WATCH inside MULTI is not allowed")
         }
@@ -229,23 +229,23 @@ package final class ClientSession {
         guard case .slot(let slot) = route else { preconditionFailure("WATCH without a key") }
         for position in 1..<frame.count {
             watched.append(
-                lane.keyspace.watch(frame[position], in: slot, now: lane.wallMilliseconds))
+                thread.keyspace.watch(frame[position], in: slot, now: thread.wallMilliseconds))
         }
         reply.ok()
     }
 
-    package func unwatch(_ lane: some CommandLane) {
+    package func unwatch(_ thread: some CommandThread) {
         guard !watched.isEmpty else { return }
-        lane.keyspace.release(watched)
+        thread.keyspace.release(watched)
         (watched, watchedBytes) = ([], 0)
     }
 
     private static func hasChanges(
-        _ watched: [WatchedKey], _ lane: some CommandLane
+        _ watched: [WatchedKey], _ thread: some CommandThread
     ) -> Bool {
         guard let first = watched.first else { return false }
-        let now = lane.wallMilliseconds
-        return lane.keyspace.withUnit(.slot(first.slot), watching: watched) { unit in
+        let now = thread.wallMilliseconds
+        return thread.keyspace.withUnit(.slot(first.slot), watching: watched) { unit in
             !watched.allSatisfy { unit.isUnchanged($0, now: now) }
         }
     }
@@ -255,57 +255,57 @@ package final class ClientSession {
     /// Where the command's keys are, if this node may execute it now. Otherwise the reply says why
     /// not and the transaction is aborted, or the command is postponed.
     private func admit(
-        _ id: CommandID, _ frame: CommandFrame, _ lane: some CommandLane,
+        _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) -> KeyRouting? {
         let route = CommandTable.standard.routing(of: frame, for: id)
         let admission: Admission
-        if let open = Self.openRoute(route, isWrite: id.isWrite, lane) {
-            let request = OpenSlotRequest(id, frame, in: open.id, isAsking: lane.isAsking)
-            admission = lane.keyspace.withUnit(.slot(open.id)) { unit in
-                lane.gate.admit(
-                    request, by: open, in: unit, now: lane.wallMilliseconds, into: &reply)
+        if let open = Self.openRoute(route, isWrite: id.isWrite, thread) {
+            let request = OpenSlotRequest(id, frame, in: open.id, isAsking: thread.isAsking)
+            admission = thread.keyspace.withUnit(.slot(open.id)) { unit in
+                thread.gate.admit(
+                    request, by: open, in: unit, now: thread.wallMilliseconds, into: &reply)
             }
         } else {
             let isAdmitted = admit(
-                route, isWrite: id.isWrite, touchesAllKeys: id.touchesAllKeys, lane, into: &reply)
+                route, isWrite: id.isWrite, touchesAllKeys: id.touchesAllKeys, thread, into: &reply)
             admission = isAdmitted ? .admitted : .refused
         }
         if admission == .refused { abort() }
-        if admission == .postponed { lane.postpone() }
+        if admission == .postponed { thread.postpone() }
         return admission == .admitted ? route : nil
     }
 
     private static func openRoute(
-        _ route: KeyRouting, isWrite: Bool, _ lane: some CommandLane
+        _ route: KeyRouting, isWrite: Bool, _ thread: some CommandThread
     ) -> OpenRoute? {
         guard case .slot(let slot) = route else { return nil }
-        return lane.gate.openRoute(slot, readsCopy: lane.readsCopies && !isWrite)
+        return thread.gate.openRoute(slot, readsCopy: thread.readsCopies && !isWrite)
     }
 
     private func admit(
-        _ transaction: Transaction, _ lane: some CommandLane, into reply: inout ReplyWriter
+        _ transaction: Transaction, _ thread: some CommandThread, into reply: inout ReplyWriter
     ) -> Bool {
         admit(
             transaction.routing, isWrite: transaction.hasWrites,
-            touchesAllKeys: transaction.touchesAllKeys, lane, into: &reply)
+            touchesAllKeys: transaction.touchesAllKeys, thread, into: &reply)
     }
 
     private func admit(
-        _ route: KeyRouting, isWrite: Bool, touchesAllKeys: Bool, _ lane: some CommandLane,
+        _ route: KeyRouting, isWrite: Bool, touchesAllKeys: Bool, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) -> Bool {
-        let gate = lane.gate
+        let gate = thread.gate
         switch route {
         case .crossSlot: reply.error("CROSSSLOT Keys in request don't hash to the same slot")
         case .slot(let slot):
             if gate.admits(slot, isWrite: isWrite) { return true }
-            if !isWrite, lane.readsCopies, gate.mayReadCopy(of: slot) { return true }
+            if !isWrite, thread.readsCopies, gate.mayReadCopy(of: slot) { return true }
             if !isWrite, gate.mayReadWhenDown(slot) { return true }
             gate.refuse(slot, into: &reply)
         case .anywhere:
             if !touchesAllKeys || gate.admitsAnySlot(isWrite: isWrite) { return true }
-            if !isWrite, gate.mayReadAll(of: lane.keyspace) { return true }
+            if !isWrite, gate.mayReadAll(of: thread.keyspace) { return true }
             gate.refuseAnySlot(into: &reply)
         }
         return false
@@ -313,7 +313,7 @@ package final class ClientSession {
 }
 
 /// The I/O thread that executes the commands of a session.
-package protocol CommandLane {
+package protocol CommandThread {
     associatedtype Partitions: PartitionAccess
     var gate: ServingGate { get }
     var keyspace: EmbeddedKeyspace<Partitions> { get }
@@ -337,7 +337,7 @@ package protocol CommandLane {
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter)
 }
 
-extension CommandLane {
+extension CommandThread {
     /// For lanes whose clients never send `HELLO`.
     package func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
 }

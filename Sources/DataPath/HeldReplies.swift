@@ -78,10 +78,10 @@ package struct HeldReplies<Reply> {
             return .close(removeFirst().reply)
         }
         if gate.holdsLease || Mutant.replyWithoutLease.isPlanted {
-            leaseSeenAt = gate.lookedAt
+            leaseSeenAt = gate.refreshedAt
         } else if handedOverOffset == 0 || entry.offset > min(handedOverOffset, safeOffset) {
             let end = leaseSeenAt.advanced(by: Self.leaselessLimit)
-            return gate.lookedAt < end ? .wait : .close(removeFirst().reply)
+            return gate.refreshedAt < end ? .wait : .close(removeFirst().reply)
         }
         if entry.isOfWrite, entry.offset > abandonedAfter { return .close(removeFirst().reply) }
         if entry.offset <= safeOffset { return .write(removeFirst().reply) }

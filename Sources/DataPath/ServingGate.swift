@@ -12,7 +12,7 @@ package import RESPCodec
 package struct ServingGate {
     /// Number of request and reply bytes between two looks. 16 KiB are several hundred small
     /// commands or one large one: about a tenth of a millisecond.
-    private static let lookInterval = 16 << 10
+    private static let refreshInterval = 16 << 10
 
     package private(set) var routing: RoutingSnapshot
     /// No routing has generation 0, so the first look loads the topology.
@@ -21,7 +21,7 @@ package struct ServingGate {
     private var reader: TopologyReaders.ID?
     private var term = ServingTerm(leaseDeadline: .zero, waitDeadline: .zero)
     /// The time of the last look.
-    package private(set) var lookedAt = Instant.zero
+    package private(set) var refreshedAt = Instant.zero
     /// Whether the lease was valid at the last look.
     package private(set) var holdsLease = false
     /// Whether this node will soon have a lease, or know who has it. Commands wait for that and are
@@ -48,10 +48,10 @@ package struct ServingGate {
     package private(set) var isClear = false
     /// Number of request and reply bytes in the batch at which the thread looks again. A command
     /// that may have taken long sets it to 0.
-    package var nextLook = 0
+    package var nextRefresh = 0
 
-    package init(_ board: ViewBoard) {
-        routing = board.routing
+    package init(_ published: PublishedState) {
+        routing = published.routing
     }
 
     /// From now on the gate tells the board which topology this thread uses.
@@ -61,8 +61,8 @@ package struct ServingGate {
     }
 
     /// Says that the thread has looked since it read the number of this round.
-    package func reportLook(to board: ViewBoard, in round: Int) {
-        if let reader { board.readers.looked(by: reader, in: round) }
+    package func acknowledgeRound(to published: PublishedState, in round: Int) {
+        if let reader { published.readers.acknowledge(by: reader, in: round) }
     }
 
     /// Brings clock, lease and routing up to date.
@@ -70,36 +70,36 @@ package struct ServingGate {
     /// - Parameters:
     ///   - progress: Number of bytes of this batch so far.
     ///   - follow: Has the store follow a new topology.
-    package mutating func look(
-        _ board: ViewBoard, at progress: Int = 0, clock: () -> Instant,
+    package mutating func refresh(
+        _ published: PublishedState, at progress: Int = 0, clock: () -> Instant,
         follow: (OwnedSlots, Instant) -> Void
     ) {
-        lookedAt = clock()
+        refreshedAt = clock()
         // A lease that grows is published after the routing that it belongs to. If the routing has
         // moved since it was read, the lease may be that of the next one.
         repeat {
-            if board.routingGeneration != generation {
-                generation = board.routingGeneration
-                routing = board.routing
-                follow(routing.owned, lookedAt)
-                if let reader { board.readers.saw(generation, by: reader) }
+            if published.routingGeneration != generation {
+                generation = published.routingGeneration
+                routing = published.routing
+                follow(routing.owned, refreshedAt)
+                if let reader { published.readers.saw(generation, by: reader) }
                 // Loading the topology may have taken some time.
-                lookedAt = clock()
+                refreshedAt = clock()
             }
-            term = board.servingTerm
-        } while board.routingGeneration != generation
-        isHeldBack = board.isHeldBack
-        holdsLease = holdsLease(at: lookedAt)
-        mustWait = !holdsLease && lookedAt < term.waitDeadline
-        disk = board.effects.diskAdmission
+            term = published.servingTerm
+        } while published.routingGeneration != generation
+        isHeldBack = published.isHeldBack
+        holdsLease = holdsLease(at: refreshedAt)
+        mustWait = !holdsLease && refreshedAt < term.waitDeadline
+        disk = published.effects.diskAdmission
         writeByteLimit = disk.requestByteLimit
-        isLoading = board.effects.isLoading
-        readsWhenDown = board.allowsReadsWhenDown
+        isLoading = published.effects.isLoading
+        readsWhenDown = published.allowsReadsWhenDown
         mayRead = holdsLease && !isHeldBack
         mayServe = mayRead && (!disk.refusesWrites || disk.admitsDeletions)
-        isThrottled = mayServe && (board.effects.isThrottled || disk.delaysWrites)
+        isThrottled = mayServe && (published.effects.isThrottled || disk.delaysWrites)
         isClear = mayServe && !isThrottled
-        nextLook = progress &+ Self.lookInterval
+        nextRefresh = progress &+ Self.refreshInterval
     }
 
     /// Whether the lease that was found at the last look is still valid.

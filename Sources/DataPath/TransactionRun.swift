@@ -25,16 +25,16 @@ struct TransactionRun {
     }
 
     mutating func executeOnKeys(
-        in unit: borrowing KeyspaceUnit, _ lane: some CommandLane, isOverdue: () -> Bool,
+        in unit: borrowing KeyspaceUnit, _ thread: some CommandThread, isOverdue: () -> Bool,
         into reply: inout ReplyWriter
     ) {
         defer { reply.byteLimit = byteLimit }
-        let (now, routing) = (lane.wallMilliseconds, transaction.routing)
+        let (now, routing) = (thread.wallMilliseconds, transaction.routing)
         var gaps: [Int] = []
         reply.array(transaction.count)
         transaction.forEach { id, frame in
             guard id.isExecutedByKeyspace else {
-                if id == .hello, let new = lane.protocolVersion(setBy: frame) {
+                if id == .hello, let new = thread.protocolVersion(setBy: frame) {
                     reply.version = new
                 }
                 return gaps.append(reply.count)
@@ -51,7 +51,7 @@ struct TransactionRun {
 
     /// Does nothing unless ``executeOnKeys(in:_:isOverdue:into:)`` has left gaps.
     func executeOthers(
-        _ lane: some CommandLane, isOverdue: () -> Bool, into reply: inout ReplyWriter
+        _ thread: some CommandThread, isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) {
         guard let start = gaps.first else { return }
         defer { reply.byteLimit = byteLimit }
@@ -63,7 +63,7 @@ struct TransactionRun {
             guard !id.isExecutedByKeyspace else { return }
             let mark = reply.count
             if Self.admits(id, isOverdue, into: &reply) {
-                lane.executeOther(id, frame, into: &reply)
+                thread.executeOther(id, frame, into: &reply)
                 Self.checkSize(of: id, since: mark, &reply)
             }
             let end = gap + 1 < gaps.count ? gaps[gap + 1] - start : rest.count

@@ -68,7 +68,7 @@ extension DurableLog {
         }
         try recovery.replay()
         try recovery.chooseSnapshot()
-        let snapshot = try recovery.settle()
+        let snapshot = try recovery.finish()
         let covered = snapshot?.point.index ?? .zero
         let log = Self(
             disk: disk, settings: settings, segments: recovery.segments,
@@ -332,8 +332,8 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
     // MARK: 4) Making it so
 
     /// Reads the snapshot, puts the files in order, and makes durable what was read.
-    mutating func settle() throws(LogError) -> SnapshotToInstall? {
-        let snapshot = try settleSnapshot()
+    mutating func finish() throws(LogError) -> SnapshotToInstall? {
+        let snapshot = try recoverSnapshot()
         let name = activeName
         let end = end
         if tornByteCount > 0 {
@@ -353,7 +353,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
         return snapshot
     }
 
-    private mutating func settleSnapshot() throws(LogError) -> SnapshotToInstall? {
+    private mutating func recoverSnapshot() throws(LogError) -> SnapshotToInstall? {
         guard let file = chosenSnapshot else { return nil }
         if isSnapshotUnnamed {
             try file.commit()

@@ -23,7 +23,7 @@ extension GossipCore {
     }
 
     /// Ends the rounds once everything has been told.
-    mutating func restIfTold() {
+    mutating func restIfDisseminated() {
         if !hasNews { gossipAt = nil }
     }
 
@@ -41,7 +41,7 @@ extension GossipCore {
             rumors: [])
         if opening != nil || !rumors.isEmpty { fill(&packet, behind: opening) }
         if hintTransmissionsLeft > 0 { hintTransmissionsLeft -= 1 }
-        restIfTold()
+        restIfDisseminated()
         counters.packetsSent += 1
         emit(.send(packet, to: receiver))
     }
@@ -60,9 +60,9 @@ extension GossipCore {
     /// One round of gossip, to members present and to those dead so recently that they may not be.
     mutating func gossipIfDue(at now: Instant) {
         guard let due = gossipAt, due <= now else { return }
-        let patience = timing.gossipToDead
+        let timeout = timing.gossipToDead
         let peers = pickMembers(settings.gossipFanout) {
-            $0.health.isPresent || $0.health == .dead && now < $0.since.after(patience)
+            $0.health.isPresent || $0.health == .dead && now < $0.since.after(timeout)
         }
         // With nobody to tell, waiting helps nobody: push/pull will tell who comes back.
         if peers.isEmpty {
@@ -96,20 +96,20 @@ extension GossipCore {
         if boot > members[position].boot {
             // A new process speaks. It tells the others itself, with its address, so this is not
             // passed on.
-            let life = GossipRumor(
+            let alive = GossipRumor(
                 subject: sender, boot: boot, incarnation: .zero,
                 claim: .alive(members.listedAddress(at: position)))
-            adopt(life, at: position, now)
+            adopt(alive, at: position, now)
         }
         guard members[position].boot == boot else { return false }
-        members.noteLife(at: position, now)
+        members.noteAlive(at: position, now)
         return true
     }
 
     /// The claim that the member must refute; nil if there is none. (A member that has left has
     /// nothing to refute.)
     func accusation(of id: NodeID) -> GossipRumor? {
-        guard !Mutant.suspectNotTold.isPlanted, !suspicions.isEmpty || members.deadCount > 0,
+        guard !Mutant.suspectNotNotified.isPlanted, !suspicions.isEmpty || members.deadCount > 0,
             let position = members.position(of: id)
         else { return nil }
         switch members[position].health {

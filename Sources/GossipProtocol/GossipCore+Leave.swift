@@ -9,7 +9,7 @@ extension GossipCore {
         case departed
     }
 
-    /// Says goodbye. The node stops probing but answers, until ``GossipEffect/leaveFinished``. Only
+    /// Says goodbye. The node stops probing but answers, until ``GossipAction/leaveFinished``. Only
     /// a new boot epoch brings it back.
     public mutating func leave(at now: Instant) {
         guard presence == .member else { return }
@@ -30,7 +30,7 @@ extension GossipCore {
     /// knows for sure that the process has ended.
     ///
     /// A member that is dead by its own word has ended; see ``MemberReport/hasEnded``.
-    public var obituary: GossipPacket {
+    public var deathNotice: GossipPacket {
         let death = GossipRumor(
             subject: selfID, boot: boot, incarnation: incarnation.next,
             claim: .dead(accuser: selfID))

@@ -70,7 +70,7 @@ extension GossipCore {
         askHelpers(probe, at: now)
     }
 
-    /// The node answered the ping that ``GossipEffect/streamPing(_:sequence:)`` asked for.
+    /// The node answered the ping that ``GossipAction/streamPing(_:sequence:)`` asked for.
     public mutating func streamPingAnswered(
         by target: NodeID, sequence: UInt64, at now: Instant
     ) {
@@ -86,14 +86,14 @@ extension GossipCore {
     }
 
     mutating func receivePing(
-        _ sequence: UInt64, target: NodeID, from sender: NodeID, isOfThisLife: Bool
+        _ sequence: UInt64, target: NodeID, from sender: NodeID, isOfThisBoot: Bool
     ) {
         guard target == selfID else {
             // Meant for another process that used this address.
             counters.packetsIgnored += 1
             return
         }
-        let owed = isOfThisLife ? nil : members.position(of: sender).map { lastKnown(at: $0) }
+        let owed = isOfThisBoot ? nil : members.position(of: sender).map { lastKnown(at: $0) }
         send(.ack(sequence: sequence), to: sender, owing: owed)
     }
 
@@ -224,8 +224,8 @@ extension GossipCore {
     /// gets through. One that has only just come, or come back, may still be busy with that.
     private mutating func noteStreamOnly(_ position: Int, at now: Instant) {
         let id = members.id(at: position)
-        let settledAt = members[position].since.advanced(by: Self.datagramsLostGrace)
-        guard settledAt <= now else { return }
+        let graceEnd = members[position].since.advanced(by: Self.datagramsLostGrace)
+        guard graceEnd <= now else { return }
         var member = streamOnly[id] ?? StreamOnly(id: id)
         member.probes += 1
         streamOnly[id] = member

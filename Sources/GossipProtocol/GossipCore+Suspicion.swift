@@ -148,7 +148,7 @@ extension GossipCore {
             deathAccuser: rumor.health == .dead ? rumor.accuser : nil)
         suspicions[id] = nil
         rumors.remove(about: id, olderThan: rumor.standing)
-        restIfTold()
+        restIfDisseminated()
         if isRestart {
             emit(.restarted(id, boot: rumor.boot, previous: old.boot, at: now))
         }

@@ -22,7 +22,7 @@ extension GossipCore {
         counters.syncsReceived += 1
         noteTopologyHint(sync.topologyHint, from: sync.sender, at: now)
         for record in sync.records {
-            apply(rumor(of: record, toldBy: sync.sender), from: sync.sender, at: now)
+            apply(rumor(of: record, reportedBy: sync.sender), from: sync.sender, at: now)
         }
         _ = noteSender(sync.sender, boot: sync.boot, at: now)
         switch sync.body {
@@ -48,7 +48,7 @@ extension GossipCore {
         emit(.sync(sync, with: peer))
     }
 
-    private func rumor(of record: GossipSync.Record, toldBy sender: NodeID) -> GossipRumor {
+    private func rumor(of record: GossipSync.Record, reportedBy sender: NodeID) -> GossipRumor {
         let claim: GossipRumor.Claim =
             switch record.standing.health {
             case .alive: .alive(record.address)

@@ -8,7 +8,7 @@
 /// ``nextDeadline``, which any input may have changed:
 ///
 ///     core.receive(packet, at: now)
-///     for effect in core.drainEffects() { carryOut(effect) }
+///     for effect in core.drainActions() { carryOut(effect) }
 ///     wake(at: core.nextDeadline)
 ///
 /// The list of members comes from the log by ``setMembers(_:at:)`` and never from gossip: rumors
@@ -44,7 +44,7 @@ public struct GossipCore: Sendable {
     let timing: GossipTiming
     /// How often a rumor is sent, among as many members as are listed.
     private(set) var transmissionLimit = 1
-    private var effects: [GossipEffect] = []
+    private var actions: [GossipAction] = []
 
     // Probing.
     var probing = Probing.off
@@ -100,8 +100,8 @@ public struct GossipCore: Sendable {
         }
         noteTopologyHint(packet.topologyHint, from: packet.sender, at: now)
         if !packet.rumors.isEmpty { applyAll(packet.rumors, from: packet.sender, at: now) }
-        let isOfThisLife = noteSender(packet.sender, boot: packet.boot, at: now)
-        receive(packet.body, from: packet.sender, isOfThisLife: isOfThisLife, at: now)
+        let isOfThisBoot = noteSender(packet.sender, boot: packet.boot, at: now)
+        receive(packet.body, from: packet.sender, isOfThisBoot: isOfThisBoot, at: now)
     }
 
     private mutating func applyAll(
@@ -113,16 +113,16 @@ public struct GossipCore: Sendable {
     }
 
     private mutating func receive(
-        _ body: GossipPacket.Body, from sender: NodeID, isOfThisLife: Bool, at now: Instant
+        _ body: GossipPacket.Body, from sender: NodeID, isOfThisBoot: Bool, at now: Instant
     ) {
         switch body {
         case .ping(let sequence, let target):
             // Answered whatever the sender's life: the answer tells it what is believed of it.
-            receivePing(sequence, target: target, from: sender, isOfThisLife: isOfThisLife)
+            receivePing(sequence, target: target, from: sender, isOfThisBoot: isOfThisBoot)
         case .pingRequest(let sequence, let target):
             receivePingRequest(sequence, target: target, from: sender, at: now)
         case .ack(let sequence):
-            guard isOfThisLife else {
+            guard isOfThisBoot else {
                 counters.packetsIgnored += 1
                 return
             }
@@ -175,7 +175,7 @@ public struct GossipCore: Sendable {
         for position in old.positions where moves[position] == nil {
             forget(old.id(at: position), at: now)
         }
-        settleCandidates()
+        dropKnownCandidates()
         if members.isEmpty {
             stopTimers()
         } else if wasAlone {
@@ -196,7 +196,7 @@ public struct GossipCore: Sendable {
         }
         rumors.removeAll()
         firstSync = nil
-        restIfTold()
+        restIfDisseminated()
     }
 
     /// Sets what this node tells of its topology. A newer one is gossiped at once, as news is.
@@ -208,7 +208,7 @@ public struct GossipCore: Sendable {
         scheduleGossip(at: now)
     }
 
-    /// Adopts a later boot epoch than its own, after ``GossipEffect/bootSuperseded(by:)``. The
+    /// Adopts a later boot epoch than its own, after ``GossipAction/bootSuperseded(by:)``. The
     /// owner passes one more than the epoch that was heard, and has already made it durable.
     public mutating func adopt(boot: Boot, at now: Instant) {
         precondition(boot > self.boot, "boot epoch \(boot) <= \(self.boot)")
@@ -219,35 +219,35 @@ public struct GossipCore: Sendable {
     }
 
     /// Hands over the effects gathered since the last call, in the order in which they arose.
-    public mutating func drainEffects() -> [GossipEffect] {
-        defer { effects = [] }
-        return effects
+    public mutating func drainActions() -> [GossipAction] {
+        defer { actions = [] }
+        return actions
     }
 
-    /// As ``drainEffects()``, into an array that the caller empties and brings again: nothing is
+    /// As ``drainActions()``, into an array that the caller empties and brings again: nothing is
     /// allocated once both have grown.
     ///
     /// - Returns: ``nextDeadline``. To ask for it through a reference would copy the machine.
-    public mutating func drainEffects(into batch: inout [GossipEffect]) -> Instant {
+    public mutating func drainActions(into batch: inout [GossipAction]) -> Instant {
         if batch.isEmpty {
-            swap(&effects, &batch)
+            swap(&actions, &batch)
         } else {
-            batch += effects
-            effects.removeAll(keepingCapacity: true)
+            batch += actions
+            actions.removeAll(keepingCapacity: true)
         }
         return nextDeadline
     }
 
-    public var hasEffects: Bool { !effects.isEmpty }
+    public var hasActions: Bool { !actions.isEmpty }
 
-    mutating func emit(_ effect: GossipEffect) {
-        effects.append(effect)
+    mutating func emit(_ action: GossipAction) {
+        actions.append(action)
     }
 
     // MARK: Membership
 
     /// Those who were spoken of before they were listed are known already.
-    private mutating func settleCandidates() {
+    private mutating func dropKnownCandidates() {
         for candidate in candidates.elements {
             guard let position = members.position(of: candidate.id) else { continue }
             candidates[candidate.id] = nil
@@ -264,7 +264,7 @@ public struct GossipCore: Sendable {
         suspicions[id] = nil
         streamOnly[id] = nil
         rumors.remove(about: id)
-        restIfTold()
+        restIfDisseminated()
         relays.removeAll { $0.target == id || $0.requester == id }
         abandonProbe(of: id, at: now)
         if reconnect?.target == id { reconnect = nil }

@@ -78,7 +78,7 @@ struct MemberTable: Sendable {
 
     // MARK: Changes
 
-    mutating func noteLife(at position: Int, _ now: Instant) {
+    mutating func noteAlive(at position: Int, _ now: Instant) {
         records[position].lastHeardAt = now
     }
 

@@ -52,7 +52,7 @@ final class DeferredReply: Sendable {
     }
 
     /// Answers, unless somebody has.
-    func settle(_ response: HTTPResponse) {
+    func complete(_ response: HTTPResponse) {
         guard let (connection, _) = answer(response) else { return }
         server.deadlines.remove(self)
         resume(connection)

@@ -211,7 +211,7 @@ final class HTTPExchange {
             reply.abandon(.shuttingDown(isRead: method.isRead, wasStarted: false))
             return .YES
         }
-        reply.attach(Task { reply.settle(await work()) })
+        reply.attach(Task { reply.complete(await work()) })
         return .YES
     }
 

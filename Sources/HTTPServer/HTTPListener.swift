@@ -15,8 +15,8 @@ final class HTTPListener: Sendable {
         /// The open connections by descriptor.
         var connections: [Int32: HTTPConnection] = [:]
         var cuts = HTTPCuts()
-        var toldCuts = HTTPCuts()
-        var tellsAgainAt = Instant.zero
+        var reportedCuts = HTTPCuts()
+        var nextReportAt = Instant.zero
     }
 
     /// Interval of the search for requests that take too long.
@@ -24,22 +24,22 @@ final class HTTPListener: Sendable {
     /// Pause after an accept that failed because descriptors or memory ran out, in milliseconds.
     private static let pause: Int32 = 100
     /// Maximum wait for libmicrohttpd's threads when many connections arrive, in milliseconds.
-    private static let patience = 100
+    private static let timeout = 100
 
     private let configuration: HTTPServerConfiguration
     private let streams: HTTPStreams
-    private let told: (@Sendable (HTTPCuts) -> Void)?
+    private let onCuts: (@Sendable (HTTPCuts) -> Void)?
     private let state = Mutex(State())
     private let isStopping = Atomic<Bool>(false)
     private let thread = Mutex<pthread_t?>(nil)
 
     init(
         _ configuration: HTTPServerConfiguration, _ streams: HTTPStreams,
-        told: (@Sendable (HTTPCuts) -> Void)?
+        onCuts: (@Sendable (HTTPCuts) -> Void)?
     ) {
         self.configuration = configuration
         self.streams = streams
-        self.told = told
+        self.onCuts = onCuts
     }
 
     var connectionCount: Int { state.withLock { $0.connections.count } }
@@ -82,14 +82,14 @@ final class HTTPListener: Sendable {
                 cutOverdue(at: now)
                 streams.beat(at: now)
             }
-            tell(at: now)
+            reportCuts(at: now)
         }
     }
 
     /// Waits for libmicrohttpd's threads when many connections arrive. Otherwise this thread would
     /// find no idle connection and would refuse clients although there is room a moment later.
     private func awaitHandovers() {
-        var left = Self.patience
+        var left = Self.timeout
         while left > 0, isRushed {
             poll(nil, 0, 1)
             left -= 1
@@ -217,14 +217,14 @@ final class HTTPListener: Sendable {
         shutdown(connection.descriptor, Int32(SHUT_RDWR))
     }
 
-    private func tell(at now: Instant) {
+    private func reportCuts(at now: Instant) {
         let news = state.withLock { state -> HTTPCuts? in
-            guard state.cuts != state.toldCuts, state.tellsAgainAt <= now else { return nil }
-            defer { state.toldCuts = state.cuts }
-            state.tellsAgainAt = now.advanced(by: .seconds(60))
-            return state.cuts - state.toldCuts
+            guard state.cuts != state.reportedCuts, state.nextReportAt <= now else { return nil }
+            defer { state.reportedCuts = state.cuts }
+            state.nextReportAt = now.advanced(by: .seconds(60))
+            return state.cuts - state.reportedCuts
         }
-        if let news { told?(news) }
+        if let news { onCuts?(news) }
     }
 
     // MARK: Callbacks of libmicrohttpd

@@ -100,7 +100,7 @@ final class HTTPServerCore: Sendable {
         self.application = application
         self.observer = observer
         streams = HTTPStreams(configuration)
-        listener = HTTPListener(configuration, streams, told: observer.cut)
+        listener = HTTPListener(configuration, streams, onCuts: observer.cut)
     }
 }
 

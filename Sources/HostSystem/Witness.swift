@@ -59,7 +59,7 @@ package final class Witness: Sendable {
         }
         process.withLock { process in
             guard let process else { return }
-            ember_witness_tell(
+            ember_witness_set_notice(
                 process, message, message.count, checksumPosition ?? -1, seal?.header, seal?.key,
                 addresses, addresses.count)
         }

@@ -6,16 +6,16 @@ package struct KeyDelivery: Sendable {
     package let credentials: SourceCredentials?
     package let database: Int
     /// How long each answer may take.
-    package let patience: Duration
+    package let timeout: Duration
 
     package init(
         to address: ImportAddress, credentials: SourceCredentials?, database: Int,
-        patience: Duration
+        timeout: Duration
     ) {
         self.address = address
         self.credentials = credentials
         self.database = database
-        self.patience = patience
+        self.timeout = timeout
     }
 
     /// `RESTORE-ASKING` is what nodes of a Redis Cluster send to each other. Every server knows it.

@@ -43,7 +43,7 @@ struct KeyDiskBudget: Sendable {
         let isFreeing = isFreeing || log.freesByFlush
         let isUnderWay = log.rewrittenByteCount != nil && !log.isCopyUnderWay
         let mayBegin = !log.isBaseUnderWay && !isFreeing
-        checkByteCount = settings.lookInterval
+        checkByteCount = settings.checkInterval
         mayRewrite = isUnderWay || mayBegin && log.needsBase(for: keyByteCount)
         guard let space else { return }
 
@@ -67,6 +67,6 @@ struct KeyDiskBudget: Sendable {
         admission = DiskAdmission(
             requestByteLimit: slack > 0 ? slack / 2 + reserve / 4 : 0,
             admitsDeletions: free > reserve / 4, isRewriting: mayRewrite || isFreeing)
-        checkByteCount = min(settings.lookInterval, max(slack / 8, reserve / 32))
+        checkByteCount = min(settings.checkInterval, max(slack / 8, reserve / 32))
     }
 }

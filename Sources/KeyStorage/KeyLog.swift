@@ -17,7 +17,7 @@ package struct KeyLogSettings: Sendable {
     package var baseByteLimit = 64 << 20
     /// Bytes between two checks of the free space, at most. A disk that fills up is checked more
     /// often.
-    package var lookInterval = 16 << 20
+    package var checkInterval = 16 << 20
 
     package init() {}
 }

@@ -23,7 +23,7 @@ extension DataDriver {
 
     func pause(_ pause: PauseRequest, at now: Instant) {
         guard pause.resumeCount == resumeCount else { return }
-        guard member.settle(pause.request, at: now) else {
+        guard member.quiesce(pause.request, at: now) else {
             return ports.report(.paused(pause.id, .empty))
         }
         pauses.append(pause)
@@ -44,7 +44,7 @@ extension DataDriver {
     /// connections would be closed when this node is no primary any more. A stalled disk holds
     /// none back.
     private func reportPause(at now: Instant) {
-        guard let last = pauses.last, var report = member.settledReport else { return }
+        guard let last = pauses.last, var report = member.quiescedReport else { return }
         var awaitsReplies = replies.areWaiting
         if Mutant.handoverDropsReplies.isPlanted { awaitsReplies = false }
         guard !awaitsReplies else {
@@ -58,7 +58,7 @@ extension DataDriver {
 
     private func freshness(of slots: SlotSet, at now: Instant) -> Freshness? {
         // During a copy the memory has other generations than the files that are reported.
-        guard replicator.duty?.isPrimary == false, store.lineage != nil,
+        guard replicator.assignment?.isPrimary == false, store.histories != nil,
             let current = replicator.current
         else { return nil }
         return Freshness(
@@ -90,7 +90,7 @@ extension DataDriver {
     package func cancelWait(_ id: UInt64) { answerWaiters { $0.id == id } }
 
     private var mayWait: Bool {
-        if case .replica? = replicator.duty?.role { false } else { !isStopped }
+        if case .replica? = replicator.assignment?.role { false } else { !isStopped }
     }
 
     /// Replicas that have everything up to this offset.
@@ -111,7 +111,7 @@ extension DataDriver {
     ///
     /// - Parameter answer: Gets nil if this node is no primary, or stops.
     package func compare(at now: Instant, answer: @escaping (Verification?) -> Void) {
-        guard case .primary? = replicator.duty?.role, !isStopped else { return answer(nil) }
+        guard case .primary? = replicator.assignment?.role, !isStopped else { return answer(nil) }
         comparisons.append(answer)
         if comparisons.count == 1 { replicator.verify(at: now) }
         step(at: now)

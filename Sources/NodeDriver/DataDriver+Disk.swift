@@ -28,7 +28,7 @@ extension DataDriver {
         return false
     }
 
-    private var mayRewrite: Bool { store.lineage != nil && ports.disk?.mayRewrite == true }
+    private var mayRewrite: Bool { store.histories != nil && ports.disk?.mayRewrite == true }
 
     func requestRewriteStep() {
         guard !isRewriteStepDue, mayRewrite else { return }
@@ -80,7 +80,7 @@ extension DataDriver {
 
     /// A primary whose disk refuses writes asks for a handover to a replica that has room.
     func handOverIfFull(at now: Instant) {
-        guard let duty = replicator.duty, duty.isPrimary,
+        guard let assignment = replicator.assignment, assignment.isPrimary,
             store.disk?.admission.refusesWrites == true
         else {
             handoverDue = nil
@@ -91,8 +91,8 @@ extension DataDriver {
         let wallClock = ports.wallMilliseconds
         guard due <= now, let successor = member.successorWithRoom(at: wallClock) else { return }
         handoverDue = now.advanced(by: Self.handoverInterval)
-        var generator = SplitMix64(seed: duty.boot.rawValue ^ UInt64(bitPattern: now.nanoseconds))
-        let order = FailoverOrder(shard: duty.shard, successor: successor, mode: .graceful)
+        var generator = SplitMix64(seed: assignment.boot.rawValue ^ UInt64(bitPattern: now.nanoseconds))
+        let order = FailoverOrder(shard: assignment.shard, successor: successor, mode: .graceful)
         ports.propose(
             .createJob(
                 Job(

@@ -22,7 +22,7 @@ extension DataDriver {
     package func accept(_ kind: DataLink.Kind, at now: Instant) -> DataLink? {
         switch kind {
         case .replication:
-            guard case .primary(isFollowed: true)? = replicator.duty?.role else { return nil }
+            guard case .primary(isFollowed: true)? = replicator.assignment?.role else { return nil }
             return DataLink(kind, replicator.accept(at: now))
         case .migration:
             defer { step(at: now) }
@@ -121,7 +121,7 @@ extension DataDriver {
                 continue
             }
             var heartbeat: [UInt8] = []
-            replicator.writeSign(id, into: &heartbeat)
+            replicator.writeHeartbeat(id, into: &heartbeat)
             if !heartbeat.isEmpty { ports.send(heartbeat, on: DataLink(.replication, id)) }
         }
     }

@@ -10,7 +10,7 @@ import SlotMigration
 struct KeyCallers {
     var lastTicket: KeyTicket = 0
     var transfers: [KeyTicket: (KeyTransfer.Outcome) -> Void] = [:]
-    var queries: [KeyTicket: InquiryOrigin] = [:]
+    var queries: [KeyTicket: QueryOrigin] = [:]
 
     mutating func nextTicket() -> KeyTicket {
         lastTicket += 1
@@ -31,19 +31,19 @@ extension DataDriver {
     }
 
     func queryDrain(
-        of slot: HashSlot, opening: Revision, for origin: InquiryOrigin, at now: Instant
+        of slot: HashSlot, opening: Revision, for origin: QueryOrigin, at now: Instant
     ) {
         let ticket = keyCallers.nextTicket()
         keyCallers.queries[ticket] = origin
-        keyMover.inquire(about: slot, opening: opening, for: ticket, at: now)
+        keyMover.query(about: slot, opening: opening, for: ticket, at: now)
     }
 
     func dismissTransfers() {
         for ticket in keyCallers.transfers.keys.sorted() { carryOut(.finish(ticket, .stopped)) }
     }
 
-    func carryOut(_ effect: KeyMoverEffect) {
-        switch effect {
+    func carryOut(_ action: KeyMoverAction) {
+        switch action {
         case .connect(let id, let node): ports.connect(DataLink(.keys, id), to: node)
         case .close(let id, let bytes): ports.close(DataLink(.keys, id), farewell: bytes)
         case .propose(let command): ports.propose(command)

@@ -82,14 +82,14 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func handle(_ task: DataTask, at now: Instant) {
         guard !isStopped else { return }
         switch task {
-        case .follow(let duty, let hold): follow(duty, after: hold, at: now)
-        case .migrate(let duty):
+        case .follow(let assignment, let hold): follow(assignment, after: hold, at: now)
+        case .migrate(let assignment):
             // Another stream has other offsets.
-            if duty?.since != mover.duty?.since { flush = FlushProgress() }
-            mover.follow(duty, at: now)
-            keyMover.follow(duty, at: now)
+            if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
+            mover.follow(assignment, at: now)
+            keyMover.follow(assignment, at: now)
         case .slotsQuiesced(let revision):
-            mover.calmed(through: revision, at: now)
+            mover.barrierPassed(through: revision, at: now)
             keyMover.passedBarrier(revision, at: now)
         case .pause(let request): pause(request, at: now)
         case .resume: resume(at: now)
@@ -135,10 +135,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         dismissTransfers()
     }
 
-    private func follow(_ duty: MemberDuty, after hold: EffectProgress.Hold?, at now: Instant) {
+    private func follow(_ assignment: MemberAssignment, after hold: EffectProgress.Hold?, at now: Instant) {
         if let hold { replies.hold = hold }
-        guard member.follow(duty, at: now) else { return }
-        if case .replica = duty.replication.role { answerWaiters { _ in true } }
+        guard member.follow(assignment, at: now) else { return }
+        if case .replica = assignment.replication.role { answerWaiters { _ in true } }
         ports.note(.statusChanged)
         linksChanged(at: now)
     }
@@ -147,7 +147,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Heartbeats are needed only while there are links, and an idle node should sleep.
     private var needsTicks: Bool {
-        replicator.duty.map { $0.role != .primary(isFollowed: false) } ?? false
+        replicator.assignment.map { $0.role != .primary(isFollowed: false) } ?? false
     }
 
     private func tick(at now: Instant) {
@@ -218,9 +218,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         isStepping = true
         writeToReplicas(at: now)
         limitWriters(at: now)
-        let hadEffects = carryOutEffects()
+        let hadActions = carryOutActions()
         isStepping = false
-        if hadEffects || isStepDue { step(at: now) }
+        if hadActions || isStepDue { step(at: now) }
         return true
     }
 
@@ -249,7 +249,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             // The primary may count on what it hears next.
             ports.disk?.commit()
             writeToPrimary(at: now)
-            if carryOutEffects() { isStepDue = true }
+            if carryOutActions() { isStepDue = true }
         }
         isStepping = false
         answerCallers(at: now)
@@ -261,22 +261,22 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     /// - Returns: Whether there were any.
-    private func carryOutEffects() -> Bool {
-        let (replication, migration) = (replicator.takeEffects(), mover.takeEffects())
-        for effect in replication {
-            switch effect {
+    private func carryOutActions() -> Bool {
+        let (replication, migration) = (replicator.takeActions(), mover.takeActions())
+        for action in replication {
+            switch action {
             case .connect(let id, let node): ports.connect(DataLink(.replication, id), to: node)
             case .close(let id, let bytes): ports.close(DataLink(.replication, id), farewell: bytes)
             }
         }
-        for effect in migration { carryOut(effect) }
-        let keys = keyMover.takeEffects()
-        for effect in keys { carryOut(effect) }
+        for action in migration { carryOut(action) }
+        let keys = keyMover.takeActions()
+        for action in keys { carryOut(action) }
         return !replication.isEmpty || !migration.isEmpty || !keys.isEmpty
     }
 
-    private func carryOut(_ effect: MoverEffect) {
-        switch effect {
+    private func carryOut(_ action: MoverAction) {
+        switch action {
         case .connect(let id, let node): ports.connect(DataLink(.migration, id), to: node)
         case .close(let id, let bytes): ports.close(DataLink(.migration, id), farewell: bytes)
         case .claim(let slots): ports.claim(slots)
@@ -297,7 +297,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func setTicks(at now: Instant) {
-        if needsTicks { timers.set(.tick, to: now.advanced(by: replicator.settings.signInterval)) }
+        if needsTicks { timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval)) }
         guard mover.isBusy || keyMover.isBusy else { return }
         timers.set(.migrationTick, to: now.advanced(by: Self.migrationTickInterval))
     }

@@ -10,9 +10,9 @@ package import WireCodec
 /// An input of the ``DataDriver`` that another thread has sent.
 package enum DataTask: Sendable {
     /// The log gives the node this role. Replies wait from the hold on, if there is one.
-    case follow(MemberDuty, EffectProgress.Hold? = nil)
+    case follow(MemberAssignment, EffectProgress.Hold? = nil)
     /// The log asks for these moves of slots; nil on a node that is no primary.
-    case migrate(MigrationDuty?)
+    case migrate(MigrationAssignment?)
     /// No I/O thread executes commands in slots that the log has paused up to this revision, and
     /// all know the slots that it has opened.
     case slotsQuiesced(through: Revision)
@@ -20,7 +20,7 @@ package enum DataTask: Sendable {
     case pause(PauseRequest)
     /// The data goes on.
     case resume
-    case query(PrimaryQuestion, of: SlotSet, for: InquiryOrigin)
+    case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
     /// - isDecided: The log has accepted or refused the change, and an earlier task has brought the
     ///   result. False if nobody knows.
     case proposalEnded(ClusterCommand, isDecided: Bool)
@@ -32,8 +32,8 @@ package enum DataTask: Sendable {
 }
 
 package struct PauseRequest: Sendable {
-    let request: SettleRequest
-    package let id: StandstillID
+    let request: QuiesceRequest
+    package let id: DataPauseID
     /// Number of ``DataTask/resume`` tasks that were sent before the leader asked. A later one may
     /// overtake this request, and makes it void.
     let resumeCount: Int
@@ -41,7 +41,7 @@ package struct PauseRequest: Sendable {
     let slots: SlotSet?
 
     package init(
-        _ request: SettleRequest, as id: StandstillID, resumeCount: Int = 0, slots: SlotSet? = nil
+        _ request: QuiesceRequest, as id: DataPauseID, resumeCount: Int = 0, slots: SlotSet? = nil
     ) {
         self.request = request
         self.id = id
@@ -53,7 +53,7 @@ package struct PauseRequest: Sendable {
 /// An answer of the ``DataDriver`` to the control thread.
 package enum DataReport: Sendable {
     /// The data has stopped, and goes so far.
-    case paused(StandstillID, StreamReport)
-    case answer(PrimaryAnswer, for: InquiryOrigin)
+    case paused(DataPauseID, StreamReport)
+    case answer(PrimaryAnswer, for: QueryOrigin)
     case barrier(Int)
 }

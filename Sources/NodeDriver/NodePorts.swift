@@ -40,14 +40,14 @@ package protocol NodePorts {
 
     /// Has the data of this node's shard stand still, and reports how far it goes with
     /// ``ClusterEngine/settled(_:_:at:)`` in a later turn.
-    func settle(_ request: SettleRequest, as id: StandstillID)
+    func quiesce(_ request: QuiesceRequest, as id: DataPauseID)
 
     /// The data need not stand still any more.
     func resume()
 
     /// Answers for the slots, which this node serves, with ``ClusterEngine/inquired(_:for:at:)`` in
     /// a later turn.
-    func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin)
+    func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin)
 
     /// Calls ``ClusterEngine/threadAnswered(_:)`` when the thread has got to this probe.
     func probe(_ thread: WatchedThread)
@@ -59,9 +59,9 @@ package protocol NodePorts {
     func wake(at deadline: Instant)
 
     /// Receives each effect before it is carried out. Checkers use this.
-    func willCarryOut(_ effect: EngineEffect)
+    func willCarryOut(_ action: EngineAction)
 }
 
 extension NodePorts {
-    package func willCarryOut(_ effect: EngineEffect) {}
+    package func willCarryOut(_ action: EngineAction) {}
 }

@@ -22,7 +22,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     package private(set) var inSync = InSyncWatch(.async)
     private var settings = ClusterSettings()
     private var rule = ReplyRule.all
-    /// See ``MemberDuty``.
+    /// See ``MemberAssignment``.
     private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
     /// Told of each other rule, before the store takes a write under it.
     private let release: (ReplyRule) -> Void
@@ -38,11 +38,11 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     /// - Returns: Whether the node has another role now, or is another process for the others.
     @discardableResult
-    package func follow(_ asked: MemberDuty, at now: Instant) -> Bool {
-        let (duty, settings) = (asked.replication, asked.settings)
-        let last = replicator.duty
-        let isOther = duty != last
-        if duty.shard != last?.shard || duty.since != last?.since {
+    package func follow(_ asked: MemberAssignment, at now: Instant) -> Bool {
+        let (assignment, settings) = (asked.replication, asked.settings)
+        let last = replicator.assignment
+        let isOther = assignment != last
+        if assignment.shard != last?.shard || assignment.since != last?.since {
             inSync = InSyncWatch(InSyncSettings(for: settings))
         } else if InSyncSettings(for: settings) != inSync.settings {
             inSync.change(to: InSyncSettings(for: settings))
@@ -52,10 +52,10 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         restraints = (asked.unpromotable, asked.failoverPauseEnd)
         inSync.apply(asked.inSync)
         // A new primary takes writes at once, and a former one takes none any more.
-        let isPromoted = duty.isPrimary && isOther
-        if isPromoted { releaseReplies(as: duty, again: true) }
-        if isOther { replicator.follow(duty, at: now) }
-        if !isPromoted { releaseReplies(as: duty, again: isOther || isOtherPromise) }
+        let isPromoted = assignment.isPrimary && isOther
+        if isPromoted { releaseReplies(as: assignment, again: true) }
+        if isOther { replicator.follow(assignment, at: now) }
+        if !isPromoted { releaseReplies(as: assignment, again: isOther || isOtherPromise) }
         return isOther
     }
 
@@ -68,26 +68,26 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// - Parameter isMoving: Whether a migration waits for the replicas in sync. Silent ones then
     ///   leave the set after two seconds.
     package func proposal(isMoving: Bool, at now: Instant) -> ClusterCommand? {
-        guard let duty = replicator.duty, case .primary(isFollowed: true) = duty.role else {
+        guard let assignment = replicator.assignment, case .primary(isFollowed: true) = assignment.role else {
             return nil
         }
         inSync.update(
             replicator.progress(at: now), end: replicator.store.offset,
             isMoving: isMoving, at: now)
-        releaseReplies(as: duty)
+        releaseReplies(as: assignment)
         guard let members = inSync.takeRequest() else { return nil }
         let own = InSyncMember(node: replicator.node, boot: replicator.boot)
-        return .setInSync(duty.shard, primarySince: duty.since, (members + [own]).sorted())
+        return .setInSync(assignment.shard, primarySince: assignment.since, (members + [own]).sorted())
     }
 
     /// - Parameter isDecided: The log has accepted or refused the change, and ``follow`` has told
     ///   the result.
     package func proposalEnded(_ command: ClusterCommand, isDecided: Bool) {
-        guard case .setInSync(let shard, let since, _) = command, let duty = replicator.duty,
-            duty.shard == shard, duty.since == since
+        guard case .setInSync(let shard, let since, _) = command, let assignment = replicator.assignment,
+            assignment.shard == shard, assignment.since == since
         else { return }
         inSync.answered(isDecided: isDecided)
-        releaseReplies(as: duty)
+        releaseReplies(as: assignment)
     }
 
     /// Up to where the stream is as safe as writes have to be before clients hear of them. In
@@ -148,14 +148,14 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     /// Replicas may have acknowledged more.
     package func noteAcknowledged() {
-        guard awaitsReplicas, let duty = replicator.duty else { return }
+        guard awaitsReplicas, let assignment = replicator.assignment else { return }
         inSync.release(replicator.acknowledged(by:))
-        releaseReplies(as: duty)
+        releaseReplies(as: assignment)
     }
 
     /// - Parameter again: The rule counts for something else now, even if it is the same.
-    private func releaseReplies(as duty: ReplicationDuty, again: Bool = false) {
-        let next = nextRule(as: duty)
+    private func releaseReplies(as assignment: ReplicationAssignment, again: Bool = false) {
+        let next = nextRule(as: assignment)
         guard again || next != rule else { return }
         rule = next
         release(next)
@@ -163,8 +163,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         setLacksReplicas(false)
     }
 
-    private func nextRule(as duty: ReplicationDuty) -> ReplyRule {
-        guard duty.isPrimary, settings.durability == .sync, !Mutant.promiseBroken.isPlanted
+    private func nextRule(as assignment: ReplicationAssignment) -> ReplyRule {
+        guard assignment.isPrimary, settings.durability == .sync, !Mutant.promiseBroken.isPlanted
         else { return .all }
         guard inSync.committed.isEmpty, settings.requiresReplicas else {
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
@@ -188,12 +188,12 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     /// The leader compares the members of the shard, so the data must stand still.
     ///
     /// - Returns: False if this node has no such duty, or has heard of a later primary.
-    package func settle(_ request: SettleRequest, at now: Instant) -> Bool {
-        if let duty = replicator.duty {
+    package func quiesce(_ request: QuiesceRequest, at now: Instant) -> Bool {
+        if let assignment = replicator.assignment {
             // A member that has not yet heard of the latest primary answers, too. Its report names
             // the primary that its data is from.
-            guard duty.shard == request.shard, duty.since <= request.primarySince,
-                duty.since == request.primarySince || !Mutant.oldDutyFollowed.isPlanted
+            guard assignment.shard == request.shard, assignment.since <= request.primarySince,
+                assignment.since == request.primarySince || !Mutant.oldAssignmentFollowed.isPlanted
             else { return false }
         } else if replicator.store.completeData(of: request.shard) == nil,
             !replicator.store.isDamaged, !replicator.store.hasFoundNothing
@@ -201,23 +201,23 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             // A primary that comes back has no duty yet. It may have its keys on its disk.
             return false
         }
-        replicator.standStill(at: request.target ?? 0, now: now)
+        replicator.quiesce(at: request.target ?? 0, now: now)
         return true
     }
 
     /// How far the data goes; nil while it does not stand still, or replies wait for replicas.
-    package var settledReport: StreamReport? {
-        guard replicator.standsStill else { return nil }
+    package var quiescedReport: StreamReport? {
+        guard replicator.isQuiesced else { return nil }
         let store = replicator.store
         if case .through(let offset) = rule, offset < store.offset { return nil }
-        let shard = replicator.duty?.shard ?? store.lineage?.current.shard
+        let shard = replicator.assignment?.shard ?? store.histories?.current.shard
         let data = shard.flatMap { store.completeData(of: $0) }
         var isDamaged = store.isDamaged
         if Mutant.damagedPrimaryLeads.isPlanted { isDamaged = false }
         let position = data.map {
             StreamPosition(history: $0.place.history.since, offset: $0.place.offset)
         }
-        let lacksFiles = replicator.duty == nil && store.hasFoundNothing
+        let lacksFiles = replicator.assignment == nil && store.hasFoundNothing
         return StreamReport(
             position: position ?? (isDamaged ? StreamPosition(history: 0, offset: 0) : nil),
             isComplete: data != nil && !isDamaged,
@@ -230,7 +230,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     package func checkInvariants() {
         replicator.checkInvariants()
         inSync.checkInvariants()
-        let isPromised = replicator.duty?.isPrimary == true && settings.durability == .sync
+        let isPromised = replicator.assignment?.isPrimary == true && settings.durability == .sync
         precondition(rule == .all || isPromised, "replies wait by \(rule) without a promise")
         let refusesWrites = if case .reads = rule { true } else { false }
         precondition(lacksReplicas == refusesWrites, "the store does not follow the rule \(rule)")
@@ -252,7 +252,7 @@ extension InSyncSettings {
 extension FoundKeys {
     /// - Parameter store: Before it has a duty.
     package init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
-        let history = store.lineage?.current
+        let history = store.histories?.current
         self.init(in: store.cluster, of: history?.shard, since: history?.since ?? 0)
     }
 }

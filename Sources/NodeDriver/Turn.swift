@@ -12,7 +12,7 @@ import WireCodec
 /// A turn is a value, and carrying it out does not use the engine. So a port may answer a caller
 /// that immediately makes another request.
 package struct Turn: Sendable {
-    package let effects: [EngineEffect]
+    package let actions: [EngineAction]
     package let leaseDeadline: Instant
     private let waitDeadline: Instant
     package let nextDeadline: Instant
@@ -26,7 +26,7 @@ package struct Turn: Sendable {
     fileprivate init(of engine: inout ClusterEngine, at now: Instant) {
         probes = engine.takeThreadProbes(at: now)
         identity = engine.peerIdentity
-        effects = engine.takeEffects()
+        actions = engine.takeActions()
         leaseDeadline = engine.leaseDeadline
         waitDeadline = engine.waitDeadline
         nextDeadline = engine.nextDeadline
@@ -84,9 +84,9 @@ package struct Turn: Sendable {
         var tasks: [StoreTask] = []
         var answers: [Answer] = []
         var goesOn = false
-        for effect in effects {
-            ports.willCarryOut(effect)
-            switch effect {
+        for action in actions {
+            ports.willCarryOut(action)
+            switch action {
             case .persist(let write): tasks.append(.write(write))
             case .message(let message, let address):
                 ports.send(message, to: address, as: identity)
@@ -98,12 +98,12 @@ package struct Turn: Sendable {
             case .distrustLog: tasks.append(.distrustLog)
             case .record(let stored): tasks.append(.record(stored))
             case .adopt(let stored): tasks.append(.adopt(stored))
-            case .settle(let request, let id):
-                ports.settle(request, as: id)
+            case .quiesce(let request, let id):
+                ports.quiesce(request, as: id)
                 goesOn = false
             case .resume: goesOn = true
-            case .inquire(let question, let slots, let origin):
-                ports.inquire(question, of: slots, for: origin)
+            case .query(let question, let slots, let origin):
+                ports.query(question, of: slots, for: origin)
             case .answer(let id, let result): answers.append((id, result))
             case .log(let event): ports.note(event)
             }

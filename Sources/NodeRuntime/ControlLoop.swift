@@ -19,14 +19,14 @@ final class ControlLoop: BusReceiver {
     private let bus: Bus
     private let log: Logger
     private var engine: ClusterEngine
-    let board: ViewBoard
+    let published: PublishedState
     private var writer: LogWriter?
     private var timer: (task: NIOScheduledCallback, at: Instant)?
     private var answers: [CallID: (Result<EngineAnswer, ClusterError>) -> Void] = [:]
     private var lastCall: UInt64 = 0
     private var leaveFinished: (() -> Void)?
     private var isRunning = false
-    private var isSettling = false
+    private var isTurnScheduled = false
     private var isStorageFull = false
     private let counters: BusCounters
     private var strangers = (since: Instant.zero, last: Instant.zero, recurrence: Recurrence())
@@ -41,10 +41,10 @@ final class ControlLoop: BusReceiver {
     private let data: any DataSide
     private let witness: Witness?
     private var isWitnessLost = false
-    private var duties = NodeDuties()
+    private var dispatcher = AssignmentDispatcher()
 
     init(
-        loop: any EventLoop, bus: Bus, engine: ClusterEngine, board: ViewBoard,
+        loop: any EventLoop, bus: Bus, engine: ClusterEngine, published: PublishedState,
         counters: BusCounters, log: Logger, data: any DataSide, witness: Witness?,
         mustEnd: @escaping () -> Void
     ) {
@@ -56,7 +56,7 @@ final class ControlLoop: BusReceiver {
         self.engine = engine
         self.counters = counters
         self.log = log
-        self.board = board
+        self.published = published
         bus.unreachable = { [weak self] address, failure in
             self?.input { engine, now in engine.unreachable(address, failure, at: now) }
         }
@@ -69,7 +69,7 @@ final class ControlLoop: BusReceiver {
         isRunning = true
         // The leader may wait for this.
         let bound = NIOLoopBound(self, eventLoop: loop)
-        board.readers.whenCaughtUp { [loop] in
+        published.readers.whenCaughtUp { [loop] in
             loop.execute { bound.value.input { _, _ in } }
         }
         engine.beginLoading()
@@ -87,7 +87,7 @@ final class ControlLoop: BusReceiver {
         witness?.dismiss()
         for answer in answers.values { answer(.failure(.notReady("the node is stopping"))) }
         answers = [:]
-        board.close()
+        published.close()
     }
 
     /// Replaces a witness that somebody has ended.
@@ -107,7 +107,7 @@ final class ControlLoop: BusReceiver {
             isWitnessLost
             ? "lost: until another one runs, the death of this process would show later"
             : "active: it would tell the death of this process"
-        board.report(HostCondition(.witness, isWell: !isWitnessLost, witness == nil ? "off" : text))
+        published.report(HostCondition(.witness, isWell: !isWitnessLost, witness == nil ? "off" : text))
     }
 
     // MARK: Inputs
@@ -130,13 +130,13 @@ final class ControlLoop: BusReceiver {
         guard isRunning else { return }
         // A request for the lease may follow, and must tell the present end of the stream.
         engine.streamCame(to: streamOffset)
-        if engine.receive(message, from: peer, at: NodeClock.now()) { settleLater() }
+        if engine.receive(message, from: peer, at: NodeClock.now()) { scheduleTurn() }
     }
 
     func opened(_ stream: InboundDataStream) { data.accept(stream) }
 
     func received(_ report: DataReport) {
-        input { engine, now in duties.receive(report, for: &engine, at: now) }
+        input { engine, now in dispatcher.receive(report, for: &engine, at: now) }
     }
 
     func propose(_ command: ClusterCommand, then ended: @escaping (_ isDecided: Bool) -> Void) {
@@ -147,7 +147,7 @@ final class ControlLoop: BusReceiver {
 
     /// Returns the plan of a stream to a node; nil while its address is not known.
     func planDataStream(_ kind: FrameKind, to node: NodeID) -> OutboundDataStream? {
-        guard isRunning, let address = board.view.state.nodes[node]?.address else { return nil }
+        guard isRunning, let address = published.view.state.nodes[node]?.address else { return nil }
         return bus.planDataStream(kind, to: address, as: engine.peerIdentity)
     }
 
@@ -205,7 +205,7 @@ final class ControlLoop: BusReceiver {
         counters.disbelieved.add()
         let now = NodeClock.now()
         disbelievedAt = now
-        board.report(
+        published.report(
             HostCondition(
                 .secret, isWell: false, "\(address) and this node do not trust each other: \(error)"
             ))
@@ -220,7 +220,7 @@ final class ControlLoop: BusReceiver {
     private func forgetDisbelief(at now: Instant) {
         guard let last = disbelievedAt, last.advanced(by: .seconds(60)) <= now else { return }
         disbelievedAt = nil
-        board.report(HostCondition(.secret, isWell: true, "peers and this node believe each other"))
+        published.report(HostCondition(.secret, isWell: true, "peers and this node believe each other"))
     }
 
     /// The cluster's secrets have changed.
@@ -270,23 +270,23 @@ final class ControlLoop: BusReceiver {
         guard isRunning else { return }
         engine.streamCame(to: streamOffset)
         body(&engine, NodeClock.now())
-        settleLater()
+        scheduleTurn()
     }
 
     /// All inputs of one turn of the loop share its writes and messages.
-    private func settleLater() {
-        guard !isSettling else { return }
-        isSettling = true
-        loop.assumeIsolated().execute { self.settle() }
+    private func scheduleTurn() {
+        guard !isTurnScheduled else { return }
+        isTurnScheduled = true
+        loop.assumeIsolated().execute { self.runTurn() }
     }
 
-    private func settle() {
-        precondition(isSettling, "nobody has asked for this turn")
-        isSettling = false
+    private func runTurn() {
+        precondition(isTurnScheduled, "nobody has asked for this turn")
+        isTurnScheduled = false
         guard isRunning else { return }
         let (version, offset) = (topologyInUse, streamOffset)
         engine.keysAreWritten(
-            since: data.writingSince, isFull: board.effects.refusesWrites)
+            since: data.writingSince, isFull: published.effects.refusesWrites)
         engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
             .carryOut(through: self)
     }
@@ -308,28 +308,28 @@ extension ControlLoop: NodePorts {
 
     func write(_ tasks: [StoreTask]) { writer?.enqueue(tasks) }
 
-    var topologyInUse: TopologyVersion { board.readers.oldest }
+    var topologyInUse: TopologyVersion { published.readers.oldest }
 
-    var streamOffset: UInt64 { board.effects.writtenOffset }
+    var streamOffset: UInt64 { published.effects.writtenOffset }
 
-    var publishedLease: Instant { board.leaseDeadline }
+    var publishedLease: Instant { published.leaseDeadline }
 
     func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
-        duties.publishLease(until: deadline, orWaitUntil: end, on: board)
+        dispatcher.publishLease(until: deadline, orWaitUntil: end, on: published)
     }
 
     func publish(_ view: ClusterView) {
-        duties.publish(view, through: self)
-        if let witness { bus.keep(engine.obituary, in: cluster, with: witness) }
+        dispatcher.publish(view, through: self)
+        if let witness { bus.keep(engine.deathNotice, in: cluster, with: witness) }
     }
 
-    func settle(_ request: SettleRequest, as id: StandstillID) {
-        duties.pause(request, as: id, through: self)
+    func runTurn(_ request: QuiesceRequest, as id: DataPauseID) {
+        dispatcher.pause(request, as: id, through: self)
     }
 
-    func resume() { duties.resume(through: self) }
+    func resume() { dispatcher.resume(through: self) }
 
-    func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin) {
+    func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin) {
         data.send(.query(question, of: slots, for: origin))
     }
 
@@ -339,7 +339,7 @@ extension ControlLoop: NodePorts {
             bound.eventLoop.execute { bound.value.engine.threadAnswered(thread) }
         }
         switch thread {
-        case .io: board.readers.whenAllHaveLooked(answer)
+        case .io: published.readers.whenAllHaveRefreshed(answer)
         case .data: data.probe(answer)
         }
     }
@@ -356,10 +356,10 @@ extension ControlLoop: NodePorts {
         if case .datagramsLost(let node, let address) = event {
             return bus.datagramsLost(by: node, at: address)
         }
-        let state = board.view.state
+        let state = published.view.state
         EventLog(log: log) { state.nodes[$0]?.address }.write(event)
         switch event {
-        case .twinFound, .levelUnknown, .rivalWasFirst:
+        case .cloneFound, .levelUnknown, .otherLeaderWasFirst:
             // No witness is to report a death: the node may live on, in another process.
             witness?.dismiss()
             mustEnd()
@@ -383,21 +383,21 @@ extension ControlLoop: NIOScheduledCallbackHandler {
     func handleScheduledCallback(eventLoop: some EventLoop) {
         timer?.task.cancel()
         timer = nil
-        guard !isSettling else { return tick() }
-        isSettling = true
+        guard !isTurnScheduled else { return tick() }
+        isTurnScheduled = true
         tick()
-        settle()
+        runTurn()
     }
 }
 
-extension ControlLoop: DutyDoors {
+extension ControlLoop: AssignmentPorts {
     var foundKeys: FoundKeys? { data.foundKeys }
 
     func send(_ task: DataTask) { data.send(task) }
 
     func send(afterThreadsPolled task: DataTask) {
-        board.readers.whenAllHaveLooked { [data] in data.send(task) }
+        published.readers.whenAllHaveRefreshed { [data] in data.send(task) }
     }
 
-    func show(_ view: ClusterView) { board.publish(view, at: NodeClock.now()) }
+    func show(_ view: ClusterView) { published.publish(view, at: NodeClock.now()) }
 }

@@ -10,25 +10,25 @@ extension DataDirectory {
     /// How long to wait for the directory's lock. The kernel releases the locks of a killed process
     /// only after it has freed the memory: about one second per one or two gigabytes. A supervisor
     /// may restart the node earlier.
-    package static let patience = Duration.seconds(10)
+    package static let timeout = Duration.seconds(10)
 
     /// Locks a directory. While another process has the lock, it waits.
     package static func claim(
-        _ path: String, patience: Duration = patience, log: Logger
+        _ path: String, timeout: Duration = timeout, log: Logger
     ) async throws -> DataDirectory {
-        let deadline = ContinuousClock.now + patience
-        var hasTold = false
+        let deadline = ContinuousClock.now + timeout
+        var hasLogged = false
         while true {
             do throws(DataDirectoryError) {
                 return try DataDirectory(path)
             } catch {
                 guard error.isInUse, ContinuousClock.now < deadline else { throw error }
             }
-            if !hasTold {
+            if !hasLogged {
                 log.notice(
                     "the data directory is still locked by another process; waiting for its end",
-                    metadata: ["directory": "\(path)", "seconds": "\(patience.components.seconds)"])
-                hasTold = true
+                    metadata: ["directory": "\(path)", "seconds": "\(timeout.components.seconds)"])
+                hasLogged = true
             }
             try await Task.sleep(for: .milliseconds(100))
         }
@@ -37,15 +37,15 @@ extension DataDirectory {
     /// Logs once when the path leads to another directory. The node continues in the directory that
     /// it has open, even if that was moved.
     package func watch(
-        every interval: Duration = .seconds(5), on board: ViewBoard, log: Logger
+        every interval: Duration = .seconds(5), on published: PublishedState, log: Logger
     ) async throws {
-        board.report(
+        published.report(
             HostCondition(.dataDirectory, isWell: true, "the node is in the directory at its path"))
         // The check may block on a faulty file system, so it runs on a thread for blocking work.
         while try await NIOThreadPool.singleton.runIfActive({ self.isInPlace }) {
             try await Task.sleep(for: interval)
         }
-        board.report(
+        published.report(
             HostCondition(
                 .dataDirectory, isWell: false,
                 "\(path) was moved, removed or replaced under the running node"))

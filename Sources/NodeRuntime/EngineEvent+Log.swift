@@ -41,7 +41,7 @@ struct EventLog {
             log.error(
                 "this node's topology was wrong; it has taken over the leader's",
                 metadata: ["revision": .number(revision)])
-        case .bootSuperseded(let boot): tell(ownLaterLife: boot)
+        case .bootSuperseded(let boot): report(ownLaterBoot: boot)
         case .logMissing:
             log.error(
                 "parts of the log are missing; asking to be readmitted as a new member")
@@ -49,9 +49,9 @@ struct EventLog {
             log.error(
                 "cannot read the snapshot of a member; does it run another version?",
                 metadata: member(node))
-        case .outdatedPeer(let node, let boot, let known): tell(node, boot: boot, known: known)
-        case .twinFound(let boot, let address): tell(twin: boot, at: address)
-        case .twinRefused(let boot, let address): tell(refused: boot, at: address)
+        case .outdatedPeer(let node, let boot, let known): report(node, boot: boot, known: known)
+        case .cloneFound(let boot, let address): report(clone: boot, at: address)
+        case .cloneRefused(let boot, let address): report(refused: boot, at: address)
         case .levelUnknown(let level):
             log.critical(
                 """
@@ -77,7 +77,7 @@ struct EventLog {
         case .joined, .removed, .joinTakenBack, .hostsMixed, .replicaMigrates:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
-            .threadStuck, .threadsRun, .rivalFound, .rivalWasFirst:
+            .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst:
             writeCondition(event)
         }
     }
@@ -128,7 +128,7 @@ struct EventLog {
 
     // MARK: Long messages
 
-    private func tell(ownLaterLife boot: Boot) {
+    private func report(ownLaterBoot boot: Boot) {
         log.error(
             """
             another process runs, or ran, with this node's id: its data directory is older than \
@@ -137,7 +137,7 @@ struct EventLog {
             metadata: ["boot": "\(boot)"])
     }
 
-    private func tell(_ node: NodeID, boot: Boot, known: Boot) {
+    private func report(_ node: NodeID, boot: Boot, known: Boot) {
         log.error(
             """
             member speaks with a data directory older than its last life; it is not heard until \
@@ -146,7 +146,7 @@ struct EventLog {
             metadata: member(node, ["boot": "\(boot)", "known": "\(known)"]))
     }
 
-    private func tell(twin boot: Boot, at address: NodeAddress) {
+    private func report(clone boot: Boot, at address: NodeAddress) {
         log.critical(
             """
             another process runs with this node's identity, so this one stops; a copy of a data \
@@ -155,7 +155,7 @@ struct EventLog {
             metadata: ["boot": "\(boot)", "address": "\(address.respAuthority)"])
     }
 
-    private func tell(refused boot: Boot, at address: NodeAddress) {
+    private func report(refused boot: Boot, at address: NodeAddress) {
         log.warning(
             """
             another process was started with this node's identity, on a copy of its data \
@@ -176,18 +176,18 @@ struct EventLog {
             log.warning(
                 "no leader is known; waiting for one",
                 metadata: ["asked": .array(asked.map { "\($0.respAuthority)" })])
-        case .rivalFound(let node):
+        case .secondLeaderFound(let node):
             log.error(
                 """
                 another node leads this cluster, too, with a log of its own; \
-                \(ClusterEngine.rivalRemedy)
+                \(ClusterEngine.secondLeaderRemedy)
                 """,
                 metadata: member(node))
-        case .rivalWasFirst(let node):
+        case .otherLeaderWasFirst(let node):
             log.critical(
                 """
                 this node was forced to lead, but another one leads the cluster, so this one \
-                stops; \(ClusterEngine.rivalRemedy)
+                stops; \(ClusterEngine.secondLeaderRemedy)
                 """,
                 metadata: member(node))
         case .diskHangs(let duration):

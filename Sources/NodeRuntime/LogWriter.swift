@@ -47,7 +47,7 @@ final class LogWriter: @unchecked Sendable {
     private var store: NodeStore<DataDirectory>
     /// The last report. Only the disk's thread uses it.
     private var room = Room.enough
-    private let figures: DiskFigures
+    private let metrics: DiskMetrics
     private let fail: @Sendable (String) -> Never
 
     /// Called on the disk's thread when the case has changed.
@@ -59,13 +59,13 @@ final class LogWriter: @unchecked Sendable {
     init(
         directory: DataDirectory, log: NodeLog, generation: UInt64,
         fail: @escaping @Sendable (String) -> Never,
-        figures: DiskFigures = DiskFigures(),
+        metrics: DiskMetrics = DiskMetrics(),
         changed: @escaping @Sendable (Room, DiskSpace?) -> Void = { _, _ in },
         done: @escaping @Sendable ([Task]) -> Void
     ) {
         store = NodeStore(files: directory, log: log, generation: generation)
         self.fail = fail
-        self.figures = figures
+        self.metrics = metrics
         self.changed = changed
         self.done = done
         pool = NIOThreadPool(numberOfThreads: 1)
@@ -78,7 +78,7 @@ final class LogWriter: @unchecked Sendable {
     }
 
     /// Checks the free space even if there is nothing to write.
-    func look() {
+    func checkSpace() {
         if !queue.withLock({ $0.isStopping }) { start(with: []) }
     }
 
@@ -112,12 +112,12 @@ final class LogWriter: @unchecked Sendable {
                 let start = NodeClock.now()
                 try store.perform(tasks)
                 if !unfinished.isEmpty {
-                    figures.add(start.duration(to: NodeClock.now()))
+                    metrics.add(start.duration(to: NodeClock.now()))
                     done(unfinished)
                 }
                 unfinished = []
                 let space = store.space()
-                figures.set(space)
+                metrics.set(space)
                 report(Self.room(of: space), space)
             } catch {
                 guard error.isRetryable else { fail("the log cannot be written: \(error)") }

@@ -54,9 +54,9 @@ package struct NodeListening: Sendable {
 /// announce them: ``open(_:log:)`` recovers the node, ``start(listening:settings:)`` sets it going.
 package final class NodeRuntime: ControlPlane {
     package let directory: DataDirectory
-    package let board: ViewBoard
+    package let published: PublishedState
     package let busCounters = BusCounters()
-    package let diskFigures = DiskFigures()
+    package let diskMetrics = DiskMetrics()
     package let nodeID: NodeID
     private let stored: StoredIdentity
     private let recovered: RecoveredLog<ClusterCommand>
@@ -82,7 +82,7 @@ package final class NodeRuntime: ControlPlane {
         nodeID = stored.identity.node
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         loop = group.next()
-        board = ViewBoard(view: .starting(stored.identity, boot: stored.boot))
+        published = PublishedState(view: .starting(stored.identity, boot: stored.boot))
     }
 
     /// Recovers the node from its directory.
@@ -128,11 +128,11 @@ package final class NodeRuntime: ControlPlane {
         protection: BusProtection? = nil, data: any DataSide, witness: Witness? = nil,
         mustEnd: @escaping @Sendable () -> Void = { _exit(NodeRuntime.uselessStatus) }
     ) async throws -> NodeAddress {
-        let (loop, board, log, counters) = (loop, board, log, busCounters)
+        let (loop, published, log, counters) = (loop, published, log, busCounters)
         let (stored, recovered, place) = (stored, recovered, directory.place)
         let started = try await loop.submit { () -> EventLoopFuture<Started> in
             let bus = NIOLoopBound(
-                Bus(loop: loop, protection: protection, counters: counters, board: board, log: log),
+                Bus(loop: loop, protection: protection, counters: counters, published: published, log: log),
                 eventLoop: loop)
             bus.value.streamLimit = listening.busStreamLimit
             let relay = NIOLoopBound(
@@ -145,7 +145,7 @@ package final class NodeRuntime: ControlPlane {
                 let engine = try Self.makeEngine(
                     stored, recovered, at: place, address: address, settings: settings)
                 let control = ControlLoop(
-                    loop: loop, bus: bus.value, engine: engine, board: board,
+                    loop: loop, bus: bus.value, engine: engine, published: published,
                     counters: counters, log: log, data: data, witness: witness, mustEnd: mustEnd)
                 relay.value.target = control
                 return Started(
@@ -181,8 +181,8 @@ package final class NodeRuntime: ControlPlane {
     }
 
     private func run(_ control: NIOLoopBound<ControlLoop>) {
-        let (loop, log, board, path) = (loop, log, board, directory.path)
-        board.report(LogWriter.Room.enough.condition(nil, at: path))
+        let (loop, log, published, path) = (loop, log, published, directory.path)
+        published.report(LogWriter.Room.enough.condition(nil, at: path))
         let writer = LogWriter(
             directory: directory, log: nodeLog, generation: stored.identity.generation,
             fail: { message in
@@ -190,10 +190,10 @@ package final class NodeRuntime: ControlPlane {
                 // Nothing that waits for this write may ever be acknowledged.
                 _exit(70)
             },
-            figures: diskFigures,
+            metrics: diskMetrics,
             changed: { room, space in
-                room.tell(of: space, at: path, to: log)
-                board.report(room.condition(space, at: path))
+                room.report(of: space, at: path, to: log)
+                published.report(room.condition(space, at: path))
                 loop.execute { control.value.storage(isFull: !room.takesChanges) }
             },
             done: { tasks in loop.execute { control.value.finished(tasks) } })
@@ -201,7 +201,7 @@ package final class NodeRuntime: ControlPlane {
         // Other processes use the volume too, and an operator may free space. So the check also
         // runs when this node writes nothing.
         loop.scheduleRepeatedTask(initialDelay: .zero, delay: .seconds(1)) { _ in
-            writer.look()
+            writer.checkSpace()
             control.value.watchWitness()
         }
         loop.execute { control.value.start(writer: writer) }

@@ -36,10 +36,10 @@ package enum LinkMessage {
 
     // From the primary.
     /// The effects from the replica's offset on follow.
-    case proceed(Lineage)
+    case proceed(HistoryChain)
     /// The replica must empty its store. A copy follows, mixed with the effects from this offset
     /// on. `byteCount` is about the size of the copy; 0 if the primary does not say it.
-    case synchronise(Lineage, from: UInt64, byteCount: UInt64)
+    case synchronise(HistoryChain, from: UInt64, byteCount: UInt64)
     /// Bytes of the stream. Units may be cut anywhere.
     case effects(UnsafeRawBufferPointer)
     /// Bytes of the copy, as units of effects that are not part of the stream.
@@ -126,10 +126,10 @@ extension [UInt8] {
                 $0.add(UInt64(digest.keyCount))
                 $0.add(digest.sum)
             }
-        case .proceed(let lineage): add(.proceed) { $0.add(lineage) }
-        case .synchronise(let lineage, let offset, let byteCount):
+        case .proceed(let histories): add(.proceed) { $0.add(histories) }
+        case .synchronise(let histories, let offset, let byteCount):
             add(.synchronise) {
-                $0.add(lineage)
+                $0.add(histories)
                 $0.add(offset)
                 if byteCount > 0 { $0.add(byteCount) }
             }
@@ -175,13 +175,13 @@ extension [UInt8] {
         add(history.boot.rawValue)
     }
 
-    private mutating func add(_ lineage: Lineage) {
-        add(UInt8(lineage.former.count))
-        for part in lineage.former {
+    private mutating func add(_ histories: HistoryChain) {
+        add(UInt8(histories.former.count))
+        for part in histories.former {
             add(part.history)
             add(part.end)
         }
-        add(lineage.current)
+        add(histories.current)
     }
 
     /// Layout: head of StoreJournal.swift.
@@ -191,8 +191,8 @@ extension [UInt8] {
         add(place.cluster?.middle ?? 0)
         add(place.cluster?.low ?? 0)
         add(place.offset)
-        add(place.lineage == nil ? 0 : 1 as UInt8)
-        if let lineage = place.lineage { add(lineage) }
+        add(place.histories == nil ? 0 : 1 as UInt8)
+        if let histories = place.histories { add(histories) }
         let hasMore = place.isDamaged || place.cutBefore != 0 || place.setAsideNumber != nil
         guard place.writer != nil || hasMore else { return }
         add(place.writer == nil ? 0 : 1 as UInt8)
@@ -229,10 +229,10 @@ extension LinkMessage {
             return .digest(
                 slot,
                 SlotDigest(keyCount: Int(truncatingIfNeeded: count), sum: try reader.next()))
-        case .proceed: return .proceed(try reader.lineage())
+        case .proceed: return .proceed(try reader.histories())
         case .synchronise:
             return .synchronise(
-                try reader.lineage(), from: try reader.next(),
+                try reader.histories(), from: try reader.next(),
                 byteCount: reader.rest.isEmpty ? 0 : try reader.next())
         case .effects: return .effects(body)
         case .copy: return .copy(body)
@@ -283,22 +283,22 @@ package struct BodyReader {
         return ReplicaRequest(node: node, boot: boot, shard: shard, since: since, place: place)
     }
 
-    mutating func lineage() throws(LinkEnd) -> Lineage {
+    mutating func histories() throws(LinkEnd) -> HistoryChain {
         let count = Int(try next(UInt8.self))
-        guard count <= Lineage.formerLimit else { throw .malformed("\(count) former histories") }
+        guard count <= HistoryChain.formerLimit else { throw .malformed("\(count) former histories") }
         var former: [(History, UInt64)] = []
         for _ in 0..<count { former.append((try history(), try next())) }
-        return Lineage(former: former, current: try history())
+        return HistoryChain(former: former, current: try history())
     }
 
     mutating func place() throws(LinkEnd) -> JournalPlace {
         let hasCluster = try next(UInt8.self) != 0
         let cluster = ClusterID(high: try next(), middle: try next(), low: try next())
         let offset = try next(UInt64.self)
-        let lineage = try next(UInt8.self) != 0 ? try lineage() : nil
+        let histories = try next(UInt8.self) != 0 ? try histories() : nil
         let hasWriter = rest.isEmpty ? false : try next(UInt8.self) != 0
         var place = JournalPlace(
-            cluster: hasCluster ? cluster : nil, lineage: lineage, offset: offset,
+            cluster: hasCluster ? cluster : nil, histories: histories, offset: offset,
             writer: hasWriter ? try writer() : nil)
         guard !rest.isEmpty else { return place }
         place.isDamaged = try next(UInt8.self) != 0

@@ -108,21 +108,21 @@ package struct PrimaryLink: Identifiable, Sendable {
     private mutating func begin<Partitions, Log>(
         _ request: ReplicaRequest, for store: ReplicatedStore<Partitions, Log>
     ) throws(LinkEnd) {
-        guard let lineage = store.lineage, lineage.current.shard == request.shard,
-            lineage.current.since == request.since
+        guard let histories = store.histories, histories.current.shard == request.shard,
+            histories.current.since == request.since
         else { throw .notPrimary }
         let (start, end) = store.log.withBacklog { ($0.start, $0.end) }
         if let place = request.place {
             if place.history.shard == request.shard, place.history.since == request.since,
-                place.history != lineage.current || place.offset > end
+                place.history != histories.current || place.offset > end
             {
                 throw .primaryLostKeys
             }
-            let common = lineage.commonEnd(with: place.history)
+            let common = histories.commonEnd(with: place.history)
             // This primary may have started without the keys of its shard. The replica may have the
             // only copy of them, and must keep it.
             if common == nil, place.history.shard == request.shard,
-                lineage.mayLackKeys(of: place.history)
+                histories.mayLackKeys(of: place.history)
             {
                 throw .primaryLostKeys
             }
@@ -139,14 +139,14 @@ package struct PrimaryLink: Identifiable, Sendable {
                 if Mutant.backlogSentAgain.isPlanted { sent = start }
                 if Mutant.effectsSkipped.isPlanted { sent = end }
                 (phase, isAsking) = (.following, true)
-                return insert(.proceed(lineage), at: sent)
+                return insert(.proceed(histories), at: sent)
             }
         }
         (sent, isFull) = (end, true)
         phase = .copying(slot: 0)
         let first = Mutant.copyOffByOne.isPlanted ? end + 1 : end
         let byteCount = UInt64(store.keyspace.copyByteCount)
-        insert(.synchronise(lineage, from: first, byteCount: byteCount), at: end)
+        insert(.synchronise(histories, from: first, byteCount: byteCount), at: end)
     }
 
     mutating func takeDigests() -> [(slot: HashSlot, digest: SlotDigest)] {
@@ -184,7 +184,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     mutating func ask() { isAsking = true }
 
     /// Says that the link is alive, and how far the stream is.
-    func writeSign(into output: inout [UInt8], end: UInt64) {
+    func writeHeartbeat(into output: inout [UInt8], end: UInt64) {
         guard hasAnswered else { return }
         output.add(.alive(end: end, wantsAnswer: false))
     }

@@ -28,7 +28,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// The beginning of a unit whose rest has not come.
     private var unit: [UInt8] = []
     /// Of the copy that is being taken.
-    private var lineage: Lineage?
+    private var histories: HistoryChain?
     private var output: [UInt8] = []
     /// The journal must be kept up to here before the request leaves. Its place says what this node
     /// has, and the primary counts on that.
@@ -86,16 +86,16 @@ package struct ReplicaLink: Identifiable, Sendable {
         _ message: LinkMessage, into store: ReplicatedStore<Partitions, Log>, at now: Instant
     ) throws(LinkEnd) {
         switch (message, phase) {
-        case (.proceed(let lineage), .asking) where store.lineage != nil:
-            store.proceed(lineage)
+        case (.proceed(let histories), .asking) where store.histories != nil:
+            store.proceed(histories)
             phase = .following
             progress.begin(at: store.offset, isComplete: true)
-        case (.synchronise(let lineage, let offset, let byteCount), .asking):
-            try store.prepareCopy(from: lineage, byteCount: byteCount)
-            noteGivenUp(store, lineage)
+        case (.synchronise(let histories, let offset, let byteCount), .asking):
+            try store.prepareCopy(from: histories, byteCount: byteCount)
+            noteGivenUp(store, histories)
             progress.begin(at: offset, isComplete: false)
             store.beginCopy(at: offset)
-            self.lineage = lineage
+            self.histories = histories
             phase = .copying
         case (.effects(let bytes), .copying), (.effects(let bytes), .following):
             try execute(bytes) { bytes throws(LinkEnd) in try store.apply(effects: bytes) }
@@ -104,8 +104,8 @@ package struct ReplicaLink: Identifiable, Sendable {
             copiedBytes += bytes.count
             try execute(bytes) { bytes throws(LinkEnd) in try store.apply(copy: bytes) }
         case (.complete, .copying):
-            guard unit.isEmpty, let lineage else { throw .malformed("a copy without its end") }
-            store.endCopy(lineage)
+            guard unit.isEmpty, let histories else { throw .malformed("a copy without its end") }
+            store.endCopy(histories)
             phase = .following
             wantsAnswer = true
         case (.alive(let end, let wantsAnswer), .copying),
@@ -121,9 +121,9 @@ package struct ReplicaLink: Identifiable, Sendable {
     }
 
     private mutating func noteGivenUp<Partitions, Log>(
-        _ store: ReplicatedStore<Partitions, Log>, _ lineage: Lineage
+        _ store: ReplicatedStore<Partitions, Log>, _ histories: HistoryChain
     ) {
-        guard let place = store.place, let common = lineage.commonEnd(with: place.history),
+        guard let place = store.place, let common = histories.commonEnd(with: place.history),
             place.offset > common
         else { return }
         givenUp = place.offset - common

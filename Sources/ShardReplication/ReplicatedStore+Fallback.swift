@@ -13,7 +13,7 @@ import Keyspace
 /// The state of a store when its memory was emptied.
 struct Fallback {
     /// Nil if there are no files, or they are of no history.
-    let lineage: Lineage?
+    let histories: HistoryChain?
     let offset: UInt64
     let isRecovered: Bool
     let keptBoot: Boot
@@ -22,7 +22,7 @@ struct Fallback {
     var setAsideNumber: UInt64?
 
     init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
-        lineage = store.disk == nil ? nil : store.lineage
+        histories = store.disk == nil ? nil : store.histories
         offset = store.offset
         keyCount = store.disk == nil ? 0 : store.keyspace.storedKeyCount()
         (isRecovered, keptBoot) = (store.isRecovered, store.keptBoot)
@@ -32,7 +32,7 @@ struct Fallback {
 
     /// The same data has the same number.
     var number: UInt64 {
-        let history = lineage?.current
+        let history = histories?.current
         let parts = [history?.boot.rawValue ?? 0, history?.since ?? 0, offset, UInt64(keyCount)]
         return parts.reduce(0) { sum, part in
             var mixer = SplitMix64(seed: sum ^ part)
@@ -56,7 +56,7 @@ extension ReplicatedStore {
         if let place, place.history.shard == shard {
             return CompleteData(place: place, isRecovered: isRecovered, keptBoot: keptBoot)
         }
-        guard let fallback, let history = fallback.lineage?.current, history.shard == shard else {
+        guard let fallback, let history = fallback.histories?.current, history.shard == shard else {
             return nil
         }
         if Mutant.completeFilesForgotten.isPlanted { return nil }
@@ -69,7 +69,7 @@ extension ReplicatedStore {
     /// begins at 1. The history still tells an empty primary not to send one.
     func placeToContinue(in shard: ShardID) -> StreamPlace? {
         guard let place = completeData(of: shard)?.place else { return nil }
-        return needsCopy || lineage == nil ? StreamPlace(history: place.history, offset: 0) : place
+        return needsCopy || histories == nil ? StreamPlace(history: place.history, offset: 0) : place
     }
 
     // MARK: Before a copy
@@ -78,12 +78,12 @@ extension ReplicatedStore {
     ///
     /// - Parameter byteCount: About the size of the copy; 0 if it is not known.
     /// - Throws: The copy must not begin, and the store is as it was.
-    func prepareCopy(from primary: Lineage, byteCount: UInt64) throws(LinkEnd) {
+    func prepareCopy(from primary: HistoryChain, byteCount: UInt64) throws(LinkEnd) {
         guard let disk else { return }
         if disk.admission.isStalled { throw .diskFull(waiting: waitingByteCount) }
         guard disk.hasRoom(for: Int(clamping: byteCount)) else { throw .noRoom(for: byteCount) }
         var files = fallback ?? Fallback(self)
-        if let own = files.lineage, own.current.shard == primary.current.shard {
+        if let own = files.histories, own.current.shard == primary.current.shard {
             files.setAsideNumber = files.keyCount > 0 ? files.number : nil
             if let common = primary.commonEnd(withAnyOf: own) {
                 let commands = files.offset > common ? commands(after: common) : []
@@ -102,7 +102,7 @@ extension ReplicatedStore {
     /// The writes behind this offset, as clients send them; nil if the backlog lacks some.
     private func commands(after start: UInt64) -> [UInt8]? {
         if Mutant.divergedWritesDropped.isPlanted { return [] }
-        guard lineage != nil else { return nil }
+        guard histories != nil else { return nil }
         var units: [UInt8] = []
         while start + UInt64(units.count) < offset {
             let next = start + UInt64(units.count)
@@ -134,7 +134,7 @@ extension ReplicatedStore {
         guard fallback != nil else { return false }
         let hasFiles = completeData(of: shard) != nil
         if disk != nil, hasFiles || isCopying { reload() }
-        if hasFiles, lineage != nil { return false }
+        if hasFiles, histories != nil { return false }
         beginCopy(at: offset)
         return true
     }
@@ -144,7 +144,7 @@ extension ReplicatedStore {
         disk?.reload()
         isConfirmed = before.setAsideNumber == nil
         // The disk may have refused the last records, or lost some.
-        guard lineage == before.lineage, offset == before.offset, !isDamaged else {
+        guard histories == before.histories, offset == before.offset, !isDamaged else {
             keptBoot = .none
             return
         }

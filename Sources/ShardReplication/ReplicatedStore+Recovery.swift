@@ -67,7 +67,7 @@ extension ReplicatedStore {
                 recovery?.copiedSlot = 0
             }
             recovery?.place = place
-            (lineage, cluster) = (place.lineage, place.cluster)
+            (histories, cluster) = (place.histories, place.cluster)
             if place.offset != offset { log.withBacklog { $0.restart(at: place.offset) } }
         }
     }
@@ -89,10 +89,10 @@ extension ReplicatedStore {
         if isAccepted { isDamaged = false }
         let journal = StoreJournal(at: journalPlace, byteCount: found.journaled)
         log.withBacklog { $0.journal = journal }
-        hasUntoldChanges = false
-        (isRecovered, hasFoundNothing) = (lineage != nil, lineage == nil && !acceptsLoss)
-        if found.skipsCopies, lineage != nil { nextCopy = (found.copiedSlot, SlotCursor()) }
-        let isNew = lineage == nil && cluster == nil && !isDamaged
+        hasUnloggedChanges = false
+        (isRecovered, hasFoundNothing) = (histories != nil, histories == nil && !acceptsLoss)
+        if found.skipsCopies, histories != nil { nextCopy = (found.copiedSlot, SlotCursor()) }
+        let isNew = histories == nil && cluster == nil && !isDamaged
         if !isNew { keyspace.takeRecovered(in: cluster) }
         if loss == .slots {
             endBase(before: found.copiedSlot)
@@ -104,14 +104,14 @@ extension ReplicatedStore {
         guard isNew else { return }
         // A new store takes writes at once. It may know its slots already.
         keyspace.take(.primary)
-        tellCluster()
+        journalCluster()
     }
 
     /// Finds out what the store may lack.
     private func judge(_ last: JournalPlace?, lacking loss: JournalLoss) {
         (isDamaged, cutBefore) = (last?.isDamaged ?? false, last?.cutBefore ?? 0)
         if loss == .flushed || loss == .slots { (isDamaged, cutBefore) = (true, .max) }
-        guard lineage != nil, !isDamaged, let writer, let former = last?.writer else { return }
+        guard histories != nil, !isDamaged, let writer, let former = last?.writer else { return }
         // The kernel has not kept what it had taken, so only a flush counts.
         keptBoot = former.boot(keptAt: loss == .unflushed ? .unknown : writer.place)
     }

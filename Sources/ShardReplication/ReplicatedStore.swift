@@ -14,7 +14,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package let keyspace: EmbeddedKeyspace<Partitions>
     package let log: Log
     /// Nil when the keys are of no history: there are none, or a part of a copy.
-    package internal(set) var lineage: Lineage?
+    package internal(set) var histories: HistoryChain?
     /// Whether the keys are from this node's disk, and have not caught up with a primary since.
     /// Other members may have more.
     package internal(set) var isRecovered = false
@@ -52,7 +52,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Whether the present primary is known to have all that this store has.
     var isConfirmed = false
     /// Whether the keys may have changed without an effect in the log.
-    var hasUntoldChanges = true
+    var hasUnloggedChanges = true
     /// The role of the last call of ``lead(_:isFollowed:)``; nil while the store follows.
     private var isFollowed: Bool?
     /// Whether slots go to another shard, which needs the effects on them.
@@ -72,7 +72,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package var offset: UInt64 { log.offset }
 
     package var place: StreamPlace? {
-        lineage.map { StreamPlace(history: $0.current, offset: offset) }
+        histories.map { StreamPlace(history: $0.current, offset: offset) }
     }
 
     /// Bytes that the journal has had so far.
@@ -94,10 +94,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // The node was chosen for whole files. The next process reports what is left of them.
         if wasIntact, isDamaged, let disk { return disk.fail(Self.lateDamageMessage) }
         // The log lacks some changes. No replica can continue from here if one offset is skipped.
-        if hasUntoldChanges || lineage == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
+        if hasUnloggedChanges || histories == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
         // Writes that are told from now on belong to the new history, so the fork comes first.
-        if lineage == nil { lineage = Lineage(history) }
-        lineage?.fork(to: history, at: offset)
+        if histories == nil { histories = HistoryChain(history) }
+        histories?.fork(to: history, at: offset)
         // Offset 0 is no place in a stream; see ``placeToContinue(in:)``.
         if offset == 0 { log.withBacklog { $0.restart(at: 1) } }
         let cut = min(cutBefore, history.since)
@@ -105,26 +105,26 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         (cutBefore, self.isFollowed) = (cut, isFollowed)
         log.withBacklog { $0.journal?.hasPeers = isFollowed }
         if isEmptied { noteEndOfCopy() } else { note(.place) }
-        hasUntoldChanges = !tell()
+        hasUnloggedChanges = !attachLog()
         keyspace.take(.primary)
-        tellCluster()
+        journalCluster()
     }
 
     /// - Returns: Whether the log hears of all effects from now on.
-    private func tell() -> Bool {
-        let isTold = log.withBacklog { backlog in
+    private func attachLog() -> Bool {
+        let isAttached = log.withBacklog { backlog in
             backlog.isKept = isFollowed == true || feedsMoves
             return backlog.isKept || backlog.journal != nil
         }
-        keyspace.setSink(isTold ? log : nil)
-        return isTold
+        keyspace.setSink(isAttached ? log : nil)
+        return isAttached
     }
 
     /// A primary keeps its effects for other shards from now on, or does not any more.
     package func feedMoves(_ isNeeded: Bool) {
         guard isNeeded != feedsMoves else { return }
         feedsMoves = isNeeded
-        if isFollowed != nil, !tell() { hasUntoldChanges = true }
+        if isFollowed != nil, !attachLog() { hasUnloggedChanges = true }
     }
 
     /// The store follows a primary from now on. What it has of the same shard stays until the
@@ -134,7 +134,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         defer { isConfirmed = false }
         log.withBacklog { $0.journal?.hasPeers = true }
         // At offset 0 the store has what damage has left of a base, and clients must not read that.
-        let isOfShard = lineage?.current.shard == shard && !hasUntoldChanges && offset > 0
+        let isOfShard = histories?.current.shard == shard && !hasUnloggedChanges && offset > 0
         guard isOfShard else { return forget() }
         keyspace.take(.replica)
         keyspace.setSink(nil)
@@ -150,14 +150,14 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         nextCopy = nil
         isRecovered = false
         keptBoot = .none
-        lineage = nil
-        hasUntoldChanges = false
+        histories = nil
+        hasUnloggedChanges = false
         keyspace.beginLoading()
         log.withBacklog { $0.isKept = true }
     }
 
     /// Tells the disk whose generations the slots have. A replica's store does not tell it itself.
-    package func tellCluster() {
+    package func journalCluster() {
         guard let cluster = keyspace.entered else { return }
         log.withBacklog { $0.enter(cluster) }
     }
@@ -171,7 +171,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     }
 
     var journalPlace: JournalPlace {
-        var place = JournalPlace(cluster: cluster, lineage: lineage, offset: offset, writer: writer)
+        var place = JournalPlace(cluster: cluster, histories: histories, offset: offset, writer: writer)
         place.writer?.boot = keptBoot
         (place.isDamaged, place.cutBefore) = (isDamaged, cutBefore)
         return place
@@ -186,8 +186,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     // MARK: What the primary says
 
     /// The primary has what this store has, and goes on from there.
-    func proceed(_ lineage: Lineage) {
-        (self.lineage, isDamaged) = (lineage, false)
+    func proceed(_ histories: HistoryChain) {
+        (self.histories, isDamaged) = (histories, false)
         note(.place)
     }
 
@@ -214,8 +214,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         note(.restart)
     }
 
-    func endCopy(_ lineage: Lineage) {
-        self.lineage = lineage
+    func endCopy(_ histories: HistoryChain) {
+        self.histories = histories
         haveEverything()
         keyspace.take(.replica)
         noteEndOfCopy()
@@ -300,7 +300,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// So the next process has everything, whatever happens to the machine meanwhile.
     package func noteStop() {
         // Without a lineage there is a part of a copy, or nothing.
-        guard lineage != nil else { return }
+        guard histories != nil else { return }
         writer?.flushesFirst = true
         note(.place)
     }
@@ -313,7 +313,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     ///
     /// - Returns: False when the keys are not whole now.
     package func beginBase() -> Bool {
-        guard lineage != nil, nextCopy == nil else { return false }
+        guard histories != nil, nextCopy == nil else { return false }
         note(.base)
         nextCopy = (0, SlotCursor())
         return true
@@ -341,9 +341,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Stops the process if the store claims more than it has.
     func checkInvariants() {
         log.withBacklog { $0.checkInvariants() }
-        precondition(lineage != nil || !isRecovered, "keys of no history count as recovered")
-        precondition(lineage != nil || nextCopy == nil, "a part of a copy becomes a base")
-        precondition(fallback == nil || lineage == nil, "an emptied store has a history")
+        precondition(histories != nil || !isRecovered, "keys of no history count as recovered")
+        precondition(histories != nil || nextCopy == nil, "a part of a copy becomes a base")
+        precondition(fallback == nil || histories == nil, "an emptied store has a history")
         precondition(!isCopying || fallback != nil, "a copy has begun in a store with keys")
         precondition(!isDamaged || cutBefore == .max, "a damaged log is cut at \(cutBefore)")
         precondition(!isDamaged || keptBoot == .none, "a damaged log has lost nothing")

@@ -2,7 +2,7 @@
 package struct ReplicationSettings: Sendable {
     /// How often both ends say how far they are. The lag that others see is off by so much, and a
     /// smaller value costs two packets a link each time.
-    package var signInterval = Duration.milliseconds(100)
+    package var heartbeatInterval = Duration.milliseconds(100)
     /// Without a word for so long, a link is closed and opened again. A replica that executes a
     /// huge unit is silent meanwhile, so this is far above the interval.
     package var silenceLimit = Duration.seconds(10)

@@ -7,7 +7,7 @@
 package import Keyspace
 
 /// The role of a node in its shard, by the log.
-package struct ReplicationDuty: Hashable, Sendable {
+package struct ReplicationAssignment: Hashable, Sendable {
     package enum Role: Hashable, Sendable {
         /// - isFollowed: Whether the shard has replicas.
         case primary(isFollowed: Bool)
@@ -31,7 +31,7 @@ package struct ReplicationDuty: Hashable, Sendable {
     package var isPrimary: Bool { if case .primary = role { true } else { false } }
 }
 
-package enum ReplicatorEffect: Hashable, Sendable {
+package enum ReplicatorAction: Hashable, Sendable {
     /// Open a connection. ``Replicator/write(_:into:limit:at:)`` has its first bytes.
     case connect(LinkID, to: NodeID)
     /// Send these last bytes if the connection takes them at once, and close it.
@@ -52,7 +52,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// That of the last duty.
     package var boot: Boot { store.boot }
     package let settings: ReplicationSettings
-    package private(set) var duty: ReplicationDuty?
+    package private(set) var assignment: ReplicationAssignment?
     /// To replicas. Few, so a walk finds one fast.
     package private(set) var replicas: [PrimaryLink] = []
     /// To the primary.
@@ -72,7 +72,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private static var endedLimit: Int { 16 }
 
-    private var effects: [ReplicatorEffect] = []
+    private var actions: [ReplicatorAction] = []
     private var lastLink: LinkID = 0
     /// Links to the primary that ended before the store had everything, in a row.
     private var failures = 0
@@ -100,26 +100,26 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     /// Returns the tasks since the last call. Call this after each input.
-    package func takeEffects() -> [ReplicatorEffect] {
-        defer { effects = [] }
-        return effects
+    package func takeActions() -> [ReplicatorAction] {
+        defer { actions = [] }
+        return actions
     }
 
     // MARK: The log
 
-    package func follow(_ duty: ReplicationDuty, at now: Instant) {
-        guard duty != self.duty else { return }
-        self.duty = duty
-        store.boot = duty.boot
+    package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
+        guard assignment != self.assignment else { return }
+        self.assignment = assignment
+        store.boot = assignment.boot
         // The links end before the new history begins, so that they carry nothing of it.
         endAll(.roleChanged, at: now)
         (failures, nextAttempt, pause) = (0, now, nil)
-        switch duty.role {
+        switch assignment.role {
         case .primary(let isFollowed):
-            let history = History(shard: duty.shard, since: duty.since, boot: boot)
+            let history = History(shard: assignment.shard, since: assignment.since, boot: boot)
             store.lead(history, isFollowed: isFollowed)
         case .replica:
-            store.follow(primaryOf: duty.shard)
+            store.follow(primaryOf: assignment.shard)
             connect(at: now)
         }
     }
@@ -130,21 +130,21 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func connect(at now: Instant) {
-        guard let duty, case .replica(let target) = duty.role, primary == nil, pause == nil
+        guard let assignment, case .replica(let target) = assignment.role, primary == nil, pause == nil
         else { return }
-        store.abandonCopy(in: duty.shard)
+        store.abandonCopy(in: assignment.shard)
         guard now >= nextAttempt else { return }
         // Otherwise the request would wait for the disk, and the primary for the request.
         if store.disk?.admission.isStalled == true {
             return noteFullDisk(linkingTo: target, at: now)
         }
         let request = ReplicaRequest(
-            node: node, boot: boot, shard: duty.shard, since: duty.since,
-            place: store.placeToContinue(in: duty.shard))
+            node: node, boot: boot, shard: assignment.shard, since: assignment.since,
+            place: store.placeToContinue(in: assignment.shard))
         lastLink += 1
         primary = ReplicaLink(
             id: lastLink, to: target, asking: request, keptThrough: store.journaled, at: now)
-        effects.append(.connect(lastLink, to: target))
+        actions.append(.connect(lastLink, to: target))
     }
 
     /// Operators want to know why there is no link. Once is enough.
@@ -163,13 +163,13 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// - Parameter target: Zero if the primary did not say where its stream ends. The last effects
     ///   of a process that has died are still on their way then, and the connection ends behind
     ///   them. Call ``endTaking(at:)`` again after ``ReplicationSettings/drainLimit``.
-    package func standStill(at target: UInt64 = 0, now: Instant) {
+    package func quiesce(at target: UInt64 = 0, now: Instant) {
         pause = Pause(
             target: target, drainEnd: pause?.drainEnd ?? now.advanced(by: settings.drainLimit),
             end: now.advanced(by: settings.pauseLimit))
         // A thread may still execute a batch of commands. Writes are refused from now on, so that
         // none follows the end that is reported.
-        if case .primary? = duty?.role { store.keyspace.take(.still) }
+        if case .primary? = assignment?.role { store.keyspace.take(.quiesced) }
         endTaking(at: now)
     }
 
@@ -177,7 +177,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package var isPaused: Bool { pause != nil }
 
     /// Whether the data goes no further.
-    package var standsStill: Bool {
+    package var isQuiesced: Bool {
         pause != nil && (primary == nil || Mutant.reportedDataMoves.isPlanted)
     }
 
@@ -191,7 +191,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func goOn(at now: Instant) {
         guard pause != nil else { return }
         (pause, nextAttempt) = (nil, now)
-        if case .primary? = duty?.role { store.keyspace.take(.primary) }
+        if case .primary? = assignment?.role { store.keyspace.take(.primary) }
         connect(at: now)
     }
 
@@ -284,7 +284,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         } else {
             return
         }
-        effects.append(.close(id, farewell: farewell))
+        actions.append(.close(id, farewell: farewell))
     }
 
     private func planRetry(after link: ReplicaLink, at now: Instant) {
@@ -300,7 +300,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Time
 
-    /// Call this every ``ReplicationSettings/signInterval``.
+    /// Call this every ``ReplicationSettings/heartbeatInterval``.
     package func tick(at now: Instant) {
         excuseReplicas(at: now)
         clock.note(store.offset, at: now)
@@ -316,7 +316,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         for link in replicas where link.heard.duration(to: now) > settings.silenceLimit {
             end(link.id, .silent(settings.silenceLimit), at: now)
         }
-        primary?.acknowledge(store, every: settings.signInterval, at: now)
+        primary?.acknowledge(store, every: settings.heartbeatInterval, at: now)
         verification?.loseSilent(at: now)
         continueVerification()
         connect(at: now)
@@ -326,19 +326,19 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     private func excuseReplicas(at now: Instant) {
         let last = ticked
         ticked = now
-        let stall = last.duration(to: now) - settings.signInterval
-        guard stall > settings.signInterval else { return }
+        let stall = last.duration(to: now) - settings.heartbeatInterval
+        guard stall > settings.heartbeatInterval else { return }
         // One that was silent before may have stopped.
         for index in replicas.indices
-        where replicas[index].heard.advanced(by: settings.signInterval * 3) >= last {
+        where replicas[index].heard.advanced(by: settings.heartbeatInterval * 3) >= last {
             replicas[index].excuse(stall, end: store.offset, at: now)
         }
     }
 
-    /// Appends a sign of life. Call it every ``ReplicationSettings/signInterval`` for a link whose
+    /// Appends a sign of life. Call it every ``ReplicationSettings/heartbeatInterval`` for a link whose
     /// connection has sent everything.
-    package func writeSign(_ id: LinkID, into output: inout [UInt8]) {
-        replicas.first { $0.id == id }?.writeSign(into: &output, end: store.offset)
+    package func writeHeartbeat(_ id: LinkID, into output: inout [UInt8]) {
+        replicas.first { $0.id == id }?.writeHeartbeat(into: &output, end: store.offset)
     }
 
     /// Asks all replicas how far they are, because a client waits for that.
@@ -382,13 +382,13 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Stops the process if the links do not fit the role or the stream.
     package func checkInvariants() {
         store.checkInvariants()
-        let isPrimary = duty?.isPrimary == true
+        let isPrimary = assignment?.isPrimary == true
         precondition(isPrimary || replicas.isEmpty, "replicas follow a node that is no primary")
-        precondition(!isPrimary || store.lineage != nil, "a primary has no history")
+        precondition(!isPrimary || store.histories != nil, "a primary has no history")
         if let primary {
-            precondition(duty?.role == .replica(of: primary.primary), "a link to a former primary")
+            precondition(assignment?.role == .replica(of: primary.primary), "a link to a former primary")
             precondition(
-                primary.phase != .following || store.lineage != nil, "a part of a copy follows")
+                primary.phase != .following || store.histories != nil, "a part of a copy follows")
         }
         let nodes = replicas.compactMap { $0.replica?.node }
         precondition(Set(nodes).count == nodes.count, "a replica has two links")

@@ -164,7 +164,7 @@ package struct StoreJournal: Sendable {
 package struct JournalPlace: Hashable, Sendable {
     /// Whose generations the slots have.
     package var cluster: ClusterID?
-    package var lineage: Lineage?
+    package var histories: HistoryChain?
     package var offset: UInt64
     /// The writer of the record; nil for one of an older version.
     package var writer: JournalWriter?
@@ -176,11 +176,11 @@ package struct JournalPlace: Hashable, Sendable {
     package var setAsideNumber: UInt64?
 
     package init(
-        cluster: ClusterID? = nil, lineage: Lineage? = nil, offset: UInt64 = 0,
+        cluster: ClusterID? = nil, histories: HistoryChain? = nil, offset: UInt64 = 0,
         writer: JournalWriter? = nil
     ) {
         self.cluster = cluster
-        self.lineage = lineage
+        self.histories = histories
         self.offset = offset
         self.writer = writer
     }

@@ -20,7 +20,7 @@ package struct Verification: Sendable {
     /// not all come at once.
     private static let windowLimit = 64
     /// How long an answer may take. A replica may have the effects of seconds to execute first.
-    static let patience = Duration.seconds(5)
+    static let timeout = Duration.seconds(5)
 
     package let begun: Instant
     package private(set) var findings: [Finding]
@@ -80,10 +80,10 @@ package struct Verification: Sendable {
     mutating func loseSilent(at now: Instant) {
         let open = findings.filter(isOpen)
         guard let slowest = open.map(\.comparedCount).min(),
-            heard.duration(to: now) >= Self.patience
+            heard.duration(to: now) >= Self.timeout
         else { return }
         for finding in open where finding.comparedCount == slowest {
-            lose(finding.node, .silent(Self.patience))
+            lose(finding.node, .silent(Self.timeout))
         }
         heard = now
     }

@@ -34,18 +34,18 @@ enum MoveMessage {
     case size(UInt64)
     /// Bytes of units of effects, which may be cut anywhere. Many take several messages.
     case units(UnsafeRawBufferPointer)
-    /// The replicas and the disk of the target should have everything up to here. `settled` with
+    /// The replicas and the disk of the target should have everything up to here. `secured` with
     /// the same number answers.
-    case settle(UInt64)
+    case secure(UInt64)
     /// The keys of this slot, which is about to be complete.
     case sample(SlotSample)
     /// Nothing changes these slots any more, and the target has been sent everything.
     case complete(FinishedSlots)
     /// The link is alive.
-    case sign
+    case heartbeat
 
     // From the target.
-    case settled(UInt64)
+    case secured(UInt64)
     /// The target has no memory for more keys. A refusal follows.
     case noMemory
     /// The last message.
@@ -69,13 +69,13 @@ enum MoveMessage {
         case 65:
             return .begin(try reader.slots())
         case unitsKind: return .units(body)
-        case 67: return .settle(try reader.next())
+        case 67: return .secure(try reader.next())
         case 68:
             return .complete(
                 FinishedSlots(
                     pause: try reader.next(), keyCount: Int(clamping: try reader.next() as UInt64),
                     slots: try reader.slots()))
-        case 69: return .sign
+        case 69: return .heartbeat
         case 70:
             return .sample(
                 SlotSample(
@@ -84,7 +84,7 @@ enum MoveMessage {
                         keyCount: Int(clamping: try reader.next() as UInt64),
                         sum: try reader.next())))
         case 71: return .size(try reader.next())
-        case 80: return .settled(try reader.next())
+        case 80: return .secured(try reader.next())
         case 82: return .noMemory
         case 81: return .refusal(String(decoding: body, as: UTF8.self))
         default: return nil
@@ -117,14 +117,14 @@ extension [UInt8] {
                 let part = bytes[start...].prefix(LinkMessage.bodyByteLimit)
                 add(kind: MoveMessage.unitsKind, UnsafeRawBufferPointer(rebasing: part))
             }
-        case .settle(let number): add(67) { $0.add(number) }
+        case .secure(let number): add(67) { $0.add(number) }
         case .complete(let finished):
             add(68) { body in
                 body.add(finished.pause)
                 body.add(UInt64(finished.keyCount))
                 body.add(finished.slots)
             }
-        case .sign: add(69) { _ in }
+        case .heartbeat: add(69) { _ in }
         case .sample(let sample):
             add(70) { body in
                 body.add(sample.slot.rawValue)
@@ -132,7 +132,7 @@ extension [UInt8] {
                 body.add(sample.digest.sum)
             }
         case .size(let byteCount): add(71) { $0.add(byteCount) }
-        case .settled(let number): add(80) { $0.add(number) }
+        case .secured(let number): add(80) { $0.add(number) }
         case .noMemory: add(82) { _ in }
         case .refusal(let reason): add(81) { $0 += reason.utf8.prefix(1_000) }
         }

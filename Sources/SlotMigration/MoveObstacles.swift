@@ -2,31 +2,31 @@ import EmberCluster
 
 /// The obstacles that the records of migration jobs show. Each obstacle is told once.
 struct MoveObstacles: Sendable {
-    private var told: Set<JobID> = []
+    private var reported: Set<JobID> = []
     /// The batch that a target has to make safe, and the time of the question.
     private var awaited: (phase: SlotSender.Phase, batch: SlotSet, since: Instant)?
 
     /// - Parameter duty: That of a new primary. The former one may have told some obstacles.
-    init(toldBefore duty: MigrationDuty?) {
-        told = Set((duty?.moves ?? []).filter(\.isObstructed).map(\.job))
+    init(reportedBefore assignment: MigrationAssignment?) {
+        reported = Set((assignment?.moves ?? []).filter(\.isObstructed).map(\.job))
     }
 
-    mutating func tell(_ reason: String, of move: MigrationDuty.Move) -> [MoverEffect] {
-        guard told.insert(move.job).inserted else { return [] }
+    mutating func report(_ reason: String, of move: MigrationAssignment.Move) -> [MoverAction] {
+        guard reported.insert(move.job).inserted else { return [] }
         let obstacle = JobObstacle(address: move.address, reason: .notReady(reason))
         return [.propose(.obstructJob(move.job, [obstacle]))]
     }
 
     /// The job goes on.
-    mutating func end(of job: JobID) -> [MoverEffect] {
-        told.remove(job) == nil ? [] : [.propose(.obstructJob(job, []))]
+    mutating func end(of job: JobID) -> [MoverAction] {
+        reported.remove(job) == nil ? [] : [.propose(.obstructJob(job, []))]
     }
 
     /// A target that cannot make keys safe keeps the link open, so nothing fails.
     mutating func watch(
-        _ sender: SlotSender?, patience: Duration, at now: Instant
-    ) -> [MoverEffect] {
-        guard let sender, case .settling = sender.phase else {
+        _ sender: SlotSender?, timeout: Duration, at now: Instant
+    ) -> [MoverAction] {
+        guard let sender, case .securing = sender.phase else {
             awaited = nil
             return []
         }
@@ -34,7 +34,7 @@ struct MoveObstacles: Sendable {
             awaited = (sender.phase, sender.batch, now)
             return []
         }
-        guard awaited.since.duration(to: now) >= patience else { return [] }
-        return tell("the keys are there, and wait for the replicas or the disk", of: sender.move)
+        guard awaited.since.duration(to: now) >= timeout else { return [] }
+        return report("the keys are there, and wait for the replicas or the disk", of: sender.move)
     }
 }

@@ -25,9 +25,9 @@ struct MoveRecords: Sendable {
     }
 
     /// Forgets the moves that the log does not ask for any more.
-    mutating func follow(_ duty: MigrationDuty?) {
+    mutating func follow(_ assignment: MigrationAssignment?) {
         records.removeAll { record in
-            duty?.moves.contains { $0.job == record.job && $0.target == record.target } != true
+            assignment?.moves.contains { $0.job == record.job && $0.target == record.target } != true
         }
     }
 
@@ -48,11 +48,11 @@ struct MoveRecords: Sendable {
     ///   - end: Of the stream of this node's shard.
     ///   - weigh: Returns the memory of slots.
     func statuses(
-        for duty: MigrationDuty, _ sender: SlotSender?, end: UInt64, weigh: (SlotSet) -> UInt64
+        for assignment: MigrationAssignment, _ sender: SlotSender?, end: UInt64, weigh: (SlotSet) -> UInt64
     ) -> [MoveStatus] {
-        duty.moves.prefix(MoveStatus.countLimit).map { move in
+        assignment.moves.prefix(MoveStatus.countLimit).map { move in
             let record = self[move.job, move.target]
-            var status = MoveStatus(of: move.job, from: duty.shard, to: move.target)
+            var status = MoveStatus(of: move.job, from: assignment.shard, to: move.target)
             status.copiedBytes = UInt64(record.copiedByteCount)
             status.pauseCount = UInt64(record.pauseCount)
             status.pausedMilliseconds = UInt64(record.pauseTime.wholeMilliseconds)
@@ -77,9 +77,9 @@ extension SlotSender.Phase {
     fileprivate var name: MoveStatus.Phase {
         switch self {
         case .copying: .copying
-        case .settling: .securing
+        case .securing: .securing
         case .ready: .ready
-        case .pausing, .calming, .finishing, .complete: .handingOver
+        case .pausing, .draining, .finishing, .complete: .handingOver
         }
     }
 }

@@ -9,11 +9,11 @@ extension SlotMover {
         case .weights(let measure): .weights(store.keyspace.weights(of: slots, by: measure))
         case .moves:
             .moves(
-                duty.map {
+                assignment.map {
                     records.statuses(
                         for: $0, sender, end: store.offset, weigh: store.keyspace.memory)
                 } ?? [])
-        case .room: .rooms(duty.map { [MemoryRoom(of: $0.shard, byteCount: room)] } ?? [])
+        case .room: .rooms(assignment.map { [MemoryRoom(of: $0.shard, byteCount: room)] } ?? [])
         // A ``KeyMover`` answers that, and may take time for it.
         case .drain: .drain(.unknown)
         }

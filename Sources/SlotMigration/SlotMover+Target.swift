@@ -11,7 +11,7 @@ extension SlotMover {
     ) throws(LinkEnd) {
         switch message {
         case .offer(let offer):
-            guard let duty, offer.target == duty.shard, offer.targetSince == duty.since else {
+            guard let assignment, offer.target == assignment.shard, offer.targetSince == assignment.since else {
                 throw .notPrimary
             }
             receivers[index].offer = offer
@@ -27,18 +27,18 @@ extension SlotMover {
             try receivers[index].execute(bytes, in: store)
             // Keys can take more memory in the store than on their way.
             try makeRoom(for: 0)
-        case .settle(let number):
+        case .secure(let number):
             try checkMemory()
             receivers[index].settlements.append(
-                SlotReceiver.Settlement(number: number, offset: store.offset))
+                SlotReceiver.SecureRequest(number: number, offset: store.offset))
         case .sample(let sample):
             guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
                 throw mismatch(
                     "the keys of slot \(sample.slot) are not the same here", in: sample.slot)
             }
         case .complete(let finished): try finish(finished, from: index)
-        case .sign: break
-        case .settled, .noMemory, .refusal:
+        case .heartbeat: break
+        case .secured, .noMemory, .refusal:
             throw .malformed("a message that a source does not send")
         }
     }
@@ -120,6 +120,6 @@ extension SlotMover {
             Mutant.commitBeforeReplicas.isPlanted ? .max : replicated,
             Mutant.commitBeforeFlush.isPlanted ? .max : flushed)
         for index in receivers.indices { receivers[index].secured(through: offset) }
-        effects += takeovers.secured(through: offset, patience: settings.pauseLimit, at: now)
+        actions += takeovers.secured(through: offset, timeout: settings.pauseLimit, at: now)
     }
 }

@@ -30,7 +30,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let store: ReplicatedStore<Partitions, Log>
     package let node: NodeID
     package let settings: MigrationSettings
-    package private(set) var duty: MigrationDuty?
+    package private(set) var assignment: MigrationAssignment?
     package private(set) var sender: SlotSender?
     package internal(set) var receivers: [SlotReceiver] = []
     package internal(set) var takeovers = Takeovers()
@@ -39,14 +39,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package private(set) var lastFailure: LinkEnd?
 
     private(set) var records = MoveRecords()
-    var effects: [MoverEffect] = []
+    var actions: [MoverAction] = []
     private var lastLink: LinkID = 0
     /// Failures in a row, and when the next link may be opened. Other targets need not wait.
     private var delays: [ShardID: (since: Revision, failures: Int, next: Instant)] = [:]
-    private var obstacles = MoveObstacles(toldBefore: nil)
+    private var obstacles = MoveObstacles(reportedBefore: nil)
     /// Since when each attempt has failed for lack of memory at a target.
     private var fullSince: [ShardID: Instant] = [:]
-    private var lastSign = Instant.zero
+    private var lastHeartbeat = Instant.zero
     private var pause: OpenPause?
     private var leftBehind = LeftBehindSlots()
 
@@ -60,14 +60,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     /// Returns the tasks since the last call. Call this after each input.
-    package func takeEffects() -> [MoverEffect] {
-        defer { effects = [] }
-        return effects
+    package func takeActions() -> [MoverAction] {
+        defer { actions = [] }
+        return actions
     }
 
     /// Whether there is anything that ``tick(at:)`` moves on.
     package var isBusy: Bool {
-        isMoving || !leftBehind.isEmpty || duty?.moves.isEmpty == false
+        isMoving || !leftBehind.isEmpty || assignment?.moves.isEmpty == false
     }
 
     /// Whether keys are on their way from or to this node.
@@ -77,13 +77,13 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Stops the process if the mover contradicts itself. Call this between inputs.
     package func checkInvariants() {
-        precondition(duty != nil || sender == nil, "a node that leads no shard sends keys")
-        precondition(duty != nil || takeovers.isEmpty, "a node that leads no shard takes slots")
-        precondition(pause?.entry == duty?.pauses.first, "the pause is not that of the log")
+        precondition(assignment != nil || sender == nil, "a node that leads no shard sends keys")
+        precondition(assignment != nil || takeovers.isEmpty, "a node that leads no shard takes slots")
+        precondition(pause?.entry == assignment?.pauses.first, "the pause is not that of the log")
         if let sender {
             sender.checkInvariants(streamEnd: store.offset)
             precondition(
-                duty?.moves.contains(sender.move) == true, "job \(sender.move.job) has changed")
+                assignment?.moves.contains(sender.move) == true, "job \(sender.move.job) has changed")
             precondition(
                 sender.pause == nil || sender.pause == pause?.entry.id,
                 "link \(sender.id) is \(sender.phase) without such a pause")
@@ -101,21 +101,21 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     // MARK: The log
 
     /// - Parameter duty: Nil for a node that is no primary.
-    package func follow(_ duty: MigrationDuty?, at now: Instant) {
-        guard duty != self.duty else { return }
-        var known = self.duty?.abandoned ?? SlotSet()
-        if duty?.shard != self.duty?.shard || duty?.since != self.duty?.since {
+    package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
+        guard assignment != self.assignment else { return }
+        var known = self.assignment?.abandoned ?? SlotSet()
+        if assignment?.shard != self.assignment?.shard || assignment?.since != self.assignment?.since {
             endAll(at: now)
-            obstacles = MoveObstacles(toldBefore: duty)
+            obstacles = MoveObstacles(reportedBefore: assignment)
             known = SlotSet()
         }
         // The former primary may have died before it dropped their keys.
-        if let slots = duty?.abandoned.subtracting(known), !slots.isEmpty {
+        if let slots = assignment?.abandoned.subtracting(known), !slots.isEmpty {
             leftBehind.add(slots, at: now)
         }
-        self.duty = duty
-        records.follow(duty)
-        store.feedMoves(duty?.moves.isEmpty == false)
+        self.assignment = assignment
+        records.follow(assignment)
+        store.feedMoves(assignment?.moves.isEmpty == false)
         followPause(at: now)
         followSender(at: now)
         endLatePause(at: now)
@@ -128,11 +128,11 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let pause { totals.note(pause: pause.since.duration(to: now)) }
         (leftBehind, pause, delays) = (LeftBehindSlots(), nil, [:])
         takeovers.removeAll()
-        effects += takeovers.updateClaim(at: now)
+        actions += takeovers.updateClaim(at: now)
     }
 
     private func followPause(at now: Instant) {
-        let open = duty?.pauses.first
+        let open = assignment?.pauses.first
         guard open?.id != pause?.entry.id else { return }
         if let pause {
             let (entry, duration) = (pause.entry, pause.since.duration(to: now))
@@ -146,14 +146,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// The move may have ended, or changed; or the log has decided about the batch.
     private func followSender(at now: Instant) {
         guard let sender else { return }
-        let move = duty?.moves.first {
+        let move = assignment?.moves.first {
             $0.job == sender.move.job && $0.target == sender.move.target
         }
         if let last = sender.pause, last != pause?.entry.id {
             return portionDecided(sender.portion, rest: move, at: now)
         }
         if case .pausing = sender.phase,
-            let open = duty?.pauses.first(where: { $0.move.slots == sender.portion })
+            let open = assignment?.pauses.first(where: { $0.move.slots == sender.portion })
         {
             self.sender?.paused(at: open.id)
         }
@@ -170,7 +170,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private func giveWay(at now: Instant) {
         guard let sender, sender.pause == nil, let next = dueMove(at: now),
             next.job != sender.move.job,
-            delay(of: next)?.failures ?? 0 < settings.toldFailureCount
+            delay(of: next)?.failures ?? 0 < settings.reportedFailureCount
         else { return }
         if sender.phase == .ready || next.options.priority > sender.move.options.priority {
             endSender(.roleChanged, at: now)
@@ -178,9 +178,9 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func portionDecided(
-        _ portion: SlotSet, rest move: MigrationDuty.Move?, at now: Instant
+        _ portion: SlotSet, rest move: MigrationAssignment.Move?, at now: Instant
     ) {
-        guard duty?.slots.intersection(portion).isEmpty ?? true else {
+        guard assignment?.slots.intersection(portion).isEmpty ?? true else {
             // Without a move, an operator has stopped it.
             return endSender(
                 move == nil ? .roleChanged : .refused("the slots did not change hands in time"),
@@ -190,7 +190,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         totals.slotCount += portion.count
         totals.keyCount += sender?.keyCount ?? 0
         if let target = sender?.move.target { (delays[target], fullSince[target]) = (nil, nil) }
-        if let job = sender?.move.job { effects += obstacles.end(of: job) }
+        if let job = sender?.move.job { actions += obstacles.end(of: job) }
         guard let move, move.node == sender?.move.node,
             move.targetSince == sender?.move.targetSince
         else { return endSender(.roleChanged, at: now) }
@@ -200,11 +200,11 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         beginBatch(of: move)
     }
 
-    private func beginBatch(of move: MigrationDuty.Move) {
+    private func beginBatch(of move: MigrationAssignment.Move) {
         // Everything, if the cut-over has to wait.
         let batch = move.options.allowsCutOver ? portion(of: move.slots, move.options) : move.slots
         sender?.begin(batch, byteCount: store.keyspace.memory(of: batch), at: store.offset)
-        if !move.options.allowsCutOver { tellPhase("copying", of: move) }
+        if !move.options.allowsCutOver { reportPhase("copying", of: move) }
     }
 
     /// The first slots, which change hands together. Each handover costs two entries of the log,
@@ -222,13 +222,13 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         return slots.first(max(count, SlotPause.slotLimit))
     }
 
-    private func tellPhase(_ phase: String, of move: MigrationDuty.Move) {
-        effects.append(.propose(.advanceJob(move.job, phase: phase)))
+    private func reportPhase(_ phase: String, of move: MigrationAssignment.Move) {
+        actions.append(.propose(.advanceJob(move.job, phase: phase)))
     }
 
     /// No thread executes commands any more in slots that the log has paused up to this index.
-    package func calmed(through revision: Revision, at now: Instant) {
-        guard let sender, case .calming(let pause) = sender.phase, pause <= revision else { return }
+    package func barrierPassed(through revision: Revision, at now: Instant) {
+        guard let sender, case .draining(let pause) = sender.phase, pause <= revision else { return }
         // Keys may still expire. Count again until the count and the offset belong together.
         var (count, end, sample) = (0, store.offset, SlotSample?.none)
         repeat {
@@ -255,12 +255,12 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         case .moveSlots(let pause):
             guard let slots = takeovers.proposalEnded(pause, isDecided: isDecided) else { return }
             leftBehind.add(slots, at: now)
-            effects += takeovers.updateClaim(at: now)
+            actions += takeovers.updateClaim(at: now)
         case .advanceJob(let job, let phase) where !isDecided:
             // People wait for this word.
             guard let sender, sender.move.job == job, phase == "ready", sender.phase == .ready
             else { return }
-            tellPhase(phase, of: sender.move)
+            reportPhase(phase, of: sender.move)
         default: break
         }
     }
@@ -268,49 +268,49 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     // MARK: Source
 
     private func connect(at now: Instant) {
-        guard let duty, sender == nil, pause == nil, let move = dueMove(at: now) else { return }
+        guard let assignment, sender == nil, pause == nil, let move = dueMove(at: now) else { return }
         lastLink += 1
         let offer = MoveOffer(
-            node: node, source: duty.shard, sourceSince: duty.since, target: move.target,
+            node: node, source: assignment.shard, sourceSince: assignment.since, target: move.target,
             targetSince: move.targetSince)
         sender = SlotSender(id: lastLink, for: move, offer, at: now)
         beginBatch(of: move)
-        effects.append(.connect(lastLink, to: move.node))
+        actions.append(.connect(lastLink, to: move.node))
     }
 
     /// The next move whose target need not be left alone for a while.
-    private func dueMove(at now: Instant) -> MigrationDuty.Move? {
-        duty?.moves.first { delay(of: $0).map { $0.next <= now } ?? true }
+    private func dueMove(at now: Instant) -> MigrationAssignment.Move? {
+        assignment?.moves.first { delay(of: $0).map { $0.next <= now } ?? true }
     }
 
     /// Another primary of the target may answer at once.
-    private func delay(of move: MigrationDuty.Move) -> (failures: Int, next: Instant)? {
+    private func delay(of move: MigrationAssignment.Move) -> (failures: Int, next: Instant)? {
         delays[move.target].flatMap { $0.since == move.targetSince ? ($0.failures, $0.next) : nil }
     }
 
     /// The target has made safe what it had.
-    private func settled(at now: Instant) {
-        guard let sender, let duty, case .settling(let round) = sender.phase else { return }
+    private func secured(at now: Instant) {
+        guard let sender, let assignment, case .securing(let round) = sender.phase else { return }
         guard sender.lag(behind: store.offset) <= settings.lagLimit || round >= settings.roundLimit
         else {
-            self.sender?.settle(inRound: round + 1)
+            self.sender?.secure(inRound: round + 1)
             return
         }
         guard sender.move.options.allowsCutOver else {
             // The job may have got these options in the middle of a smaller batch.
             guard sender.batch == sender.move.slots else { return beginBatch(of: sender.move) }
             self.sender?.awaitCutOver()
-            effects += obstacles.end(of: sender.move.job)
-            return tellPhase("ready", of: sender.move)
+            actions += obstacles.end(of: sender.move.job)
+            return reportPhase("ready", of: sender.move)
         }
         let portion = portion(of: sender.batch, sender.move.options)
         self.sender?.askForPause(of: portion)
-        let move = SlotMove(portion, from: duty.shard, to: sender.move.target)
-        effects.append(
+        let move = SlotMove(portion, from: assignment.shard, to: sender.move.target)
+        actions.append(
             .propose(
                 .pauseSlots(
                     SlotPause(
-                        of: move, for: sender.move.job, sourceSince: duty.since,
+                        of: move, for: sender.move.job, sourceSince: assignment.since,
                         targetSince: sender.move.targetSince, keyCount: keyCount(in: portion)))))
     }
 
@@ -322,7 +322,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             pause.askedAt.map({ $0.duration(to: now) >= settings.repetitionInterval }) ?? true
         else { return }
         self.pause?.askedAt = now
-        effects.append(.propose(.resumeSlots(pause.entry.id)))
+        actions.append(.propose(.resumeSlots(pause.entry.id)))
     }
 
     // MARK: Connections
@@ -337,7 +337,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if sender?.id == id {
-                if try sender?.receive(bytes, at: now) == true { settled(at: now) }
+                if try sender?.receive(bytes, at: now) == true { secured(at: now) }
             } else if let index = receivers.firstIndex(where: { $0.id == id }) {
                 receivers[index].heard = now
                 var input = receivers[index].input
@@ -393,7 +393,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         case (.complete, _): pause?.isComplete = true
         default: break
         }
-        if sender.phase == .ready { tellPhase("copying", of: move) }
+        if sender.phase == .ready { reportPhase("copying", of: move) }
         records.end(sender, hasFailed: reason != .roleChanged)
         self.sender = nil
         close(sender.id, reason)
@@ -401,7 +401,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         endLatePause(at: now)
     }
 
-    private func noteFailure(of move: MigrationDuty.Move, _ reason: LinkEnd, at now: Instant) {
+    private func noteFailure(of move: MigrationAssignment.Move, _ reason: LinkEnd, at now: Instant) {
         lastFailure = reason
         totals.failureCount += 1
         let failures = delay(of: move)?.failures ?? 0
@@ -409,22 +409,22 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         let time = min(settings.retryDelay * (1 << min(failures, 16)), settings.retryDelayMax)
         delays[move.target] = (move.targetSince, failures + 1, now.advanced(by: time))
         // One failure is usual when a shard gets another primary.
-        guard failures + 1 >= settings.toldFailureCount else { return }
+        guard failures + 1 >= settings.reportedFailureCount else { return }
         // Keys that have not fitted for some time will hardly fit later. An operator has
         // to decide, also about the other slots of the job.
         if let since = fullSince[move.target], since.duration(to: now) >= settings.memoryTimeout {
             (delays[move.target], fullSince[move.target]) = (nil, nil)
             let advice = "the slots that have not moved stay where they are"
-            effects.append(.fail(move.job, .notReady("\(reason); \(advice)")))
+            actions.append(.fail(move.job, .notReady("\(reason); \(advice)")))
         } else {
-            effects += obstacles.tell(reason.description, of: move)
+            actions += obstacles.report(reason.description, of: move)
         }
     }
 
     private func close(_ id: LinkID, _ reason: LinkEnd) {
         var farewell = reason == .noMemory ? [UInt8](.noMemory) : []
         farewell.add(.refusal(reason.farewell))
-        effects.append(.close(id, farewell: farewell))
+        actions.append(.close(id, farewell: farewell))
     }
 
     // MARK: Time
@@ -432,21 +432,21 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Call this about ten times a second while ``isBusy``.
     package func tick(at now: Instant) {
         endLatePause(at: now)
-        effects += takeovers.updateClaim(at: now)
+        actions += takeovers.updateClaim(at: now)
         leftBehind.drop(from: store.keyspace, after: settings.keepTime, at: now)
         evictArrivals(at: now)
         giveWay(at: now)
-        effects += obstacles.watch(sender, patience: settings.toldWait, at: now)
+        actions += obstacles.watch(sender, timeout: settings.reportedWait, at: now)
         if let sender, sender.heard.duration(to: now) > settings.silenceLimit {
             endSender(.silent(settings.silenceLimit), at: now)
         }
         for receiver in receivers where receiver.heard.duration(to: now) > settings.silenceLimit {
             end(receiver.id, .silent(settings.silenceLimit), at: now)
         }
-        if lastSign.duration(to: now) >= settings.signInterval {
-            lastSign = now
-            sender?.sign()
-            for index in receivers.indices { receivers[index].sign() }
+        if lastHeartbeat.duration(to: now) >= settings.heartbeatInterval {
+            lastHeartbeat = now
+            sender?.heartbeat()
+            for index in receivers.indices { receivers[index].heartbeat() }
         }
         connect(at: now)
     }

@@ -5,7 +5,7 @@ package import ShardReplication
 /// The target's end of a move: keeps the keys that come where no client sees them.
 package struct SlotReceiver: Identifiable, Sendable {
     /// The source's request to make a batch safe at the target.
-    struct Settlement: Sendable {
+    struct SecureRequest: Sendable {
         let number: UInt64
         /// Of the target's stream.
         let offset: UInt64
@@ -18,7 +18,7 @@ package struct SlotReceiver: Identifiable, Sendable {
     package internal(set) var batch = SlotSet()
     package internal(set) var heard: Instant
     var input = LinkInput()
-    var settlements: [Settlement] = []
+    var settlements: [SecureRequest] = []
     /// The beginning of a unit whose rest has not come.
     private var unit: [UInt8] = []
     private var output: [UInt8] = []
@@ -67,13 +67,13 @@ package struct SlotReceiver: Identifiable, Sendable {
 
     /// The replicas and the disk have the target's stream up to here.
     mutating func secured(through offset: UInt64) {
-        for settlement in settlements where settlement.offset <= offset {
-            output.add(.settled(settlement.number))
+        for secureRequest in settlements where secureRequest.offset <= offset {
+            output.add(.secured(secureRequest.number))
         }
         settlements.removeAll { $0.offset <= offset }
     }
 
-    mutating func sign() { output.add(.sign) }
+    mutating func heartbeat() { output.add(.heartbeat) }
 
     mutating func takeOutput() -> [UInt8] {
         defer { output = [] }

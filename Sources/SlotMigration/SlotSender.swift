@@ -15,13 +15,13 @@ package struct SlotSender: Identifiable, Sendable {
         /// The next part of the copy begins here.
         case copying(slot: Int)
         /// The target makes safe what it has. So little is left to do while clients wait.
-        case settling(round: Int)
+        case securing(round: Int)
         /// The target has the keys, and gets what changes. The cut-over has to wait.
         case ready
         /// The log is asked to pause the slots.
         case pausing
         /// The log has paused them. Some thread may still execute a command.
-        case calming(Revision)
+        case draining(Revision)
         /// Nothing changes the slots any more. The rest, up to `end`, is on its way.
         case finishing(Revision, end: UInt64)
         /// The target has been sent everything, and asks the log for the slots.
@@ -36,7 +36,7 @@ package struct SlotSender: Identifiable, Sendable {
     }
 
     package let id: LinkID
-    package private(set) var move: MigrationDuty.Move
+    package private(set) var move: MigrationAssignment.Move
     package private(set) var phase = Phase.copying(slot: 0)
     /// Slots whose keys are at the target, or on their way there.
     package private(set) var batch = SlotSet()
@@ -63,7 +63,7 @@ package struct SlotSender: Identifiable, Sendable {
     private var output: [UInt8] = []
     private var input = LinkInput()
 
-    init(id: LinkID, for move: MigrationDuty.Move, _ offer: MoveOffer, at now: Instant) {
+    init(id: LinkID, for move: MigrationAssignment.Move, _ offer: MoveOffer, at now: Instant) {
         self.id = id
         self.move = move
         heard = now
@@ -75,8 +75,8 @@ package struct SlotSender: Identifiable, Sendable {
     /// The pause of the batch, if the log has made it.
     package var pause: Revision? {
         switch phase {
-        case .copying, .settling, .ready, .pausing: nil
-        case .calming(let pause), .finishing(let pause, _), .complete(let pause): pause
+        case .copying, .securing, .ready, .pausing: nil
+        case .draining(let pause), .finishing(let pause, _), .complete(let pause): pause
         }
     }
 
@@ -97,8 +97,8 @@ package struct SlotSender: Identifiable, Sendable {
         switch phase {
         case .copying(let slot):
             precondition(slot <= slots.count, "slot \(slot) of \(slots.count) is copied")
-        case .settling, .ready: precondition(part == nil, "a part is unsent while \(phase)")
-        case .pausing, .calming, .finishing, .complete:
+        case .securing, .ready: precondition(part == nil, "a part is unsent while \(phase)")
+        case .pausing, .draining, .finishing, .complete:
             precondition(part == nil, "a part is unsent while \(phase)")
             precondition(!portion.isEmpty, "no slots are \(phase)")
             precondition(portion.subtracting(batch).isEmpty, "\(portion) are not copied")
@@ -131,7 +131,7 @@ package struct SlotSender: Identifiable, Sendable {
         phase = .pausing
     }
 
-    mutating func paused(at pause: Revision) { phase = .calming(pause) }
+    mutating func paused(at pause: Revision) { phase = .draining(pause) }
 
     /// Nothing changes the portion any more.
     mutating func finish(
@@ -148,14 +148,14 @@ package struct SlotSender: Identifiable, Sendable {
     mutating func goOn() -> Bool {
         batch = batch.subtracting(portion)
         guard !batch.isEmpty else { return false }
-        settle(inRound: 0)
+        secure(inRound: 0)
         return true
     }
 
     /// The job has other options now.
-    mutating func follow(_ move: MigrationDuty.Move) {
+    mutating func follow(_ move: MigrationAssignment.Move) {
         self.move = move
-        if case .ready = phase, move.options.allowsCutOver { settle(inRound: 0) }
+        if case .ready = phase, move.options.allowsCutOver { secure(inRound: 0) }
     }
 
     // MARK: What the target says
@@ -166,34 +166,34 @@ package struct SlotSender: Identifiable, Sendable {
     ) throws(LinkEnd) -> Bool {
         heard = now
         input.receive(bytes)
-        var isSettled = false
+        var isSecured = false
         var input = input
         while try input.nextMessage({ (kind, body) throws(LinkEnd) in
             switch try MoveMessage.read(kind: kind, body) {
-            case .settled(let number)?:
-                if case .settling(let round) = phase, number == round { isSettled = true }
-            case .sign?, nil: break
+            case .secured(let number)?:
+                if case .securing(let round) = phase, number == round { isSecured = true }
+            case .heartbeat?, nil: break
             case .noMemory?: throw .noMemory
             case .refusal(let reason)?: throw .refused(reason)
             default: throw .malformed("a message that a target does not send")
             }
         }) {}
         self.input = input
-        return isSettled
+        return isSecured
     }
 
     /// Bytes of the stream that the target has not been sent.
     func lag(behind end: UInt64) -> UInt64 { end - min(end, sent) }
 
-    mutating func settle(inRound round: Int) {
-        phase = .settling(round: round)
-        output.add(.settle(UInt64(round)))
+    mutating func secure(inRound round: Int) {
+        phase = .securing(round: round)
+        output.add(.secure(UInt64(round)))
     }
 
     // MARK: What the target gets
 
     /// Says that the link is alive.
-    mutating func sign() { output.add(.sign) }
+    mutating func heartbeat() { output.add(.heartbeat) }
 
     /// Appends what the target shall get next, until `output` has `limit` bytes or more, or there
     /// is nothing left.
@@ -227,7 +227,7 @@ package struct SlotSender: Identifiable, Sendable {
             guard !allowance.isUsedUp else { return try forward(into: &output, from: store) }
             copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
             return true
-        case .settling, .ready, .pausing, .calming:
+        case .securing, .ready, .pausing, .draining:
             return try forward(into: &output, from: store)
         case .finishing(let pause, let end):
             if sent < end { return try forward(into: &output, upTo: end, from: store) }
@@ -269,8 +269,8 @@ package struct SlotSender: Identifiable, Sendable {
     /// All keys are gone, here but not at the target.
     private mutating func beginAgain(at end: UInt64) throws(LinkEnd) {
         switch phase {
-        case .copying, .settling, .ready: begin(batch, byteCount: 0, at: end)
-        case .pausing, .calming, .finishing, .complete:
+        case .copying, .securing, .ready: begin(batch, byteCount: 0, at: end)
+        case .pausing, .draining, .finishing, .complete:
             throw .disconnected("all keys were removed while the slots changed hands")
         }
     }
@@ -290,7 +290,7 @@ package struct SlotSender: Identifiable, Sendable {
     private mutating func copyNext<Partitions>(
         _ position: Int, of keyspace: EmbeddedKeyspace<Partitions>, byteLimit: Int
     ) {
-        guard position < slots.count else { return settle(inRound: 0) }
+        guard position < slots.count else { return secure(inRound: 0) }
         var bytes: [UInt8] = []
         let offset = keyspace.copyKeys(
             of: slots[position], from: &cursor, byteLimit: byteLimit, into: &bytes)

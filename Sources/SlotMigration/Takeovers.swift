@@ -15,7 +15,7 @@ package struct Takeovers: Sendable {
     }
 
     package private(set) var open = OrderedTable<Takeover>()
-    /// The slots of the last ``MoverEffect/claim(_:)``.
+    /// The slots of the last ``MoverAction/claim(_:)``.
     private var claimed = SlotSet()
 
     var isEmpty: Bool { open.isEmpty }
@@ -46,13 +46,13 @@ package struct Takeovers: Sendable {
     ///
     /// - Parameter patience: How long clients may wait for the answer.
     mutating func secured(
-        through offset: UInt64, patience: Duration, at now: Instant
-    ) -> [MoverEffect] {
+        through offset: UInt64, timeout: Duration, at now: Instant
+    ) -> [MoverAction] {
         let due = open.filter { !$0.isProposed && $0.offset <= offset }.map(\.id)
         for id in due {
             open.update(id) {
                 $0.isProposed = true
-                $0.claimedUntil = $0.claimedUntil ?? now.advanced(by: patience)
+                $0.claimedUntil = $0.claimedUntil ?? now.advanced(by: timeout)
             }
         }
         return updateClaim(at: now) + due.map { .propose(.moveSlots($0)) }
@@ -69,7 +69,7 @@ package struct Takeovers: Sendable {
     mutating func removeAll() { open = OrderedTable() }
 
     /// Tells the threads of clients when other slots are claimed than before.
-    mutating func updateClaim(at now: Instant) -> [MoverEffect] {
+    mutating func updateClaim(at now: Instant) -> [MoverAction] {
         let slots = open.filter { now < $0.claimedUntil ?? .zero }
             .reduce(SlotSet()) { $0.union($1.slots) }
         guard slots != claimed else { return [] }

@@ -106,11 +106,11 @@ extension BusRequest: WireCodable {
         case .transfer(let node):
             writer.uint8(7)
             writer.optional(node)
-        case .findTwin(let node, let boot):
+        case .findClone(let node, let boot):
             writer.uint8(8)
             writer.value(node)
             writer.value(boot)
-        case .settle(let request):
+        case .quiesce(let request):
             writer.uint8(9)
             writer.value(request)
         case .resume(let shard):
@@ -122,12 +122,12 @@ extension BusRequest: WireCodable {
         case .findImport(let job):
             writer.uint8(21)
             writer.value(job)
-        case .inquire(.weights(let measure)):
+        case .query(.weights(let measure)):
             writer.uint8(11)
             writer.value(measure)
-        case .inquire(.moves): writer.uint8(12)
-        case .inquire(.room): writer.uint8(13)
-        case .inquire(.drain(let slot, let opening)):
+        case .query(.moves): writer.uint8(12)
+        case .query(.room): writer.uint8(13)
+        case .query(.drain(let slot, let opening)):
             writer.uint8(14)
             writer.uint16(slot.rawValue)
             writer.varint(opening)
@@ -144,14 +144,14 @@ extension BusRequest: WireCodable {
         case 5: self = .standing
         case 6: self = .topology(try reader.value())
         case 7: self = .transfer(to: try reader.optional("node"))
-        case 8: self = .findTwin(of: try reader.value(), try reader.value())
-        case 9: self = .settle(try reader.value())
+        case 8: self = .findClone(of: try reader.value(), try reader.value())
+        case 9: self = .quiesce(try reader.value())
         case 10: self = .resume(try reader.value())
-        case 11: self = .inquire(.weights(try reader.value()))
-        case 12: self = .inquire(.moves)
-        case 13: self = .inquire(.room)
+        case 11: self = .query(.weights(try reader.value()))
+        case 12: self = .query(.moves)
+        case 13: self = .query(.room)
         case 14:
-            self = .inquire(.drain(try reader.hashSlot(), opening: try reader.counter("opening")))
+            self = .query(.drain(try reader.hashSlot(), opening: try reader.counter("opening")))
         case 20: self = .shareImport(try reader.value())
         case 21: self = .findImport(try reader.value())
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
@@ -194,25 +194,25 @@ extension BusReply: WireCodable {
         case .superseded(let boot):
             writer.uint8(9)
             writer.value(boot)
-        case .twin(let answer):
+        case .clone(let answer):
             writer.uint8(10)
             writer.value(answer)
         case .withdrawn(let nonce):
             writer.uint8(11)
             writer.uint64(nonce)
-        case .settled(let member):
+        case .quiesced(let member):
             writer.uint8(12)
             writer.value(member)
-        case .inquired(.weights(let weights)):
+        case .queried(.weights(let weights)):
             writer.uint8(13)
             writer.value(weights)
-        case .inquired(.moves(let moves)):
+        case .queried(.moves(let moves)):
             writer.uint8(14)
             writer.records(moves)
-        case .inquired(.rooms(let rooms)):
+        case .queried(.rooms(let rooms)):
             writer.uint8(15)
             writer.records(rooms)
-        case .inquired(.drain(let report)):
+        case .queried(.drain(let report)):
             writer.uint8(16)
             writer.value(report)
         }
@@ -230,14 +230,14 @@ extension BusReply: WireCodable {
         case 7: self = .topology(try reader.value())
         case 8: self = .handingOver(to: try reader.value(), from: try reader.value())
         case 9: self = .superseded(by: try reader.value())
-        case 10: self = .twin(try reader.value())
+        case 10: self = .clone(try reader.value())
         case 11: self = .withdrawn(nonce: try reader.uint64("nonce"))
-        case 12: self = .settled(try reader.value())
-        case 13: self = .inquired(.weights(try reader.value()))
-        case 14: self = .inquired(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
+        case 12: self = .quiesced(try reader.value())
+        case 13: self = .queried(.weights(try reader.value()))
+        case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // A primary speaks for its own shard only.
-        case 15: self = .inquired(.rooms(try reader.records("rooms", limit: 1)))
-        case 16: self = .inquired(.drain(try reader.value()))
+        case 15: self = .queried(.rooms(try reader.records("rooms", limit: 1)))
+        case 16: self = .queried(.drain(try reader.value()))
         case let kind: throw reader.error("reply kind", .unknownKind(UInt64(kind)))
         }
     }

@@ -63,13 +63,13 @@ package enum BusRequest: Equatable, Sendable {
     case transfer(to: NodeID?)
     /// Asks whether another process of this node is alive, besides this boot. It is repeated until
     /// the answer is certain.
-    case findTwin(of: NodeID, Boot)
+    case findClone(of: NodeID, Boot)
     /// The leader chooses a shard's next primary, and wants the data of its members to stand still.
-    case settle(SettleRequest)
+    case quiesce(QuiesceRequest)
     /// The members of the shard go on. If this is lost, they do so after 2 s.
     case resume(ShardID)
     /// To the primary of a shard.
-    case inquire(PrimaryQuestion)
+    case query(PrimaryQuestion)
     /// The process that runs an import repeats this every second. It gets no answer.
     case shareImport(ImportAccess)
     /// The sender has taken this import over. A member that has its access shares it.
@@ -91,11 +91,11 @@ package enum BusReply: Equatable, Sendable {
     case handingOver(to: RaftID, from: Term)
     /// The answerer has seen this later life of the asker.
     case superseded(by: Boot)
-    case twin(TwinAnswer)
+    case clone(CloneAnswer)
     /// The sender has cancelled the join with this nonce, so it does not become a member.
     case withdrawn(nonce: UInt64)
-    case settled(SettledMember)
-    case inquired(PrimaryAnswer)
+    case quiesced(QuiescedMember)
+    case queried(PrimaryAnswer)
 }
 
 /// The facts about a cluster that another one needs to see whether, and which way, one joins the

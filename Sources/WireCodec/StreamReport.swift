@@ -1,7 +1,7 @@
 package import EmberCluster
 
 /// The leader's question to a member of a shard, before it decides about the next primary.
-package struct SettleRequest: Hashable, Sendable {
+package struct QuiesceRequest: Hashable, Sendable {
     package let shard: ShardID
     /// ``Shard/primarySince`` of the present primary.
     package let primarySince: Revision
@@ -67,27 +67,27 @@ package struct StreamReport: Hashable, Sendable {
     }
 }
 
-/// The answer of a member to a ``SettleRequest``.
-package struct SettledMember: Hashable, Sendable {
-    package let request: SettleRequest
+/// The answer of a member to a ``QuiesceRequest``.
+package struct QuiescedMember: Hashable, Sendable {
+    package let request: QuiesceRequest
     /// The place of the member's process.
     package let place: BootPlace
     package let report: StreamReport
 
-    package init(request: SettleRequest, place: BootPlace, report: StreamReport) {
+    package init(request: QuiesceRequest, place: BootPlace, report: StreamReport) {
         self.request = request
         self.place = place
         self.report = report
     }
 }
 
-// SettleRequest  shard, varint primary since, optional varint target
+// QuiesceRequest  shard, varint primary since, optional varint target
 // StreamReport   optional position, bool is complete, varint primary offset, bool is
 //                recovered; then, if they say something, 8 bytes kept boot, and behind it varint
 //                age and 8 bytes digest
-// SettledMember  request, place, report; nothing may follow
+// QuiescedMember  request, place, report; nothing may follow
 
-extension SettleRequest: WireCodable {
+extension QuiesceRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(shard)
         writer.varint(primarySince)
@@ -135,7 +135,7 @@ extension StreamReport: WireCodable {
     }
 }
 
-extension SettledMember: WireCodable {
+extension QuiescedMember: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(request)
         writer.value(place)

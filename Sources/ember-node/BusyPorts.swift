@@ -6,15 +6,15 @@ import ServiceLifecycle
 struct BusyPorts {
     /// For all listeners together. A node that stops keeps its bus port until it has told the
     /// others, which takes up to two seconds.
-    static let patience = Duration.seconds(5)
+    static let timeout = Duration.seconds(5)
 
     private let log: Logger
     private let deadline: ContinuousClock.Instant
-    private var hasTold = false
+    private var hasLogged = false
 
-    init(patience: Duration = patience, log: Logger) {
+    init(timeout: Duration = timeout, log: Logger) {
         self.log = log
-        deadline = .now + patience
+        deadline = .now + timeout
     }
 
     /// Tries again while the port is busy, and says so once.
@@ -26,8 +26,8 @@ struct BusyPorts {
                 return try await open()
             } catch let error as any ListenError {
                 guard error.isPortBusy, ContinuousClock.now < deadline else { throw error }
-                if !hasTold { log.notice("waiting for a port: \(error)") }
-                hasTold = true
+                if !hasLogged { log.notice("waiting for a port: \(error)") }
+                hasLogged = true
             }
             try await cancelWhenGracefulShutdown { try await Task.sleep(for: .milliseconds(100)) }
         }

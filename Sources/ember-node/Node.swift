@@ -24,18 +24,18 @@ struct Node: Service {
         let descriptors = divideDescriptors()
         guard let directory = try await claimDirectory() else { return }
         let runtime = try NodeRuntime.open(directory, log: log)
-        runtime.board.requireFullCoverage(settings.requiresFullCoverage)
-        runtime.board.allowReadsWhenDown(settings.allowsReadsWhenDown)
+        runtime.published.requireFullCoverage(settings.requiresFullCoverage)
+        runtime.published.allowReadsWhenDown(settings.allowsReadsWhenDown)
         let keyspace = makeKeyspace()
         let replication = ReplicationService(
             keyspace, backlogByteLimit: settings.replicationBacklog << 20,
-            effects: runtime.board.effects, witness: witness, claim: runtime.board.claim, log: log)
+            effects: runtime.published.effects, witness: witness, claim: runtime.published.claim, log: log)
 
         var ports = BusyPorts(log: log)
         let api = ControlAPI(httpSettings(descriptors))
         let httpPort = try await ports.wait { try api.start() }
         let service = ClusterService(
-            control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.board),
+            control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
             replicas: replication, keyFiles: try directory.keyFiles(of: keyspace, log: log),
             persistence: try recoverKeys(for: replication, of: runtime),
             imports: directory.imports(log: log))
@@ -134,7 +134,7 @@ struct Node: Service {
                     Self.reload(file, of: runtime, log)
                 }
             }
-            group.addTask { try? await runtime.directory.watch(on: runtime.board, log: log) }
+            group.addTask { try? await runtime.directory.watch(on: runtime.published, log: log) }
             group.addTask {
                 try? await Task.sleep(for: Self.startTime)
                 if !Task.isCancelled { ProgramText.release() }

@@ -34,12 +34,12 @@ extension Node {
                     memoryLimit)
             },
             { page in Self.write(runtime.busCounters, to: &page) },
-            { page in Self.write(runtime.diskFigures.figures, to: &page) },
+            { page in Self.write(runtime.diskMetrics.metrics, to: &page) },
             { page in
                 guard let status = service.persistence?.status else { return }
                 Self.write(status, to: &page)
             },
-            { page in Self.write(replication.migrationFigures, to: &page) },
+            { page in Self.write(replication.migrationMetrics, to: &page) },
             { page in
                 guard let status = service.replicas.status else { return }
                 Self.write(status, of: runtime.nodeID, to: &page)
@@ -137,39 +137,39 @@ extension Node {
             status.givenUpBytes)
     }
 
-    private static func write(_ figures: MigrationFigures, to page: inout MetricsText) {
+    private static func write(_ metrics: MigrationMetrics, to page: inout MetricsText) {
         page.counter(
             "ember_migration_slots_total", "Slots that this node has handed to other shards.",
-            figures.slotCount)
+            metrics.slotCount)
         page.counter(
             "ember_migration_keys_total", "Keys that this node has handed to other shards.",
-            figures.keyCount)
+            metrics.keyCount)
         page.counter(
             "ember_migration_bytes_total", "Bytes that this node has sent to other shards.",
-            figures.byteCount)
+            metrics.byteCount)
         page.gauge(
             "ember_migration_backlog_bytes", "Writes of clients that the target has not been sent.",
-            figures.backlogByteCount)
+            metrics.backlogByteCount)
         page.counter(
             "ember_migration_failures_total", "Links to other shards that ended too early.",
-            figures.failureCount)
+            metrics.failureCount)
         page.counter(
             "ember_migration_pauses_total", "How often slots were paused to be handed over.",
-            figures.pauseCount)
+            metrics.pauseCount)
         page.family(
             "ember_migration_pause_seconds_total", .counter,
             "For how long clients of paused slots had to wait.")
-        page.sample([:], figures.pauseSeconds)
+        page.sample([:], metrics.pauseSeconds)
         page.gauge(
             "ember_migration_pause_longest_seconds", "The longest of these pauses.",
-            figures.longestPauseSeconds)
+            metrics.longestPauseSeconds)
     }
 
-    private static func write(_ disk: DiskFigures.Figures, to page: inout MetricsText) {
+    private static func write(_ disk: DiskMetrics.Metrics, to page: inout MetricsText) {
         page.family(
             "ember_disk_flush_seconds", .histogram,
             "Time until what was written to the log was durable.")
-        page.histogram([:], bounds: DiskFigures.bounds, counts: disk.counts, sum: disk.seconds)
+        page.histogram([:], bounds: DiskMetrics.bounds, counts: disk.counts, sum: disk.seconds)
         guard let space = disk.space else { return }
         page.gauge(
             "ember_disk_available_bytes", "Free bytes of the data directory's volume.",

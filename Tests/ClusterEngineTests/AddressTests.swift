@@ -13,7 +13,7 @@ import WireCodec
         seed: UInt64
     ) throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: seed)
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
         cluster.run(for: .seconds(1))
         let snapshot = try snapshot(of: 0, in: cluster)
         for node in [1, 2] { try move(node, in: cluster) }
@@ -35,7 +35,7 @@ import WireCodec
         throws
     {
         let cluster = VirtualCluster.bootstrapped(3, seed: 4)
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
         let member = cluster.nodes[1].disk.identity.raftID
         let elsewhere = NodeAddress(
             host: "127.0.0.9", respPort: 7_901, httpPort: 8_901, busPort: 17_901)
@@ -57,7 +57,7 @@ import WireCodec
 
     @Test func `a late word of a process that is gone does not move its successor back`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 5)
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
         let node = cluster.nodes[1]
         let member = node.disk.identity.raftID
         let elsewhere = NodeAddress(
@@ -77,7 +77,7 @@ import WireCodec
 
     @Test func `an address that an old member takes back belongs to it alone`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 6)
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
         let leader = try #require(cluster.leaders.first)
         let old = (leader + 1) % 3
         let address = cluster.nodes[old].address

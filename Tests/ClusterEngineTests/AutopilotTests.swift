@@ -20,7 +20,7 @@ import Testing
     @Test(arguments: [202, 203, 204] as [UInt64])
     func `the only voter of two is removed, and the other one goes on`(seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(2, seed: seed)
-        #expect(cluster.settleVoters(1, standbys: 1))
+        #expect(cluster.convergeVoters(1, standbys: 1))
         let voter = cluster.voters[0]
         let other = 1 - voter
         let id = cluster.id(voter)
@@ -50,7 +50,7 @@ import Testing
 
     @Test func `leadership is handed to the voter that is named, by any node`() {
         let cluster = VirtualCluster.bootstrapped(8, seed: 205)
-        #expect(cluster.settleVoters(5, standbys: 2))
+        #expect(cluster.convergeVoters(5, standbys: 2))
         let target = cluster.voters.first { $0 != cluster.leaders[0] }!
         let observer = cluster.observers[0]
         let result = cluster.answer(observer, .transferLeadership(to: cluster.id(target)))
@@ -86,7 +86,7 @@ import Testing
 
     @Test func `a leader that is demoted hands over and becomes an observer`() {
         let cluster = VirtualCluster.bootstrapped(8, seed: 206)
-        #expect(cluster.settleVoters(5, standbys: 2))
+        #expect(cluster.convergeVoters(5, standbys: 2))
         let leader = cluster.leaders[0]
         guard
             case .success = cluster.answer(
@@ -111,7 +111,7 @@ import Testing
     @Test(arguments: [210, 211] as [UInt64])
     func `a voter that has lost its log is readmitted as a new member`(seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(5, seed: seed)
-        #expect(cluster.settleVoters(5, standbys: 0))
+        #expect(cluster.convergeVoters(5, standbys: 0))
         let victim = cluster.voters.first { $0 != cluster.leaders[0] && $0 != 0 }!
         let id = cluster.id(victim)
         let old = cluster.nodes[victim].disk
@@ -132,7 +132,7 @@ import Testing
     @Test(arguments: [212, 213] as [UInt64])
     func `a founder that has lost its log founds nothing, and is readmitted`(seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(5, seed: seed)
-        #expect(cluster.settleVoters(5, standbys: 0))
+        #expect(cluster.convergeVoters(5, standbys: 0))
         let id = cluster.id(0)
         let old = cluster.nodes[0].disk.identity
         #expect(old.isFounder)
@@ -161,7 +161,7 @@ import Testing
     @Test(arguments: [207, 208, 209] as [UInt64])
     func `a voter that comes back with an old disk is readmitted as a new member`(seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(5, seed: seed)
-        #expect(cluster.settleVoters(5, standbys: 0))
+        #expect(cluster.convergeVoters(5, standbys: 0))
         cluster.run(for: .seconds(1))
         let victim = cluster.voters.first { $0 != cluster.leaders[0] }!
         let copy = cluster.nodes[victim].disk
@@ -186,9 +186,9 @@ import Testing
             cluster.run(for: .seconds(10)) {
                 cluster.voters.count == 5 && cluster.voters.contains(victim)
             }, "seed \(seed)")
-        let isTold = cluster.events.contains { node, event in
+        let isReported = cluster.events.contains { node, event in
             if case .bootSuperseded = event { node == victim } else { false }
         }
-        #expect(isTold)
+        #expect(isReported)
     }
 }

@@ -11,15 +11,15 @@ import WireCodec
         cluster.run(for: .seconds(3))
         let leader = cluster.leaders[0]
         let shard = cluster.state(leader)!.shards[0].id
-        let effects = cluster.effects(of: leader) { engine, now in
+        let actions = cluster.actions(of: leader) { engine, now in
             for number in 0..<100 {
                 engine.call(
                     CallID(rawValue: 10_000 + UInt64(number)), .propose(.bumpEpoch(shard)), at: now)
             }
         }
         var (writes, appends, entries) = (0, 0, 0)
-        for effect in effects {
-            switch effect {
+        for action in actions {
+            switch action {
             case .persist(let write):
                 writes += 1
                 entries += write.entries.count

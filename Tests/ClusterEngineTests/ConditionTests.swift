@@ -122,10 +122,10 @@ import Testing
         let cluster = VirtualCluster.bootstrapped(3, seed: 404)
         let leader = try #require(cluster.leaders.first)
         let node = (leader + 1) % 3
-        let toldBefore = cluster.events.count
+        let reportedBefore = cluster.events.count
         for other in 0..<3 where other != node { cluster.cuts.insert([node, other]) }
         cluster.run(for: .seconds(5))
-        let ends = cluster.events.dropFirst(toldBefore).compactMap { entry -> (Duration, String)? in
+        let ends = cluster.events.dropFirst(reportedBefore).compactMap { entry -> (Duration, String)? in
             guard entry.node == node, case .leaseEnded(let duration, let reason) = entry.event
             else { return nil }
             return (duration, reason)
@@ -143,10 +143,10 @@ import Testing
         cluster.run(for: .seconds(4))
         let asked = try #require(cluster.view(0)).condition.askedForLeader.map(\.respPort)
         #expect(Set(asked) == [7002, 7003])
-        let told = cluster.events.filter {
+        let reported = cluster.events.filter {
             if case .leaderMissing = $0.event { $0.node == 0 } else { false }
         }
-        #expect(told.count == 1)
+        #expect(reported.count == 1)
     }
 
     @Test func `a node that was removed is told from one that never was a member`() throws {

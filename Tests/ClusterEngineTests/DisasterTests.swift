@@ -85,7 +85,7 @@ import WireCodec
         }
         cluster.run(for: .seconds(5))
         #expect(cluster.leaders == [0], "seed \(seed)")
-        #expect(cluster.events.contains { $0 == (1, .rivalWasFirst(cluster.id(0))) })
+        #expect(cluster.events.contains { $0 == (1, .otherLeaderWasFirst(cluster.id(0))) })
         cluster.loseLog(1)
         #expect(cluster.isOne(0...1), "seed \(seed): \(cluster.trace)")
     }
@@ -110,12 +110,12 @@ import WireCodec
         #expect(cluster.run(for: .seconds(5)) { cluster.leaders == [0, 1] }, "seed \(seed)")
 
         cluster.cuts = []
-        func rivals() -> [NodeID?] { (0...1).map { cluster.view($0)?.condition.rival } }
+        func secondLeaders() -> [NodeID?] { (0...1).map { cluster.view($0)?.condition.secondLeader } }
         #expect(
-            cluster.run(for: .seconds(5)) { rivals() == [cluster.id(1), cluster.id(0)] },
+            cluster.run(for: .seconds(5)) { secondLeaders() == [cluster.id(1), cluster.id(0)] },
             "seed \(seed): \(cluster.trace)")
         cluster.run(for: .seconds(20))
-        #expect(cluster.leaders == [0, 1] && !rivals().contains(nil), "seed \(seed)")
+        #expect(cluster.leaders == [0, 1] && !secondLeaders().contains(nil), "seed \(seed)")
         cluster.loseLog(restarted)
         #expect(cluster.isOne(0...1), "seed \(seed): \(cluster.trace)")
     }
@@ -128,7 +128,7 @@ import WireCodec
         let cluster = VirtualCluster.bootstrapped(count, seed: seed)
         cluster.run(for: .seconds(15))
         let node = try cluster.forceBehindCut()
-        #expect(cluster.view(node)?.condition.rival != nil, "seed \(seed)")
+        #expect(cluster.view(node)?.condition.secondLeader != nil, "seed \(seed)")
         for other in 0..<count where other != node {
             let applied = try #require(cluster.view(other)).raft.applied
             #expect(applied < LogIndex(1_000_000), "seed \(seed): it follows the forced log")
@@ -203,13 +203,13 @@ import WireCodec
         cluster.cuts = []
         cluster.run(for: .seconds(10))
         for node in 0...2 {
-            let rivals = cluster.events.compactMap { entry -> NodeID? in
-                guard entry.node == node, case .rivalFound(let rival) = entry.event else {
+            let secondLeaders = cluster.events.compactMap { entry -> NodeID? in
+                guard entry.node == node, case .secondLeaderFound(let secondLeader) = entry.event else {
                     return nil
                 }
-                return rival
+                return secondLeader
             }
-            #expect(!rivals.isEmpty && Set(rivals).count == rivals.count)
+            #expect(!secondLeaders.isEmpty && Set(secondLeaders).count == secondLeaders.count)
         }
     }
 }
@@ -238,7 +238,7 @@ extension VirtualCluster {
             self.leaders.count == 1
                 && nodes.allSatisfy {
                     self.state($0) == self.state(nodes.lowerBound) && self.holdsLease($0)
-                        && self.view($0)?.condition.rival == nil
+                        && self.view($0)?.condition.secondLeader == nil
                 }
         }
     }

@@ -135,10 +135,10 @@ import WireCodec
         let (leader, follower) = leaderAndFollower(cluster)
         let shard = try #require(cluster.state(follower)).shards[0].id
         func forwarded() -> UInt64? {
-            let effects = cluster.effects(of: follower) { engine, now in
+            let actions = cluster.actions(of: follower) { engine, now in
                 engine.call(CallID(rawValue: 9_000), .propose(.bumpEpoch(shard)), at: now)
             }
-            for case .message(.request(let id, .propose), _) in effects { return id }
+            for case .message(.request(let id, .propose), _) in actions { return id }
             return nil
         }
         let old = try #require(forwarded())
@@ -151,11 +151,11 @@ import WireCodec
         let peer = try #require(cluster.nodes[leader].engine).peerIdentity
         func answers(to request: UInt64) -> Int {
             let revision = cluster.state(follower)!.revision
-            let effects = cluster.effects(of: follower) { engine, now in
+            let actions = cluster.actions(of: follower) { engine, now in
                 engine.receive(
                     .reply(id: request, .proposed(.changed, at: revision)), from: peer, at: now)
             }
-            return effects.count { if case .answer = $0 { true } else { false } }
+            return actions.count { if case .answer = $0 { true } else { false } }
         }
         #expect(answers(to: old) == 0)
         #expect(answers(to: new) == 1)
@@ -166,10 +166,10 @@ import WireCodec
         let own = cluster.nodes[0].disk.identity.cluster
         let other = ClusterID(high: 1, middle: 2, low: 3)
         for meant in [own, other] {
-            let effects = cluster.effects(of: 0) { engine, now in
+            let actions = cluster.actions(of: 0) { engine, now in
                 engine.call(CallID(rawValue: 9_000), .readIndex, in: meant, at: now)
             }
-            let refusals = effects.count {
+            let refusals = actions.count {
                 if case .answer(_, .failure(.joining(own))) = $0 { true } else { false }
             }
             #expect(refusals == (meant == own ? 0 : 1), "\(meant)")

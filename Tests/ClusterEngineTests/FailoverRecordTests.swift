@@ -36,7 +36,7 @@ extension FailoverTests {
     @Test func `a record has the times of all attempts`() throws {
         let cluster = try ledByAnother(seed: 52)
         cluster.filter = { message, _ in
-            if case .reply(_, .settled) = message { false } else { true }
+            if case .reply(_, .quiesced) = message { false } else { true }
         }
         cluster.killWithWitness(0, streamEndsAt: 500)
         #expect(!cluster.run(for: .seconds(2)) { cluster.hasLease(1) })
@@ -51,7 +51,7 @@ extension FailoverTests {
         let cluster = try ledByAnother(seed: 53)
         // The primary is cut off for a while, and its replica does not answer.
         cluster.filter = { message, node in
-            if case .reply(_, .settled) = message { node != 1 } else { true }
+            if case .reply(_, .quiesced) = message { node != 1 } else { true }
         }
         for other in 1...3 { cluster.cuts.insert([0, other]) }
         cluster.run(for: .seconds(4))

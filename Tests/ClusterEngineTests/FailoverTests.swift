@@ -15,7 +15,7 @@ import WireCodec
         let shard = try #require(cluster.state(0)?.nodes[cluster.node(0)]?.shard)
         cluster.expectChange(.assignSlots([SlotAssignment(shard: shard, slots: .all)]))
         cluster.expectChange(.replicate(cluster.node(1), shard, expecting: nil))
-        #expect(cluster.run(for: .seconds(5)) { cluster.hasLease(0) && cluster.isCalm })
+        #expect(cluster.run(for: .seconds(5)) { cluster.hasLease(0) && cluster.isStable })
         guard isInSync else { return cluster }
         let record = try #require(cluster.state(0)?.shards[shard])
         let boot = try #require(cluster.nodes[1].engine?.boot)
@@ -81,7 +81,7 @@ import WireCodec
         let cluster = try replicated(seed: 40)
         // Its threads hang, so it does not say what it has.
         cluster.filter = { message, node in
-            if case .reply(_, .settled) = message { node != 0 } else { true }
+            if case .reply(_, .quiesced) = message { node != 0 } else { true }
         }
         cluster.nodes[0].engine?.keysAreWritten(since: cluster.now)
         expectHandover(to: 1, in: cluster, within: .seconds(6))
@@ -111,7 +111,7 @@ import WireCodec
 
     @Test func `a process is not taken for the dead one before it`() throws {
         let cluster = try replicated(seed: 10)
-        let late = try #require(cluster.nodes[0].engine?.obituary).packet
+        let late = try #require(cluster.nodes[0].engine?.deathNotice).packet
         cluster.kill(0)
         cluster.start(0)
         #expect(cluster.run(for: .seconds(5)) { cluster.hasLease(0) || cluster.hasLease(1) })
@@ -304,7 +304,7 @@ import WireCodec
             cluster.run(for: .seconds(120)) {
                 cluster.view(0)?.raft.members.contains {
                     $0.id.rawValue == replica && $0.isVoter
-                } == false && cluster.isCalm
+                } == false && cluster.isStable
             })
         cluster.kill(0)
         #expect(
@@ -406,22 +406,22 @@ import WireCodec
         let peer = try #require(cluster.nodes[2].engine?.peerIdentity)
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)
         let since = try #require(cluster.state(1)?.shards[shard]?.primarySince)
-        let request = SettleRequest(shard: shard, primarySince: since)
-        func settle() -> StandstillID? {
-            cluster.effects(of: 1) {
-                $0.receive(.request(id: 5, .settle(request)), from: peer, at: $1)
-            }.compactMap { if case .settle(_, let id) = $0 { id } else { nil } }.first
+        let request = QuiesceRequest(shard: shard, primarySince: since)
+        func quiesce() -> DataPauseID? {
+            cluster.actions(of: 1) {
+                $0.receive(.request(id: 5, .quiesce(request)), from: peer, at: $1)
+            }.compactMap { if case .quiesce(_, let id) = $0 { id } else { nil } }.first
         }
-        func reportCount(after id: StandstillID) -> Int {
-            cluster.effects(of: 1) { $0.settled(id, .empty, at: $1) }.count {
-                if case .message(.reply(_, .settled), _) = $0 { true } else { false }
+        func reportCount(after id: DataPauseID) -> Int {
+            cluster.actions(of: 1) { $0.quiesced(id, .empty, at: $1) }.count {
+                if case .message(.reply(_, .quiesced), _) = $0 { true } else { false }
             }
         }
-        let first = try #require(settle())
-        _ = cluster.effects(of: 1) {
+        let first = try #require(quiesce())
+        _ = cluster.actions(of: 1) {
             $0.receive(.request(id: 6, .resume(shard)), from: peer, at: $1)
         }
-        let second = try #require(settle())
+        let second = try #require(quiesce())
         #expect(reportCount(after: first) == 0)
         #expect(reportCount(after: second) == 1)
     }
@@ -467,7 +467,7 @@ extension VirtualCluster {
     }
 
     /// Whether there are enough voters that one may be lost.
-    fileprivate var isCalm: Bool {
+    fileprivate var isStable: Bool {
         view(0)?.raft.members.count(where: \.isVoter) == 3 && view(0)?.raft.isJoint == false
     }
 }

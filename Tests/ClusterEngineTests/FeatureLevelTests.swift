@@ -101,7 +101,7 @@ import Testing
 
     @Test func `the leader raises the level when every member has known it long enough`() {
         var settings = EngineSettings.brisk
-        settings.levelPatience = .seconds(8)
+        settings.levelDelay = .seconds(8)
         let cluster = VirtualCluster.bootstrapped(3, seed: 4, settings: settings, old: [0, 1, 2])
         for node in 0...2 { install(cluster, node, isOld: false) }
         #expect(!cluster.run(for: .seconds(6)) { cluster.state(0)?.featureLevel == .highest })

@@ -61,13 +61,13 @@ import WireCodec
         cluster.run(for: .seconds(3))
         #expect(cluster.nodes[follower].engine?.knownLeader == nil, "leader was \(leader)")
         var waits: [Duration] = []
-        _ = cluster.effects(of: follower) { engine, start in
+        _ = cluster.actions(of: follower) { engine, start in
             engine.follower.beginDispute(at: start)
             var now = start
             for _ in 0..<20 {
                 now = max(now, engine.nextDeadline)
                 engine.tick(at: now, wallClock: 1_700_000_000_000)
-                _ = engine.takeEffects()
+                _ = engine.takeActions()
                 waits.append(now.duration(to: engine.nextDeadline))
             }
         }

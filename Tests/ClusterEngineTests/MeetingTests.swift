@@ -125,7 +125,7 @@ import WireCodec
 
     @Test func `members that have all moved find each other by MEET`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 11)
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
         for index in 0...2 { cluster.kill(index) }
         for index in 0...2 { cluster.move(index, to: "127.0.0.1", port: UInt16(7_501 + index)) }
         cluster.run(for: .seconds(3))

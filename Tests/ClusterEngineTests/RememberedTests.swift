@@ -33,14 +33,14 @@ import Testing
         #expect(cluster.run(for: .seconds(5)) { cluster.isAgreed })
         #expect(news(of: 2, in: cluster) < 8)
         cluster.kill(2)
-        let told = news(of: 2, in: cluster)
+        let reported = news(of: 2, in: cluster)
         for _ in 0..<20 { _ = cluster.change(through: 0) }
         cluster.start(2)
         #expect(cluster.run(for: .seconds(5)) { cluster.isAgreed })
-        #expect(news(of: 2, in: cluster) < told + 5)
+        #expect(news(of: 2, in: cluster) < reported + 5)
         _ = cluster.change(through: 0)
         #expect(cluster.run(for: .seconds(5)) { cluster.isAgreed })
-        #expect(news(of: 2, in: cluster) > told)
+        #expect(news(of: 2, in: cluster) > reported)
     }
 
     private func news(of node: Int, in cluster: VirtualCluster) -> Int {

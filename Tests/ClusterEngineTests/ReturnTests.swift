@@ -43,7 +43,7 @@ import WireCodec
         seed: UInt64
     ) throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: seed)
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
         let id = cluster.id(2)
         let slots = try #require(cluster.state(0)).slots(servedBy: id)
         _ = cluster.answer(0, .propose(.unassignSlots(slots, from: nil)))
@@ -60,7 +60,7 @@ import WireCodec
             Issue.record("seed \(seed): not let back in\(cluster.trace)")
             return
         }
-        #expect(cluster.settleVoters(3, standbys: 0))
+        #expect(cluster.convergeVoters(3, standbys: 0))
 
         var disk = cluster.nodes[0].disk
         disk.snapshot = snapshot

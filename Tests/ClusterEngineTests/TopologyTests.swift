@@ -7,7 +7,7 @@ import Testing
 @Suite struct TopologyTests {
     private func twelve(seed: UInt64, settings: EngineSettings = .brisk) -> VirtualCluster {
         let cluster = VirtualCluster.bootstrapped(12, seed: seed, settings: settings)
-        #expect(cluster.settleVoters(5, standbys: 2), "seed \(seed)")
+        #expect(cluster.convergeVoters(5, standbys: 2), "seed \(seed)")
         return cluster
     }
 
@@ -135,7 +135,7 @@ import Testing
                 cluster.leaders.count == 1 && cluster.isAgreed
                     && cluster.nodes.indices.allSatisfy { cluster.holdsLease($0) }
             })
-        #expect(cluster.settleVoters(5, standbys: 2))
+        #expect(cluster.convergeVoters(5, standbys: 2))
     }
 
     @Test func `an observer at another address is found there`() {
@@ -175,7 +175,7 @@ import Testing
 
     @Test func `a joiner beyond the voters knows the cluster at once`() {
         let cluster = VirtualCluster.bootstrapped(9, seed: 112)
-        #expect(cluster.settleVoters(5, standbys: 2))
+        #expect(cluster.convergeVoters(5, standbys: 2))
         let joiner = cluster.addNode()
         cluster.run(for: .milliseconds(200))
         guard case .success(.met) = cluster.meet(joiner, cluster.leaders[0]) else {

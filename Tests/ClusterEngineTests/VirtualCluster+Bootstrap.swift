@@ -64,7 +64,7 @@ extension VirtualCluster {
     }
 
     /// Until the group is as it should be.
-    func settleVoters(
+    func convergeVoters(
         _ voterCount: Int, standbys standbyCount: Int, within limit: Duration = .seconds(20)
     ) -> Bool {
         run(for: limit) {

@@ -5,11 +5,11 @@ import GossipProtocol
 extension VirtualCluster {
     /// A process dies, and its witness tells the others at once.
     func killWithWitness(_ index: Int, streamEndsAt end: UInt64 = 0) {
-        let obituary = nodes[index].engine?.obituary
+        let deathNotice = nodes[index].engine?.deathNotice
         kill(index)
-        guard let obituary else { return }
-        for node in nodes.indices where obituary.receivers.contains(nodes[node].address) {
-            deliver(obituary.packet(endingAt: end), to: node)
+        guard let deathNotice else { return }
+        for node in nodes.indices where deathNotice.receivers.contains(nodes[node].address) {
+            deliver(deathNotice.packet(endingAt: end), to: node)
         }
     }
 

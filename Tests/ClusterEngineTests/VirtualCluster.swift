@@ -63,7 +63,7 @@ final class VirtualCluster {
         /// Another for each copy of a disk.
         var place: BootPlace
         /// Raised by a crash: what was under way then comes to nothing.
-        var life = 0
+        var bootCount = 0
         /// When its disk is free again: operations are done in order.
         var diskFreeAt = Instant.zero
     }
@@ -72,8 +72,8 @@ final class VirtualCluster {
         case message(BusMessage, from: PeerIdentity)
         case packet(GossipPacket)
         case durable(StoreTask)
-        case settled(StandstillID, StreamReport)
-        case inquired(PrimaryAnswer, InquiryOrigin)
+        case quiesced(DataPauseID, StreamReport)
+        case queried(PrimaryAnswer, QueryOrigin)
         /// The connection was refused.
         case unreachable(NodeAddress)
     }
@@ -82,7 +82,7 @@ final class VirtualCluster {
         let at: Instant
         let number: Int
         let node: Int
-        let life: Int?
+        let bootCount: Int?
         let cluster: ClusterID?
         let event: Event
     }
@@ -174,7 +174,7 @@ final class VirtualCluster {
 
     func kill(_ index: Int) {
         nodes[index].engine = nil
-        nodes[index].life += 1
+        nodes[index].bootCount += 1
     }
 
     /// Comes back with its identity and without its log.
@@ -260,12 +260,12 @@ final class VirtualCluster {
     }
 
     /// What the inputs of one moment lead to; it is not carried out.
-    func effects(
+    func actions(
         of node: Int, after body: (inout ClusterEngine, Instant) -> Void
-    ) -> [EngineEffect] {
+    ) -> [EngineAction] {
         guard nodes[node].engine != nil else { return [] }
         body(&nodes[node].engine!, now)
-        return nodes[node].engine!.takeEffects()
+        return nodes[node].engine!.takeActions()
     }
 
     // MARK: Calls
@@ -323,7 +323,7 @@ final class VirtualCluster {
 
     private func deliver(_ scheduled: Scheduled) {
         let index = scheduled.node
-        if let life = scheduled.life, life != nodes[index].life { return }
+        if let bootCount = scheduled.bootCount, bootCount != nodes[index].bootCount { return }
         switch scheduled.event {
         case .message(let message, let peer):
             if let engine = nodes[index].engine, message.staysInside,
@@ -337,10 +337,10 @@ final class VirtualCluster {
         case .packet(let packet):
             guard nodes[index].engine?.identity.cluster == scheduled.cluster else { return }
             nodes[index].engine?.receive(packet, at: now)
-        case .settled(let id, let report):
-            nodes[index].engine?.settled(id, report, at: now)
-        case .inquired(let answer, let origin):
-            nodes[index].engine?.inquired(answer, for: origin, at: now)
+        case .quiesced(let id, let report):
+            nodes[index].engine?.quiesced(id, report, at: now)
+        case .queried(let answer, let origin):
+            nodes[index].engine?.queried(answer, for: origin, at: now)
         case .durable(let task):
             nodes[index].disk.perform(task)
             nodes[index].engine?.finished([task], at: now)
@@ -377,28 +377,28 @@ final class VirtualCluster {
             for task in tasks { cluster.schedule(.durable(task), on: index) }
         }
 
-        func settle(_ request: SettleRequest, as id: StandstillID) {
+        func quiesce(_ request: QuiesceRequest, as id: DataPauseID) {
             let report = cluster.report(index)
             // A replica that does not get so far says nothing.
             if let target = request.target, report.position?.offset ?? 0 < target { return }
             cluster.schedule(
-                .settled(id, report), on: index,
+                .quiesced(id, report), on: index,
                 at: cluster.now.advanced(by: .milliseconds(1)),
-                life: cluster.nodes[index].life, cluster: nil)
+                bootCount: cluster.nodes[index].bootCount, cluster: nil)
         }
 
         func resume() {}
         func probe(_ thread: WatchedThread) { cluster.nodes[index].engine?.threadAnswered(thread) }
 
         /// Each slot weighs as much as its number says. No slots move.
-        func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin) {
+        func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin) {
             var weights = SlotWeights()
             for slot in slots.slots { weights[slot] = UInt64(slot.index) }
             let answer = question == .moves ? PrimaryAnswer.moves([]) : .weights(weights)
             cluster.schedule(
-                .inquired(answer, origin), on: index,
+                .queried(answer, origin), on: index,
                 at: cluster.now.advanced(by: .milliseconds(1)),
-                life: cluster.nodes[index].life, cluster: nil)
+                bootCount: cluster.nodes[index].bootCount, cluster: nil)
         }
 
         func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
@@ -408,7 +408,7 @@ final class VirtualCluster {
         func note(_ event: EngineEvent) {
             cluster.events.append((index, event))
             switch event {
-            case .twinFound, .levelUnknown, .rivalWasFirst: cluster.kill(index)
+            case .cloneFound, .levelUnknown, .otherLeaderWasFirst: cluster.kill(index)
             default: break
             }
         }
@@ -453,11 +453,11 @@ final class VirtualCluster {
             guard case .message = event else { return }
             return schedule(
                 .unreachable(address), on: index, at: now.advanced(by: randomDelay()),
-                life: nodes[index].life, cluster: nil)
+                bootCount: nodes[index].bootCount, cluster: nil)
         }
         guard !cuts.contains([index, target]), !cuts.contains([target, index]) else { return }
         schedule(
-            event, on: target, at: now.advanced(by: randomDelay()), life: nil, cluster: cluster)
+            event, on: target, at: now.advanced(by: randomDelay()), bootCount: nil, cluster: cluster)
     }
 
     /// Operations of one disk.
@@ -465,7 +465,7 @@ final class VirtualCluster {
         let start = max(now, nodes[node].diskFreeAt)
         let end = start.advanced(by: randomDelay())
         nodes[node].diskFreeAt = end
-        schedule(event, on: node, at: end, life: nodes[node].life, cluster: nil)
+        schedule(event, on: node, at: end, bootCount: nodes[node].bootCount, cluster: nil)
     }
 
     private func randomDelay() -> Duration {
@@ -473,11 +473,11 @@ final class VirtualCluster {
     }
 
     private func schedule(
-        _ event: Event, on node: Int, at: Instant, life: Int?, cluster: ClusterID?
+        _ event: Event, on node: Int, at: Instant, bootCount: Int?, cluster: ClusterID?
     ) {
         lastNumber += 1
         let scheduled = Scheduled(
-            at: at, number: lastNumber, node: node, life: life, cluster: cluster, event: event)
+            at: at, number: lastNumber, node: node, bootCount: bootCount, cluster: cluster, event: event)
         let position =
             queue.firstIndex { ($0.at, $0.number) > (scheduled.at, scheduled.number) }
             ?? queue.endIndex

@@ -27,7 +27,7 @@ import Testing
     }
 
     /// Plans until nothing is left to do; learners catch up at once.
-    private func settled(
+    private func converged(
         _ start: RaftConfiguration, _ nodes: [VoterPlan.Candidate], leader: UInt64 = 1
     ) -> RaftConfiguration {
         var current = start
@@ -50,7 +50,7 @@ import Testing
     func `voters and standbys for each size`(
         count: UInt64, voters: [UInt64], standbys: [UInt64]
     ) {
-        #expect(settled(configuration([1]), nodes(count)) == configuration(voters, standbys))
+        #expect(converged(configuration([1]), nodes(count)) == configuration(voters, standbys))
     }
 
     @Test func `a group that lacks voters does not wait, and grows by pairs`() {
@@ -107,7 +107,7 @@ import Testing
         let two = nodes(2)
         let step = plan(configuration([1, 2, 3, 4, 5]), two).step
         #expect(step == .configure(configuration([1, 2, 3])))
-        #expect(settled(configuration([1, 2, 3, 4, 5]), two) == configuration([1], [2]))
+        #expect(converged(configuration([1, 2, 3, 4, 5]), two) == configuration([1], [2]))
     }
 
     @Test func `no step needs the vote of a node that has fallen silent`() {
@@ -134,11 +134,11 @@ import Testing
 
     @Test func `voters are spread over zones, and stay when that is so`() {
         let nine = nodes(9, zones: ["a", "a", "a", "b", "b", "b", "c", "c", "c"])
-        let settled = settled(configuration([1]), nine)
-        let zones = settled.voters.map { id in nine.first { $0.id == id }!.zone }
+        let converged = converged(configuration([1]), nine)
+        let zones = converged.voters.map { id in nine.first { $0.id == id }!.zone }
         #expect(Set(["a", "b", "c"].map { zone in zones.count { $0 == zone } }) == [1, 2])
-        for leader in settled.voters {
-            #expect(plan(settled, nine, leader: leader.rawValue).step == nil)
+        for leader in converged.voters {
+            #expect(plan(converged, nine, leader: leader.rawValue).step == nil)
         }
     }
 
@@ -155,10 +155,10 @@ import Testing
         var seven = nodes(7)
         seven[6].preference = .prefer
         seven[1].preference = .never
-        let settled = settled(configuration([1, 2, 3, 4, 5], [6, 7]), seven)
-        #expect(settled.voters.contains(RaftID(7)))
-        #expect(!settled.contains(RaftID(2)))
-        #expect(settled.voters.count == 5)
+        let converged = converged(configuration([1, 2, 3, 4, 5], [6, 7]), seven)
+        #expect(converged.voters.contains(RaftID(7)))
+        #expect(!converged.contains(RaftID(2)))
+        #expect(converged.voters.count == 5)
     }
 
     @Test func `a leader that shall not vote hands over to another voter`() {
@@ -207,15 +207,15 @@ import Testing
     /// Field report B18.
     @Test func `voters are spread over shards, and over primaries and replicas`() {
         let all = nodes(shards: 6, of: 2)
-        let settled = settled(configuration([1, 2, 3, 4, 5], [6, 7]), all)
-        let voters = all.filter { settled.isVoter($0.id) }
+        let converged = converged(configuration([1, 2, 3, 4, 5], [6, 7]), all)
+        let voters = all.filter { converged.isVoter($0.id) }
         #expect(Set(voters.map(\.shard)).count == 5)
         #expect(voters.count(where: \.isReplica) == 2)
     }
 
     @Test func `no shard keeps a majority of the votes`() {
-        let settled = settled(configuration([1, 2, 4, 5, 7], [8]), nodes(shards: 3, of: 3))
-        #expect([1, 4, 7].count { settled.isVoter(RaftID($0)) } == 2)
+        let converged = converged(configuration([1, 2, 4, 5, 7], [8]), nodes(shards: 3, of: 3))
+        #expect([1, 4, 7].count { converged.isVoter(RaftID($0)) } == 2)
     }
 
     @Test func `a failover in three shards of two moves no vote`() {
@@ -236,8 +236,8 @@ import Testing
                 all[place].isReplica = .random(using: &random)
             }
             let voters = all.map(\.id.rawValue).shuffled(using: &random).prefix(5)
-            let settled = settled(configuration(voters.sorted()), all, leader: voters[0])
-            #expect(settled.voters.count == 5)
+            let converged = converged(configuration(voters.sorted()), all, leader: voters[0])
+            #expect(converged.voters.count == 5)
         }
     }
 }

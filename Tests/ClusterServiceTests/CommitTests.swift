@@ -191,7 +191,7 @@ import Testing
         let control = ScriptedControl(draft)
         let service = ClusterService(control)
         #expect(!service.holdsLease)
-        control.board.publishLease(until: control.now().advanced(by: .seconds(1)))
+        control.published.publishLease(until: control.now().advanced(by: .seconds(1)))
         #expect(service.holdsLease)
         control.advance(by: .seconds(1))
         #expect(!service.holdsLease)

@@ -35,7 +35,7 @@ import Testing
         // The same job again, while it runs.
         #expect(try await drain(2, control).id == job.id)
         let plan = try await ClusterService(control).planDrain(
-            of: node(2), idempotencyKey: nil, in: control.board.view)
+            of: node(2), idempotencyKey: nil, in: control.published.view)
         #expect(plan.blockers.isEmpty)
     }
 
@@ -67,7 +67,7 @@ import Testing
         #expect(try Set(moves(first).map(\.target)) == [shard(1), shard(3)])
         // The third shard is still getting slots, so it would not be empty afterwards.
         let dry = try await ClusterService(control).planDrain(
-            of: node(3), idempotencyKey: nil, in: control.board.view)
+            of: node(3), idempotencyKey: nil, in: control.published.view)
         #expect(dry.blockers == [.conflictingJob(first.id)])
         await #expect(throws: ClusterError.conflictingJob(first.id)) {
             try await ticking {
@@ -83,7 +83,7 @@ import Testing
         }
         #expect(try moves(second).map(\.target) == [shard(1)])
         #expect(
-            try moves(second).map(\.slots) == [control.board.view.state.slots.slots(of: shard(3))])
+            try moves(second).map(\.slots) == [control.published.view.state.slots.slots(of: shard(3))])
     }
 
     @Test func `a dead node gets no slots`() async throws {
@@ -109,9 +109,9 @@ import Testing
         let control = ScriptedControl(
             three, answers: [.success(.primaries(.weights(SlotWeights())))])
         let load = try await ClusterService(control).weighSlots(.memory)
-        #expect(control.calls == [.inquire(.weights(.memory))])
+        #expect(control.calls == [.query(.weights(.memory))])
         #expect {
-            try ClusterService.balance(of: load, excluding: [], in: control.board.view)
+            try ClusterService.balance(of: load, excluding: [], in: control.published.view)
         } throws: { error in
             if case .notReady? = error as? ClusterError { true } else { false }
         }

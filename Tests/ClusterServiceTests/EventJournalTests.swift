@@ -48,46 +48,46 @@ import Testing
     }
 
     /// Publishes views in which one node dies and comes back in turn: one event each.
-    private func flap(_ board: ViewBoard, _ count: Int) {
+    private func flap(_ published: PublishedState, _ count: Int) {
         for number in 1...count {
             var draft = ViewDraft.three
             if !number.isMultiple(of: 2) { draft.health[2] = .dead }
-            board.publish(draft.view, at: .zero)
+            published.publish(draft.view, at: .zero)
         }
     }
 
     @Test func `old events are forgotten, and a reader finds out`() {
-        let board = ViewBoard(view: ViewDraft.three.view)
-        flap(board, 3)
-        #expect(board.events.last == 0, "nobody keeps events yet")
-        board.events.begin(with: ViewDraft.three.view) { 7 }
-        flap(board, 2 * EventJournal.limit)
-        let last = board.events.last
+        let published = PublishedState(view: ViewDraft.three.view)
+        flap(published, 3)
+        #expect(published.events.last == 0, "nobody keeps events yet")
+        published.events.begin(with: ViewDraft.three.view) { 7 }
+        flap(published, 2 * EventJournal.limit)
+        let last = published.events.last
         #expect(last == UInt64(2 * EventJournal.limit))
-        #expect(board.events.events(after: 0)?.count == 2 * EventJournal.limit)
-        flap(board, 1)
-        #expect(board.events.events(after: 0) == nil)
-        #expect(board.events.events(after: last)?.map(\.number) == [last + 1])
-        #expect(board.events.events(after: last)?.first?.time == 7)
-        let kept = board.events.events(after: last + 1 - UInt64(EventJournal.limit))
+        #expect(published.events.events(after: 0)?.count == 2 * EventJournal.limit)
+        flap(published, 1)
+        #expect(published.events.events(after: 0) == nil)
+        #expect(published.events.events(after: last)?.map(\.number) == [last + 1])
+        #expect(published.events.events(after: last)?.first?.time == 7)
+        let kept = published.events.events(after: last + 1 - UInt64(EventJournal.limit))
         #expect(kept?.count == EventJournal.limit)
-        #expect(board.events.events(after: last + 1) == [])
-        #expect(board.events.events(after: last + 2) == nil)
+        #expect(published.events.events(after: last + 1) == [])
+        #expect(published.events.events(after: last + 2) == nil)
     }
 
     @Test func `a reader waits for the next event, until it is cancelled or the node stops`()
         async
     {
-        let board = ViewBoard(view: ViewDraft.three.view)
-        board.events.begin(with: ViewDraft.three.view) { 0 }
-        async let next = board.events.waitForEvent(after: 0)
-        flap(board, 1)
+        let published = PublishedState(view: ViewDraft.three.view)
+        published.events.begin(with: ViewDraft.three.view) { 0 }
+        async let next = published.events.waitForEvent(after: 0)
+        flap(published, 1)
         #expect(await next)
-        let cancelled = Task { await board.events.waitForEvent(after: 1) }
+        let cancelled = Task { await published.events.waitForEvent(after: 1) }
         cancelled.cancel()
         #expect(await !cancelled.value)
-        async let closed = board.events.waitForEvent(after: 1)
-        board.close()
+        async let closed = published.events.waitForEvent(after: 1)
+        published.close()
         #expect(await !closed)
     }
 }

@@ -103,7 +103,7 @@ import Testing
         let steps = Mutex(0)
         // The clock stands still, so only the node can end the wait.
         let ended = try await ticking { [control] in
-            guard control.board.view.state.jobs[job.id]?.phase == ImportOrder.cancelPhase else {
+            guard control.published.view.state.jobs[job.id]?.phase == ImportOrder.cancelPhase else {
                 return
             }
             // At first it has not heard of it, and notes a phase of its own.

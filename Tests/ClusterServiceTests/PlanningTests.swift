@@ -39,7 +39,7 @@ import Testing
             $0.apply(.assignSlots([SlotAssignment(shard: shard(1), slots: slots(9_000, 9_000))]))
         }
         try await ClusterService(control).flushSlotsHere()
-        #expect(control.board.view.state.slots.slots(of: shard(1)).isEmpty)
+        #expect(control.published.view.state.slots.slots(of: shard(1)).isEmpty)
     }
 
     @Test func `a job that was made through another node can be cancelled at once`() async throws {

@@ -15,7 +15,7 @@ import Testing
         _ draft: ViewDraft, hasLease: Bool = true, replication: ReplicationStatus? = nil
     ) -> ClusterService {
         let control = ScriptedControl(draft)
-        control.board.publishLease(until: hasLease ? .distantFuture : .zero)
+        control.published.publishLease(until: hasLease ? .distantFuture : .zero)
         return ClusterService(
             control: control, keys: StubKeys(), replicas: FixedReplicas(status: replication))
     }
@@ -25,7 +25,7 @@ import Testing
     @Test func `a primary serves slots under a lease`() {
         let service = service(.three)
         #expect(service.primaryRole.holds)
-        service.board.publishLease(until: service.now())
+        service.published.publishLease(until: service.now())
         #expect(!service.primaryRole.holds)
         #expect(service.primaryRole.reason.contains("no lease"))
     }
@@ -39,7 +39,7 @@ import Testing
         #expect(service(empty).primaryRole.reason == "no slot belongs to this node")
 
         let full = service(.three)
-        full.board.effects.admit(.stalled)
+        full.published.effects.admit(.stalled)
         #expect(full.primaryRole.reason.contains("disk of the primary is full"))
 
         var alone = ViewDraft.replicated
@@ -48,7 +48,7 @@ import Testing
 
         let uncovered = service(ViewDraft(nodes: 3, slots: 16_000))
         #expect(uncovered.primaryRole.holds)
-        uncovered.board.requireFullCoverage(true)
+        uncovered.published.requireFullCoverage(true)
         #expect(uncovered.primaryRole.reason.contains("full coverage"))
     }
 

@@ -51,19 +51,19 @@ struct TopologyReadersTests {
     @Test func `a round ends when every thread has looked since it began`() {
         let readers = TopologyReaders(version(1), generation: 1)
         let ends = Atomic<Int>(0)
-        readers.whenAllHaveLooked { ends.add(1, ordering: .relaxed) }
+        readers.whenAllHaveRefreshed { ends.add(1, ordering: .relaxed) }
         #expect(ends.load(ordering: .relaxed) == 1)
         let first = readers.add {}
         let second = readers.add {}
         let early = readers.round
-        readers.whenAllHaveLooked { ends.add(1, ordering: .relaxed) }
+        readers.whenAllHaveRefreshed { ends.add(1, ordering: .relaxed) }
         // This look may have begun before the round.
-        readers.looked(by: first, in: early)
-        readers.looked(by: second, in: readers.round)
+        readers.acknowledge(by: first, in: early)
+        readers.acknowledge(by: second, in: readers.round)
         #expect(ends.load(ordering: .relaxed) == 1)
-        readers.looked(by: first, in: readers.round)
+        readers.acknowledge(by: first, in: readers.round)
         #expect(ends.load(ordering: .relaxed) == 2)
-        readers.whenAllHaveLooked { ends.add(1, ordering: .relaxed) }
+        readers.whenAllHaveRefreshed { ends.add(1, ordering: .relaxed) }
         readers.removeAll()
         #expect(ends.load(ordering: .relaxed) == 3)
     }

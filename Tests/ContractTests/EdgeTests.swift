@@ -318,7 +318,7 @@ import Testing
 
     @Test func `a dry run tells blockers and changes nothing`() async throws {
         try await RunningAPI.run { api in
-            let before = api.cluster.board.view.state
+            let before = api.cluster.published.view.state
             let body = Exchanges.assignment(#"["5461-5470","16300"]"#)
             let plan = try await api.send(.put("/v1/slots/assignments?dry_run", body)).json()
             #expect(plan["blockers"]?[0]?["code"]?.string == "slot_busy")
@@ -336,7 +336,7 @@ import Testing
                 .post("/v1/nodes?dry_run=true", #"{"address":"127.0.0.1:7002"}"#)
             ).json()
             #expect(member["plan"]?.array == [])
-            #expect(api.cluster.board.view.state == before)
+            #expect(api.cluster.published.view.state == before)
         }
     }
 
@@ -420,7 +420,7 @@ import Testing
         try await RunningAPI.run { api in
             let verbose = try await api.send(.get("/readyz?verbose")).json()
             #expect(verbose["checks"]?.array?.count == 10)
-            api.cluster.board.publishLease(until: .zero)
+            api.cluster.published.publishLease(until: .zero)
             let failing = try await api.send(.get("/readyz"))
             #expect(failing.status == 503)
             #expect(try failing.json()["checks"]?[0]?["name"]?.string == "lease")

@@ -6,7 +6,7 @@ import Testing
 /// What dry runs tell, over the stub's view: three shards own slots 0-15999, 16300-16383 are in
 /// quarantine, and the fourth node is dead and serves nothing.
 struct PlanTests {
-    private let view = StubCluster().board.view
+    private let view = StubCluster().published.view
     private let nodes = StubCluster.nodeIDs
     private let shards = StubCluster.shardIDs
 

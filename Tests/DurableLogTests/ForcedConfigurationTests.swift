@@ -58,7 +58,7 @@ import Testing
             id: survivor, recovered: after, settings: RaftSettings(), at: .zero, using: &random)
         core.tick(at: .zero)
         for _ in 0..<3 {
-            if let write = core.takeEffects().write { core.persisted(write.token, at: .zero) }
+            if let write = core.takeActions().write { core.persisted(write.token, at: .zero) }
         }
         #expect(core.isLeader)
         #expect(core.term == Term(6))

@@ -45,8 +45,8 @@ import Testing
         journal.expectChange(once(7, assign(7...7)))
         journal.expectChange(once(5, assign(5...5)))
         journal.expectChange(once(6, assign(6...6)))
-        let laterLife = ProposalClient(member: 4, process: 3)
-        journal.expectChange(once(5, assign(8...8), by: laterLife))
+        let laterBoot = ProposalClient(member: 4, process: 3)
+        journal.expectChange(once(5, assign(8...8), by: laterBoot))
         for sequence in 5...7 as ClosedRange<UInt64> {
             journal.expect(.changed, of: once(sequence, assign(9...9)))
         }

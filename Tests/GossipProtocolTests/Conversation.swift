@@ -20,7 +20,7 @@ struct Conversation {
     var core: GossipCore
     var now = Instant.zero
     /// Effects since the last ``take()``.
-    private var pending: [GossipEffect] = []
+    private var pending: [GossipAction] = []
 
     /// The machine among `count` members, its start-up news told and its first exchange answered.
     init(members count: UInt32, settings: GossipSettings = .lan, seed: UInt64 = 1) {
@@ -54,13 +54,13 @@ struct Conversation {
     mutating func hear(_ packet: GossipPacket) {
         core.receive(packet, at: now)
         core.checkInvariants()
-        pending += core.drainEffects()
+        pending += core.drainActions()
     }
 
     mutating func hear(_ sync: GossipSync) {
         core.receive(sync, at: now)
         core.checkInvariants()
-        pending += core.drainEffects()
+        pending += core.drainActions()
     }
 
     mutating func hear(
@@ -106,15 +106,15 @@ struct Conversation {
         now = max(now, instant)
         core.tick(at: now)
         core.checkInvariants()
-        pending += core.drainEffects()
+        pending += core.drainActions()
     }
 
     private var answered = 0
 
     // MARK: What the machine did
 
-    mutating func take() -> [GossipEffect] {
-        pending += core.drainEffects()
+    mutating func take() -> [GossipAction] {
+        pending += core.drainActions()
         defer {
             pending = []
             answered = 0
@@ -176,7 +176,7 @@ func left(_ subject: UInt32, boot: Boot = 1, _ incarnation: UInt64 = 0) -> Gossi
 
 // MARK: Reading effects
 
-extension Sequence<GossipEffect> {
+extension Sequence<GossipAction> {
     var events: [MemberEvent] {
         compactMap { if case .healthChanged(let event) = $0 { event } else { nil } }
     }

@@ -93,7 +93,7 @@ import Testing
     // MARK: Topology
 
     /// Sets the hint of the machine, and lets it tell the others.
-    private func tell(_ conversation: inout Conversation, _ hint: TopologyHint) {
+    private func spread(_ conversation: inout Conversation, _ hint: TopologyHint) {
         conversation.core.setTopologyHint(hint, at: conversation.now)
         conversation.run(for: .seconds(1), answering: [2, 3])
         _ = conversation.take()
@@ -106,7 +106,7 @@ import Testing
 
     @Test func `a newer topology is reported at once, and again after a second`() {
         var conversation = Conversation.quiet(members: 3)
-        tell(&conversation, TopologyHint(revision: 5, hash: 1))
+        spread(&conversation, TopologyHint(revision: 5, hash: 1))
         let newer = TopologyHint(revision: 6, hash: 2)
         conversation.hear(gossip(TopologyHint(revision: 4, hash: 9)))
         conversation.hear(gossip(TopologyHint(revision: 5, hash: 1)))
@@ -118,14 +118,14 @@ import Testing
         _ = conversation.take()
         conversation.hear(gossip(newer))
         #expect(conversation.take() == [.topologyHeard(newer, from: node(2))])
-        tell(&conversation, newer)
+        spread(&conversation, newer)
         conversation.hear(gossip(newer))
         #expect(conversation.take() == [])
     }
 
     @Test func `another topology of the same revision is reported`() {
         var conversation = Conversation.quiet(members: 3)
-        tell(&conversation, TopologyHint(revision: 5, hash: 1))
+        spread(&conversation, TopologyHint(revision: 5, hash: 1))
         let other = TopologyHint(revision: 5, hash: 2)
         conversation.hear(gossip(other))
         #expect(conversation.take() == [.topologyHeard(other, from: node(2))])
@@ -177,14 +177,14 @@ import Testing
         sync(from: sender, .request(buckets, rumors.map(record)))
     }
 
-    private func syncs(_ effects: [GossipEffect], with peer: UInt32) -> [GossipSync.Body] {
-        effects.compactMap { effect in
-            if case .sync(let sync, node(peer)) = effect { sync.body } else { nil }
+    private func syncs(_ actions: [GossipAction], with peer: UInt32) -> [GossipSync.Body] {
+        actions.compactMap { action in
+            if case .sync(let sync, node(peer)) = action { sync.body } else { nil }
         }
     }
 
-    private func isDigest(_ effect: GossipEffect) -> Bool {
-        guard case .sync(let sync, _) = effect, case .digest = sync.body else { return false }
+    private func isDigest(_ action: GossipAction) -> Bool {
+        guard case .sync(let sync, _) = action, case .digest = sync.body else { return false }
         return true
     }
 
@@ -198,7 +198,7 @@ import Testing
         core.setMembers((1...9).map { (node($0), address($0)) }, at: .zero)
         func requests(until instant: Instant) -> Int {
             while core.nextDeadline <= instant { core.tick(at: core.nextDeadline) }
-            return core.drainEffects().count(where: isDigest)
+            return core.drainActions().count(where: isDigest)
         }
         #expect(requests(until: milliseconds(100)) == 3)
         #expect(requests(until: milliseconds(2_100)) == 1)
@@ -332,13 +332,13 @@ import Testing
         conversation.hear(from: 2, .ping(sequence: 8, target: node(1)), [suspect(1, by: 2)])
         #expect(conversation.take().packets.map(\.body) == [.ack(sequence: 8)])
         #expect(conversation.core.incarnation == Incarnation(0))
-        var effects: [GossipEffect] = []
-        while !effects.contains(.leaveFinished) {
+        var actions: [GossipAction] = []
+        while !actions.contains(.leaveFinished) {
             conversation.step()
-            effects += conversation.take()
+            actions += conversation.take()
         }
-        #expect(effects.rumors.count { $0 == left(1) } == 3)
-        #expect(effects.packets.allSatisfy { $0.body == .gossip })
+        #expect(actions.rumors.count { $0 == left(1) } == 3)
+        #expect(actions.packets.allSatisfy { $0.body == .gossip })
         let duration = begun.duration(to: conversation.now)
         #expect((.milliseconds(1_000)...Duration.milliseconds(1_200)).contains(duration))
         #expect(conversation.core.nextDeadline == .distantFuture)

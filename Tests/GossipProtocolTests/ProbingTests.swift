@@ -51,9 +51,9 @@ import Testing
         let begun = conversation.now
         conversation.step()
         #expect(begun.duration(to: conversation.now) == .milliseconds(80))
-        let effects = conversation.take()
-        let asked = effects.compactMap { effect -> NodeID? in
-            guard case .send(let packet, let helper) = effect else { return nil }
+        let actions = conversation.take()
+        let asked = actions.compactMap { action -> NodeID? in
+            guard case .send(let packet, let helper) = action else { return nil }
             let request = GossipPacket.Body.pingRequest(
                 sequence: probe.sequence, target: node(probe.target))
             #expect(packet.body == request)
@@ -61,7 +61,7 @@ import Testing
         }
         #expect(Set(asked).count == 3)
         #expect(!asked.contains(node(probe.target)))
-        #expect(effects.contains(.streamPing(node(probe.target), sequence: probe.sequence)))
+        #expect(actions.contains(.streamPing(node(probe.target), sequence: probe.sequence)))
     }
 
     @Test func `an ack by a helper saves the target`() {
@@ -85,9 +85,9 @@ import Testing
     }
 
     /// The next probe is answered over a stream, and over nothing else.
-    private func answerByStream(_ conversation: inout Conversation) -> [GossipEffect] {
+    private func answerByStream(_ conversation: inout Conversation) -> [GossipAction] {
         let probe = conversation.nextProbe()
-        let asked = GossipEffect.streamPing(node(probe.target), sequence: probe.sequence)
+        let asked = GossipAction.streamPing(node(probe.target), sequence: probe.sequence)
         while !conversation.take().contains(asked) { conversation.step() }
         conversation.core.streamPingAnswered(
             by: node(probe.target), sequence: probe.sequence, at: conversation.now)
@@ -105,15 +105,15 @@ import Testing
     @Test func `a ping that cannot be sent does not wait for its time-out`() {
         var conversation = Conversation.quiet(members: 3)
         let probe = conversation.nextProbe()
-        let asked = GossipEffect.streamPing(node(probe.target), sequence: probe.sequence)
+        let asked = GossipAction.streamPing(node(probe.target), sequence: probe.sequence)
         // Of another member, this says nothing about the probe.
         conversation.core.sendFailed(to: node(5 - probe.target), at: conversation.now)
         #expect(!conversation.take().contains(asked))
         conversation.core.sendFailed(to: node(probe.target), at: conversation.now)
-        let effects = conversation.take()
-        #expect(effects.contains(asked))
+        let actions = conversation.take()
+        #expect(actions.contains(asked))
         #expect(
-            effects.packets.map(\.body) == [
+            actions.packets.map(\.body) == [
                 .pingRequest(sequence: probe.sequence, target: node(probe.target))
             ])
         // It happens once.
@@ -123,7 +123,7 @@ import Testing
 
     @Test func `three probes in a row by stream alone mean that datagrams are lost`() {
         var conversation = Conversation.quiet(members: 2)
-        let lost = GossipEffect.datagramsLost(node(2))
+        let lost = GossipAction.datagramsLost(node(2))
         // A member that has just come is given time.
         for _ in 1...4 { #expect(!answerByStream(&conversation).contains(lost)) }
         conversation.run(for: .seconds(10), answering: [2])

@@ -46,11 +46,11 @@ import Testing
         conversation.hear(from: 3, [dead(2, by: 3, boot: 1, 40)])
         _ = conversation.take()
         conversation.hear(from: 3, [alive(2, boot: 2)])
-        let effects = conversation.take()
-        let restart = GossipEffect.restarted(
+        let actions = conversation.take()
+        let restart = GossipAction.restarted(
             node(2), boot: 2, previous: 1, at: conversation.now)
-        #expect(effects.contains(restart))
-        #expect(effects.events.map(\.new) == [.alive])
+        #expect(actions.contains(restart))
+        #expect(actions.events.map(\.new) == [.alive])
     }
 
     @Test func `any packet of a newer process is enough to see the restart`() {
@@ -131,11 +131,11 @@ import Testing
         conversation.hear(from: 3, [suspect(2, by: 3)])
         let begun = conversation.now
         conversation.run(for: .milliseconds(900), answering: [3])
-        let effects = conversation.take()
-        #expect(effects.events.map(\.new) == [.suspect, .dead])
-        #expect(effects.events.last?.at == begun.advanced(by: .milliseconds(800)))
-        #expect(effects.events.last?.accusers == [node(3), node(1)])
-        #expect(effects.rumors.contains(dead(2, by: 1)))
+        let actions = conversation.take()
+        #expect(actions.events.map(\.new) == [.suspect, .dead])
+        #expect(actions.events.last?.at == begun.advanced(by: .milliseconds(800)))
+        #expect(actions.events.last?.accusers == [node(3), node(1)])
+        #expect(actions.rumors.contains(dead(2, by: 1)))
         #expect(conversation.core.counters.deathsDeclared == 1)
     }
 

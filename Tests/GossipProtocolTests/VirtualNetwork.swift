@@ -62,7 +62,7 @@ struct VirtualNetwork {
         numbers = 1...count
         for number in numbers {
             nodes.append(Node(core: newCore(number, boot: 1)))
-            settle(number)
+            drain(number)
         }
     }
 
@@ -92,7 +92,7 @@ struct VirtualNetwork {
     mutating func restart(_ number: UInt32) {
         let boot = self[number].boot.next(nonce: 0)
         nodes[at(number)] = Node(core: newCore(number, boot: boot))
-        settle(number)
+        drain(number)
     }
 
     mutating func stall(_ number: UInt32, for duration: Duration) {
@@ -101,7 +101,7 @@ struct VirtualNetwork {
 
     mutating func leave(_ number: UInt32) {
         nodes[at(number)].core.leave(at: now)
-        settle(number)
+        drain(number)
     }
 
     mutating func cutLink(from source: UInt32, to destination: UInt32) {
@@ -158,20 +158,20 @@ struct VirtualNetwork {
             nodes[at(number)].core.streamPingAnswered(by: target, sequence: sequence, at: now)
         }
         if checksEveryStep { nodes[at(number)].core.checkInvariants() }
-        settle(number)
+        drain(number)
     }
 
     /// Carries out what the node asks for, and sees to it that it wakes in time.
-    private mutating func settle(_ number: UInt32) {
-        for effect in nodes[at(number)].core.drainEffects() { carryOut(effect, of: number) }
+    private mutating func drain(_ number: UInt32) {
+        for action in nodes[at(number)].core.drainActions() { carryOut(action, of: number) }
         let deadline = nodes[at(number)].core.nextDeadline
         guard deadline < nodes[at(number)].wakeAt else { return }
         nodes[at(number)].wakeAt = deadline
         schedule(.wake, for: number, at: max(now, deadline))
     }
 
-    private mutating func carryOut(_ effect: GossipEffect, of number: UInt32) {
-        switch effect {
+    private mutating func carryOut(_ action: GossipAction, of number: UInt32) {
+        switch action {
         case .send(let packet, let receiver):
             bytesSent += packet.byteCountMax
             precondition(packet.byteCountMax <= settings.packetByteLimit)

@@ -8,9 +8,9 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(3) { nodes in
-                try await Cluster.bootstrap(nodes.map(\.door))
+                try await Cluster.bootstrap(nodes.map(\.client))
                 let original = nodes[2]
-                let before = try await original.door.get("/v1/nodes").json["nodes"].list
+                let before = try await original.client.get("/v1/nodes").json["nodes"].list
                     .compactMap(\.["address"].string)
                 let copy = TestNode(port: try Ports.base(for: 1), data: original.data + "-copy")
                 defer { copy.destroy() }
@@ -18,7 +18,7 @@ extension RealProcesses {
                 try copy.launch()
                 let ending = try await eventually("the end of the copy") {
                     // Whoever serves, it is not both.
-                    let reply = try? await copy.door.redis("set", "foo", "copy")
+                    let reply = try? await copy.client.redis("set", "foo", "copy")
                     #expect(reply != "OK")
                     return copy.ending
                 }
@@ -26,10 +26,10 @@ extension RealProcesses {
                 #expect(copy.logText.contains("another process runs with this node's identity"))
                 #expect(original.logText.contains("another process was started with this node's"))
                 #expect(!nodes.contains { $0.logText.contains("readmit_node") })
-                let after = try await original.door.get("/v1/nodes").json["nodes"].list
+                let after = try await original.client.get("/v1/nodes").json["nodes"].list
                     .compactMap(\.["address"].string)
                 #expect(after == before)
-                #expect(try await original.door.redisCluster("set", "foo", "bar") == "OK")
+                #expect(try await original.client.redisCluster("set", "foo", "bar") == "OK")
             }
         }
     }

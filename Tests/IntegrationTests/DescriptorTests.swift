@@ -23,7 +23,7 @@ extension RealProcesses {
         }
 
         /// A node whose hard limit is `limit`.
-        private func withNode(limit: Int, _ body: (NodeDoor) async throws -> Void)
+        private func withNode(limit: Int, _ body: (NodeClient) async throws -> Void)
             async throws
         {
             try await withFolder { folder in
@@ -40,27 +40,27 @@ extension RealProcesses {
                     process.terminate()
                     process.waitUntilExit()
                 }
-                let door = NodeDoor(port: port)
+                let client = NodeClient(port: port)
                 try await eventually(
-                    "the node serves", holds: { try await door.get("/readyz").status == 200 })
-                try await body(door)
+                    "the node serves", holds: { try await client.get("/readyz").status == 200 })
+                try await body(client)
             }
         }
 
         @Test func `clients beyond the descriptors are told so, and probes are answered`()
             async throws
         {
-            try await withNode(limit: 256) { door in
-                let shown = try await door.redis("config", "get", "maxclients")
+            try await withNode(limit: 256) { client in
+                let shown = try await client.redis("config", "get", "maxclients")
                 let limit = try #require(
                     Int(shown.split(whereSeparator: \.isWhitespace).last ?? ""))
                 #expect(limit < 256)
-                let crowd = Crowd(300, on: door.port)
+                let crowd = Crowd(300, on: client.port)
                 try await eventually("a client is refused") {
-                    let reply = try await Loopback.resp("PING", port: door.port)
+                    let reply = try await Loopback.resp("PING", port: client.port)
                     return reply == "-ERR max number of clients reached" ? reply : nil
                 }
-                #expect(try await door.get("/livez").status == 200)
+                #expect(try await client.get("/livez").status == 200)
                 withExtendedLifetime(crowd) {}
             }
         }
@@ -68,21 +68,21 @@ extension RealProcesses {
         @Test func `with every descriptor taken a node answers probes, and recovers`()
             async throws
         {
-            try await withNode(limit: 128) { door in
+            try await withNode(limit: 128) { client in
                 do {
-                    let crowds = [door.port + 10_000, door.port].map { Crowd(150, on: $0) }
+                    let crowds = [client.port + 10_000, client.port].map { Crowd(150, on: $0) }
                     let start = ContinuousClock.now
                     while ContinuousClock.now - start < .seconds(1) {
-                        #expect(try await door.get("/livez").status == 200)
+                        #expect(try await client.get("/livez").status == 200)
                         try await Task.sleep(for: .milliseconds(50))
                     }
                     withExtendedLifetime(crowds) {}
                 }
                 try await eventually(
                     "it serves again",
-                    holds: { try await Loopback.resp("PING", port: door.port) == "+PONG" })
-                #expect(try await door.redis("cluster", "addslotsrange", "0", "16383") == "OK")
-                #expect(try await door.redis("set", "a", "1") == "OK")
+                    holds: { try await Loopback.resp("PING", port: client.port) == "+PONG" })
+                #expect(try await client.redis("cluster", "addslotsrange", "0", "16383") == "OK")
+                #expect(try await client.redis("set", "a", "1") == "OK")
             }
         }
     }

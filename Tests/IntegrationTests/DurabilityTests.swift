@@ -10,18 +10,18 @@ extension RealProcesses {
 
             func stop() { isDone = true }
 
-            func run(_ doors: [NodeDoor]) async {
+            func run(_ clients: [NodeClient]) async {
                 var (number, position) = (0, 0)
                 while !isDone {
                     number += 1
                     let reply = try? await Loopback.resp(
-                        "SET {k}\(number) \(number)", port: doors[position].port)
+                        "SET {k}\(number) \(number)", port: clients[position].port)
                     if reply == "+OK" {
                         acknowledged.append(number)
                     } else if let reply, reply.hasPrefix("-MOVED") {
-                        position = doors.firstIndex { reply.hasSuffix(":\($0.port)") } ?? 0
+                        position = clients.firstIndex { reply.hasSuffix(":\($0.port)") } ?? 0
                     } else {
-                        position = (position + 1) % doors.count
+                        position = (position + 1) % clients.count
                     }
                 }
             }
@@ -29,12 +29,12 @@ extension RealProcesses {
 
         @Test func `no acknowledged write is lost, whoever is killed`() async throws {
             try await withShard { nodes in
-                let doors = nodes.map(\.door)
-                let reply = try await doors[1].send(
+                let clients = nodes.map(\.client)
+                let reply = try await clients[1].send(
                     "PATCH", "/v1/cluster/config", #"{"durability":"sync"}"#)
                 #expect(reply.status == 200, "\(reply.text)")
                 let writer = Writer()
-                let writing = Task { await writer.run(doors) }
+                let writing = Task { await writer.run(clients) }
                 // Without a replica in sync the primary refuses, so each write shows that there is
                 // one again.
                 func expectProgress(_ what: String) async throws {
@@ -48,7 +48,7 @@ extension RealProcesses {
                     try await nodes[victim].kill()
                     try await expectProgress("without node \(victim)")
                     try await nodes[victim].start()
-                    try await Cluster.waitUntilLed(doors[victim])
+                    try await Cluster.waitUntilLed(clients[victim])
                 }
                 await writer.stop()
                 await writing.value
@@ -56,7 +56,7 @@ extension RealProcesses {
                 for start in stride(from: 0, to: written.count, by: 500) {
                     let part = written[start..<min(start + 500, written.count)]
                     let keys = part.map { "{k}\($0)" }
-                    let command = ["redis-cli", "-c", "-p", "\(doors[0].port)", "MGET"] + keys
+                    let command = ["redis-cli", "-c", "-p", "\(clients[0].port)", "MGET"] + keys
                     let found = try await run(command).text.split(separator: "\n").map(String.init)
                     #expect(found == Array(part))
                 }

@@ -4,12 +4,12 @@ import Testing
 extension RealProcesses {
     /// Failures that users of other clusters have reported.
     @Suite struct FieldReports {
-        private func write(_ value: String, at door: NodeDoor, replicas: Int) async throws {
+        private func write(_ value: String, at client: NodeClient, replicas: Int) async throws {
             try await eventually(
-                "the key is set", holds: { try await door.redis("SET", "k", value) == "OK" })
+                "the key is set", holds: { try await client.redis("SET", "k", value) == "OK" })
             try await eventually(
                 "\(replicas) replicas have it",
-                holds: { try await door.redis("WAIT", "\(replicas)", "1000") == "\(replicas)" })
+                holds: { try await client.redis("WAIT", "\(replicas)", "1000") == "\(replicas)" })
         }
 
         /// B8 and B12: valkey-io/valkey 2301, StackExchange.Redis 1938.
@@ -17,7 +17,7 @@ extension RealProcesses {
             async throws
         {
             try await withShard { nodes in
-                for heir in [1, 2, 0].map({ nodes[$0].door }) {
+                for heir in [1, 2, 0].map({ nodes[$0].client }) {
                     try await eventually(
                         "a handover begins",
                         holds: { try await heir.redis("CLUSTER", "FAILOVER") == "OK" })
@@ -25,14 +25,14 @@ extension RealProcesses {
                         "all nodes send writers to node \(heir.port)",
                         holds: {
                             var isKnown = true
-                            for door in nodes.map(\.door) {
-                                let lines = try await door.redis("CLUSTER", "NODES").split(
+                            for client in nodes.map(\.client) {
+                                let lines = try await client.redis("CLUSTER", "NODES").split(
                                     separator: "\n")
                                 #expect(lines.count { $0.contains("master") } == 1)
-                                let reply = try await door.redis("SET", "k", "v")
+                                let reply = try await client.redis("SET", "k", "v")
                                 #expect(!reply.contains("READONLY"))
                                 let last =
-                                    door.port == heir.port ? "OK" : "MOVED 7629 \(heir.address)"
+                                    client.port == heir.port ? "OK" : "MOVED 7629 \(heir.address)"
                                 isKnown = isKnown && reply == last
                             }
                             return isKnown
@@ -45,12 +45,12 @@ extension RealProcesses {
         @Test func `a write that WAIT has counted outlives its primary`() async throws {
             try await withShard { nodes in
                 try await nodes[1].kill()
-                try await write("counted", at: nodes[0].door, replicas: 1)
-                #expect(try await nodes[0].door.redis("WAIT", "2", "200") == "1")
+                try await write("counted", at: nodes[0].client, replicas: 1)
+                #expect(try await nodes[0].client.redis("WAIT", "2", "200") == "1")
                 try await nodes[0].kill()
                 try await nodes[1].start()
                 let primary = try await waitForPrimary(among: nodes[1...])
-                #expect(try await primary.door.redis("GET", "k") == "counted")
+                #expect(try await primary.client.redis("GET", "k") == "counted")
             }
         }
 
@@ -69,11 +69,11 @@ extension RealProcesses {
                                     node.logText.ranges(of: "secrets read again").count > step
                                 })
                         }
-                        try await write("\(step)", at: nodes[0].door, replicas: 2)
+                        try await write("\(step)", at: nodes[0].client, replicas: 2)
                     }
                     try await nodes[1].kill()
                     try await nodes[1].start()
-                    try await write("last", at: nodes[0].door, replicas: 2)
+                    try await write("last", at: nodes[0].client, replicas: 2)
                 }
             }
         }
@@ -83,24 +83,24 @@ extension RealProcesses {
             async throws
         {
             try await withShard(options: ["--witness", "no"]) { nodes in
-                try await write("kept", at: nodes[0].door, replicas: 2)
-                let id = try await nodes[0].door.id
+                try await write("kept", at: nodes[0].client, replicas: 2)
+                let id = try await nodes[0].client.id
                 try await nodes[0].kill()
                 try await eventually(
                     "the node is forgotten",
                     holds: {
-                        _ = try await nodes[1].door.redis("CLUSTER", "FORGET", id)
-                        return try await !Cluster.members(seenFrom: nodes[1].door).contains(id)
+                        _ = try await nodes[1].client.redis("CLUSTER", "FORGET", id)
+                        return try await !Cluster.members(seenFrom: nodes[1].client).contains(id)
                     })
                 let primary = try await waitForPrimary(among: nodes[1...])
-                #expect(try await primary.door.redis("GET", "k") == "kept")
+                #expect(try await primary.client.redis("GET", "k") == "kept")
                 try await nodes[0].start()
                 try await eventually(
                     "the node is alone",
                     holds: {
-                        let reply = try await nodes[0].door.redis("GET", "k")
+                        let reply = try await nodes[0].client.redis("GET", "k")
                         #expect(reply != "kept")
-                        return try await Cluster.members(seenFrom: nodes[0].door) == [id]
+                        return try await Cluster.members(seenFrom: nodes[0].client) == [id]
                     })
             }
         }
@@ -108,50 +108,50 @@ extension RealProcesses {
         /// B23: patroni/patroni 3572.
         @Test func `without a quorum a primary stops, says why, and keeps its keys`() async throws {
             try await withShard { nodes in
-                let door = nodes[0].door
-                try await write("kept", at: door, replicas: 2)
+                let client = nodes[0].client
+                try await write("kept", at: client, replicas: 2)
                 for node in nodes[1...] { node.send(SIGSTOP) }
                 try await eventually(
                     "the lease ends",
-                    holds: { try await door.redis("GET", "k").hasPrefix("CLUSTERDOWN") })
+                    holds: { try await client.redis("GET", "k").hasPrefix("CLUSTERDOWN") })
                 try await eventually(
                     "the lost quorum is named",
                     holds: {
-                        try await door.get("/v1/cluster").json["conditions"].description.contains(
+                        try await client.get("/v1/cluster").json["conditions"].description.contains(
                             "most voters are not alive")
                     })
                 for node in nodes[1...] { node.send(SIGCONT) }
-                #expect(try await waitForPrimary(among: nodes).door.redis("GET", "k") == "kept")
+                #expect(try await waitForPrimary(among: nodes).client.redis("GET", "k") == "kept")
             }
         }
 
         /// B26: valkey-io/valkey 2768.
         @Test func `a primary and its replica come back at each other's port`() async throws {
             try await withShard { nodes in
-                try await write("kept", at: nodes[0].door, replicas: 2)
+                try await write("kept", at: nodes[0].client, replicas: 2)
                 for node in nodes[..<2] { try await node.kill() }
                 let swapped = [0, 1].map {
-                    TestNode(port: nodes[1 - $0].door.port, data: nodes[$0].data)
+                    TestNode(port: nodes[1 - $0].client.port, data: nodes[$0].data)
                 }
                 defer { swapped.forEach { $0.destroy() } }
                 for node in swapped { try await node.start() }
                 let all = swapped + [nodes[2]]
                 let primary = try await waitForPrimary(among: all)
-                #expect(try await primary.door.redis("GET", "k") == "kept")
-                try await write("next", at: primary.door, replicas: 2)
+                #expect(try await primary.client.redis("GET", "k") == "kept")
+                try await write("next", at: primary.client, replicas: 2)
                 for node in all where node !== primary {
-                    let role = "slave\n127.0.0.1\n\(primary.door.port)\nconnected"
+                    let role = "slave\n127.0.0.1\n\(primary.client.port)\nconnected"
                     try await eventually(
                         "the replica names the new port",
-                        holds: { try await node.door.redis("ROLE").hasPrefix(role) })
+                        holds: { try await node.client.redis("ROLE").hasPrefix(role) })
                 }
             }
         }
 
         /// B20: redis/redis 4896.
         @Test func `a primary that loses its last slot stays a primary`() async throws {
-            try await withNodes(2, options: Migration.patientTimes) { nodes in
-                let (source, target) = (nodes[0].door, nodes[1].door)
+            try await withNodes(2, options: Migration.longTimeouts) { nodes in
+                let (source, target) = (nodes[0].client, nodes[1].client)
                 try await Cluster.bootstrap([source, target])
                 let shard = try await Cluster.shard(of: target.id, seenFrom: target)
                 let body = #"{"slots":[{"start":0,"end":8191}],"target_shard_id":"\#(shard)"}"#

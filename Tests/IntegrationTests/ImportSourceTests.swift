@@ -24,11 +24,11 @@ extension RealProcesses.Import {
                     + "+client|pause +client|unpause")
         }
         try await withNodes(3) { nodes in
-            let doors = nodes.map(\.door)
-            try await Cluster.bootstrap(doors)
+            let clients = nodes.map(\.client)
+            try await Cluster.bootstrap(clients)
             let body = #"{"source":"127.0.0.1:\#(old)","username":"u","password":"\#(password)"}"#
-            let id = try await begin(body, doors[2])
-            try await wait(for: "following", id, doors[2])
+            let id = try await begin(body, clients[2])
+            try await wait(for: "following", id, clients[2])
             // Both have the same offset only if the primary sends nothing more.
             try await ask(old, "config set repl-ping-replica-period 3600")
             primary.crash()
@@ -36,7 +36,7 @@ extension RealProcesses.Import {
             try await ask(new, "set key:1 promoted")
             try await eventually(
                 "the change arrives",
-                holds: { try await doors[0].redisCluster("get", "key:1") == "promoted" })
+                holds: { try await clients[0].redisCluster("get", "key:1") == "promoted" })
             #expect(try await ask(new, "info stats").contains("sync_full:0"))
 
             try await ask(new, "acl setuser default -psync")
@@ -44,9 +44,9 @@ extension RealProcesses.Import {
             try await ask(new, "del key:2")
             try await nodes[2].start()
             try await waitForCopies(1, of: new)
-            for door in doors { try await wait(for: "following", id, door) }
-            try await cutOver(id, doors[0])
-            try await expectSameKeys(in: [new], and: doors)
+            for client in clients { try await wait(for: "following", id, client) }
+            try await cutOver(id, clients[0])
+            try await expectSameKeys(in: [new], and: clients)
             let places = nodes.flatMap { [$0.data, $0.log] }
             #expect(try await run(["grep", "-rl", password] + places).text.isEmpty)
         }
@@ -58,11 +58,11 @@ extension RealProcesses.Import {
         try await ask(source, "setrange large 9000000 x")
         try await ask(source, "rpush list x")
         try await withNodes(1, options: ["--max-memory", "5000000"]) { nodes in
-            let door = nodes[0].door
-            try await Cluster.bootstrap([door])
+            let client = nodes[0].client
+            try await Cluster.bootstrap([client])
             func plan(_ fields: String) async throws -> String {
                 let body = #"{"source":"127.0.0.1:\#(source)"\#(fields)}"#
-                let reply = try await door.send("POST", "/v1/cluster/import?dry_run", body)
+                let reply = try await client.send("POST", "/v1/cluster/import?dry_run", body)
                 #expect(reply.status == 200, "\(reply.text)")
                 return reply.text
             }
@@ -94,10 +94,10 @@ extension RealProcesses.Import {
         for key in 0..<100 { try await ask(ports[0], "set {b}\(key) old") }
         try await ask(ports[1], "mset {a}0 old {a}1 old")
         try await withNodes(1) { nodes in
-            let door = nodes[0].door
-            try await Cluster.bootstrap([door])
-            let id = try await begin(#"{"source":"127.0.0.1:\#(ports[0])"}"#, door)
-            try await wait(for: "following", id, door)
+            let client = nodes[0].client
+            try await Cluster.bootstrap([client])
+            let id = try await begin(#"{"source":"127.0.0.1:\#(ports[0])"}"#, client)
+            try await wait(for: "following", id, client)
             try await moveKeyByKey(15_495, from: ports[1], to: ports[2])
             let target = try await ask(ports[2], "cluster myid")
             let atomic = "cluster migrateslots slotsrange 3300 3300 node \(target)"
@@ -110,9 +110,9 @@ extension RealProcesses.Import {
                 "the slot has moved", holds: { try await ask(ports[2], "set {b}0 new") == "OK" })
             try await ask(ports[2], "del {b}1 {b}2")
             try await eventually(
-                "the change arrives", holds: { try await door.redis("get", "{b}0") == "new" })
-            try await cutOver(id, door)
-            try await expectSameKeys(in: ports, and: [door])
+                "the change arrives", holds: { try await client.redis("get", "{b}0") == "new" })
+            try await cutOver(id, client)
+            try await expectSameKeys(in: ports, and: [client])
         }
     }
 
@@ -152,14 +152,14 @@ extension RealProcesses.Import {
         }
         try await fill(through: [source], count: 100)
         try await withNodes(1) { nodes in
-            let door = nodes[0].door
-            try await Cluster.bootstrap([door])
-            let id = try await begin(#"{"source":"127.0.0.1:\#(source)","partial":true}"#, door)
-            try await wait(for: "following", id, door)
-            #expect(try await door.get("/v1/imports/\(id)").text.contains("keys of type stream"))
+            let client = nodes[0].client
+            try await Cluster.bootstrap([client])
+            let id = try await begin(#"{"source":"127.0.0.1:\#(source)","partial":true}"#, client)
+            try await wait(for: "following", id, client)
+            #expect(try await client.get("/v1/imports/\(id)").text.contains("keys of type stream"))
             try await ask(source, "del s a b v h key:1")
-            try await cutOver(id, door)
-            try await expectSameKeys(in: [source], and: [door])
+            try await cutOver(id, client)
+            try await expectSameKeys(in: [source], and: [client])
         }
     }
 }

@@ -10,20 +10,20 @@ extension RealProcesses {
             let source = Int(redis.port)
             try await fill(through: [source], count: 3_000)
             try await withNodes(2) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
                 let writers = (0..<2).map { ClusterWriter(number: $0, through: [source]) }
-                let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, doors[0])
-                try await wait(for: "following", id, doors[0])
+                let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, clients[0])
+                try await wait(for: "following", id, clients[0])
                 try await nodes[1].kill()
                 try await nodes[1].start()
-                try await Cluster.waitUntilHealthy(doors)
+                try await Cluster.waitUntilHealthy(clients)
                 // The copy begins anew, because the node may have lost keys.
                 try await waitForCopies(2, of: source)
-                try await wait(for: "following", id, doors[0])
+                try await wait(for: "following", id, clients[0])
 
-                try await cutOver(id, doors[1])
-                try await expectSameKeys(in: [source], and: doors)
+                try await cutOver(id, clients[1])
+                try await expectSameKeys(in: [source], and: clients)
                 _ = try await run(["redis-cli", "-p", "\(source)", "client", "unpause"])
                 // Some commands were held back for too long.
                 for writer in writers { _ = await writer.stop() }
@@ -36,25 +36,25 @@ extension RealProcesses {
             try await formCluster(ports)
             try await fill(through: ports, count: 500)
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
-                try await Cluster.bootstrap([door])
-                let id = try await begin(#"{"source":"127.0.0.1:\#(ports[1])"}"#, door)
-                try await wait(for: "following", id, door)
-                try await cutOver(id, door)
-                try await expectSameKeys(in: ports, and: [door])
+                let client = nodes[0].client
+                try await Cluster.bootstrap([client])
+                let id = try await begin(#"{"source":"127.0.0.1:\#(ports[1])"}"#, client)
+                try await wait(for: "following", id, client)
+                try await cutOver(id, client)
+                try await expectSameKeys(in: ports, and: [client])
             }
         }
 
         @Test func `a node reads its own RDB file`() async throws {
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
-                try await Cluster.bootstrap([door])
-                try await fill(through: [door.port], count: 200)
-                #expect(try await door.redis("save") == "OK")
-                #expect(try await door.redis("flushall") == "OK")
-                _ = try await begin(#"{"file":"dump.rdb"}"#, door, "?wait=30s")
-                #expect(try await door.redis("dbsize") == "200")
-                let again = try await door.send(
+                let client = nodes[0].client
+                try await Cluster.bootstrap([client])
+                try await fill(through: [client.port], count: 200)
+                #expect(try await client.redis("save") == "OK")
+                #expect(try await client.redis("flushall") == "OK")
+                _ = try await begin(#"{"file":"dump.rdb"}"#, client, "?wait=30s")
+                #expect(try await client.redis("dbsize") == "200")
+                let again = try await client.send(
                     "POST", "/v1/cluster/import?wait=30s", #"{"file":"dump.rdb"}"#)
                 #expect(again.text.contains("has 200 keys already"), "\(again.text)")
             }
@@ -62,20 +62,20 @@ extension RealProcesses {
 
         @Test func `a file that was replaced is read anew`() async throws {
             try await withNodes(1) { nodes in
-                let (door, data) = (nodes[0].door, nodes[0].data)
-                try await Cluster.bootstrap([door])
+                let (client, data) = (nodes[0].client, nodes[0].data)
+                try await Cluster.bootstrap([client])
                 for (value, name) in [("new", "newer.rdb"), ("old", nil)] {
-                    #expect(try await door.redis("set", "k", value) == "OK")
-                    #expect(try await door.redis("save") == "OK")
+                    #expect(try await client.redis("set", "k", value) == "OK")
+                    #expect(try await client.redis("save") == "OK")
                     if let name {
                         _ = try await run(["mv", "\(data)/dump.rdb", "\(data)/\(name)"])
                     }
                 }
-                #expect(try await door.redis("flushall") == "OK")
-                _ = try await begin(#"{"file":"dump.rdb"}"#, door, "?dry_run")
+                #expect(try await client.redis("flushall") == "OK")
+                _ = try await begin(#"{"file":"dump.rdb"}"#, client, "?dry_run")
                 _ = try await run(["mv", "\(data)/newer.rdb", "\(data)/dump.rdb"])
-                _ = try await begin(#"{"file":"dump.rdb"}"#, door, "?wait=30s")
-                #expect(try await door.redis("get", "k") == "new")
+                _ = try await begin(#"{"file":"dump.rdb"}"#, client, "?wait=30s")
+                #expect(try await client.redis("get", "k") == "new")
             }
         }
 
@@ -86,19 +86,19 @@ extension RealProcesses {
                 "for i = 1, 200000 do redis.call('set', 'key:' .. i, string.rep('x', 500)) end"
             _ = try await run(["redis-cli", "-p", source, "eval", script, "0"])
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
-                try await Cluster.bootstrap([door])
-                let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, door)
+                let client = nodes[0].client
+                try await Cluster.bootstrap([client])
+                let id = try await begin(#"{"source":"127.0.0.1:\#(source)"}"#, client)
                 try await eventually(
-                    "keys come", holds: { Int(try await door.redis("dbsize")) ?? 0 > 10_000 })
+                    "keys come", holds: { Int(try await client.redis("dbsize")) ?? 0 > 10_000 })
                 // It stands for a connection whose requests the primary has not executed yet.
-                let slow = ClusterConnections([door.port])
+                let slow = ClusterConnections([client.port])
                 #expect(slow.ask(["CLIENT", "SETNAME", "ember-import"], in: "") == "+OK")
-                let reply = try await door.send("POST", "/v1/operations/\(id)/cancel")
+                let reply = try await client.send("POST", "/v1/operations/\(id)/cancel")
                 #expect(try reply.json["state"].string == "cancelled", "\(reply.text)")
                 #expect(slow.ask(["CLIENT", "GETNAME"], in: "") != "ember-import")
-                #expect(try await door.redis("flushall") == "OK")
-                for _ in 0..<20 { #expect(try await door.redis("dbsize") == "0") }
+                #expect(try await client.redis("flushall") == "OK")
+                for _ in 0..<20 { #expect(try await client.redis("dbsize") == "0") }
             }
         }
 
@@ -130,18 +130,18 @@ extension RealProcesses {
         }
 
         func begin(
-            _ body: String, _ door: NodeDoor, _ query: String = ""
+            _ body: String, _ client: NodeClient, _ query: String = ""
         ) async throws -> String {
-            let reply = try await door.send("POST", "/v1/cluster/import" + query, body)
+            let reply = try await client.send("POST", "/v1/cluster/import" + query, body)
             #expect(reply.status == (query.isEmpty ? 202 : 200), "\(reply.text)")
             return try reply.json["id"].string ?? ""
         }
 
-        func wait(for phase: String, _ id: String, _ door: NodeDoor) async throws {
+        func wait(for phase: String, _ id: String, _ client: NodeClient) async throws {
             try await eventually(
                 "the import is \(phase)",
                 holds: {
-                    let progress = try await door.get("/v1/imports/\(id)")
+                    let progress = try await client.get("/v1/imports/\(id)")
                     guard try progress.json["state"].string == "running" else {
                         throw Loopback.Failure(description: progress.text)
                     }
@@ -162,8 +162,8 @@ extension RealProcesses {
                 })
         }
 
-        func cutOver(_ id: String, _ door: NodeDoor) async throws {
-            let reply = try await door.send("POST", "/v1/imports/\(id)/cutover?wait=30s")
+        func cutOver(_ id: String, _ client: NodeClient) async throws {
+            let reply = try await client.send("POST", "/v1/imports/\(id)/cutover?wait=30s")
             #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
         }
 
@@ -177,14 +177,14 @@ extension RealProcesses {
             }
         }
 
-        func expectSameKeys(in ports: [Int], and doors: [NodeDoor]) async throws {
+        func expectSameKeys(in ports: [Int], and clients: [NodeClient]) async throws {
             var keys: [Substring] = []
             for port in ports {
                 let scan = try await run(["redis-cli", "-p", "\(port)", "--scan"])
                 keys += scan.text.split(separator: "\n")
             }
             let (source, cluster) = (
-                ClusterConnections(ports), ClusterConnections(doors.map(\.port))
+                ClusterConnections(ports), ClusterConnections(clients.map(\.port))
             )
             let different = keys.map(String.init).filter { key in
                 [["GET", key], ["PTTL", key]].contains { words in
@@ -197,7 +197,7 @@ extension RealProcesses {
             }
             #expect(different.isEmpty, "\(different.count) keys, such as \(different.prefix(3))")
             var count = 0
-            for door in doors { count += Int(try await door.redis("dbsize")) ?? -1 }
+            for client in clients { count += Int(try await client.redis("dbsize")) ?? -1 }
             #expect(count == keys.count)
         }
     }

@@ -16,9 +16,9 @@ extension RealProcesses {
 
         /// - Returns: The number of writes that got `+OK`.
         @discardableResult
-        private func fill(_ door: NodeDoor, count: Int, size: Int) async throws -> Int {
+        private func fill(_ client: NodeClient, count: Int, size: Int) async throws -> Int {
             let lines = #"seq \#(count) | awk '{printf "SET k%d %0\#(size)d\n",$1,$1}'"#
-            return Int(try await shell("\(lines) | redis-cli -p \(door.port) | grep -c ^OK")) ?? 0
+            return Int(try await shell("\(lines) | redis-cli -p \(client.port) | grep -c ^OK")) ?? 0
         }
 
         /// Flips a byte in the middle of the last segment.
@@ -30,20 +30,20 @@ extension RealProcesses {
                 """)
         }
 
-        private func waitForKeys(_ count: Int, at door: NodeDoor) async throws {
+        private func waitForKeys(_ count: Int, at client: NodeClient) async throws {
             try await eventually(
-                "node \(door.port) has \(count) keys",
-                holds: { try await door.redis("DBSIZE") == "\(count)" })
+                "node \(client.port) has \(count) keys",
+                holds: { try await client.redis("DBSIZE") == "\(count)" })
         }
 
         @Test func `a lone node stops at damage, and goes on when its operator says so`()
             async throws
         {
             try await withNodes(1) { nodes in
-                let (node, door) = (nodes[0], nodes[0].door)
-                try await Cluster.bootstrap([door])
+                let (node, client) = (nodes[0], nodes[0].client)
+                try await Cluster.bootstrap([client])
                 try await waitForPrimary(among: nodes)
-                try await fill(door, count: 100, size: 20_000)
+                try await fill(client, count: 100, size: 20_000)
                 #expect(try await node.terminate() == .exited(0))
                 try await damage(node)
                 try node.launch()
@@ -51,12 +51,12 @@ extension RealProcesses {
                 #expect(node.logText.contains("keys-0000000000000001 is damaged"))
                 try await node.start(with: ["--repair-keys"])
                 try await waitForPrimary(among: nodes)
-                #expect((30...60).contains(Int(try await door.redis("DBSIZE")) ?? 0))
-                let items = try await door.get("/v1/set_aside").json["items"].list
+                #expect((30...60).contains(Int(try await client.redis("DBSIZE")) ?? 0))
+                let items = try await client.get("/v1/set_aside").json["items"].list
                 #expect(items.map(\.["reason"].string) == ["damaged"])
                 let path = "/v1/set_aside/\(items.first?["id"].string ?? "")"
-                #expect(try await door.send("DELETE", path).status == 204)
-                #expect(try await door.send("DELETE", path).status == 404)
+                #expect(try await client.send("DELETE", path).status == 204)
+                #expect(try await client.send("DELETE", path).status == 404)
             }
         }
 
@@ -64,8 +64,8 @@ extension RealProcesses {
             async throws
         {
             try await withShard(options: ["--restart-wait-ms", "100"]) { nodes in
-                try await fill(nodes[0].door, count: 100, size: 1_000)
-                for node in nodes { try await waitForKeys(100, at: node.door) }
+                try await fill(nodes[0].client, count: 100, size: 1_000)
+                for node in nodes { try await waitForKeys(100, at: node.client) }
                 for node in nodes.reversed() { _ = try await node.terminate() }
                 try await damage(nodes[0])
                 // The second node only makes a quorum.
@@ -74,12 +74,12 @@ extension RealProcesses {
                 try await eventually(
                     "the shard says that it waits",
                     holds: {
-                        try await nodes[0].door.get("/v1/failovers").text.contains("no_candidate")
+                        try await nodes[0].client.get("/v1/failovers").text.contains("no_candidate")
                     })
-                #expect(try await nodes[0].door.get("/readyz").text.contains("damaged"))
+                #expect(try await nodes[0].client.get("/readyz").text.contains("damaged"))
                 try await nodes[2].start()
                 #expect(try await waitForPrimary(among: nodes) === nodes[2])
-                for node in nodes { try await waitForKeys(100, at: node.door) }
+                for node in nodes { try await waitForKeys(100, at: node.client) }
             }
         }
 
@@ -87,16 +87,16 @@ extension RealProcesses {
             async throws
         {
             try await withShard(options: ["--restart-wait-ms", "600000"]) { nodes in
-                let (door, data) = (nodes[0].door, nodes[0].data)
-                let shard = try await Cluster.shard(of: door.id, seenFrom: door)
-                try await fill(door, count: 10, size: 1_000)
+                let (client, data) = (nodes[0].client, nodes[0].data)
+                let shard = try await Cluster.shard(of: client.id, seenFrom: client)
+                try await fill(client, count: 10, size: 1_000)
                 _ = try await shell("cp -a \(data)/keys \(data)/backup")
-                try await fill(door, count: 100, size: 1_000)
-                for node in nodes { try await waitForKeys(100, at: node.door) }
+                try await fill(client, count: 100, size: 1_000)
+                for node in nodes { try await waitForKeys(100, at: node.client) }
                 try await eventually(
                     "both replicas are in sync",
                     holds: {
-                        try await door.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
+                        try await client.get("/v1/shards/\(shard)").json["in_sync_replica_ids"]
                             .list.count == 2
                     })
                 for node in nodes { node.send(SIGSTOP) }
@@ -107,9 +107,9 @@ extension RealProcesses {
                 for node in nodes[..<2] { try await node.start() }
                 try await eventually(
                     "the shard says that it waits",
-                    holds: { try await door.get("/v1/failovers").text.contains("no_candidate") })
+                    holds: { try await client.get("/v1/failovers").text.contains("no_candidate") })
                 try await nodes[2].start()
-                for node in nodes { try await waitForKeys(100, at: node.door) }
+                for node in nodes { try await waitForKeys(100, at: node.client) }
             }
         }
 
@@ -124,18 +124,18 @@ extension RealProcesses {
                 _ = try await shell("mount -t tmpfs -o size=8m x \(folder)")
                 defer { _ = umount2(folder, Int32(MNT_DETACH)) }
                 try await small.start()
-                try await waitUntilReady(small.door)
+                try await waitUntilReady(small.client)
                 try await eventually(
                     "the small node leads",
                     holds: {
-                        _ = try await small.door.redis("CLUSTER", "FAILOVER")
-                        return try await small.door.redis("EXISTS", "k") == "0"
+                        _ = try await small.client.redis("CLUSTER", "FAILOVER")
+                        return try await small.client.redis("EXISTS", "k") == "0"
                     })
-                let count = try await fill(small.door, count: 500, size: 10_000)
+                let count = try await fill(small.client, count: 500, size: 10_000)
                 #expect((100..<500).contains(count))
                 let next = try await waitForPrimary(among: nodes[1...])
-                try await waitForKeys(count, at: next.door)
-                #expect(try await next.door.redis("SET", "more", "1") == "OK")
+                try await waitForKeys(count, at: next.client)
+                #expect(try await next.client.redis("SET", "more", "1") == "OK")
                 #expect(try await small.terminate() == .exited(0))
             }
         }

@@ -10,7 +10,7 @@ extension RealProcesses {
             try await withNodes(1, options: ["--max-memory", "16000000"]) { nodes in
                 let script = try Environment.repository + "/Tests/Clients/fuzz_commands.py"
                 let result = try await run(
-                    [Environment.python, script, "--port", "\(nodes[0].door.port)"],
+                    [Environment.python, script, "--port", "\(nodes[0].client.port)"],
                     within: .seconds(300))
                 #expect(result.succeeded, "\(result)\(nodes[0].logText)")
             }

@@ -8,27 +8,27 @@ extension RealProcesses {
             try await withLocalCluster { cluster in
                 let first = try await cluster.script("start")
                 #expect(first.succeeded, "\(first)")
-                for door in cluster.doors(3) { #expect(first.text.contains(door.address)) }
+                for client in cluster.clients(3) { #expect(first.text.contains(client.address)) }
                 let commands = first.text.split(separator: "\n").drop { $0 != "Try:" }.dropFirst()
                 #expect(commands.count == 5, "\(first)")
                 let processes = [1, 2, 3].map(cluster.process)
-                let revision = try await cluster.doors(1)[0].get("/v1/topology").fields["etag"]
+                let revision = try await cluster.clients(1)[0].get("/v1/topology").fields["etag"]
 
                 let second = try await cluster.script("start")
                 #expect(second.succeeded && second.errors.isEmpty, "\(second)")
                 #expect(second.text == first.text)
                 #expect([1, 2, 3].map(cluster.process) == processes)
-                let again = try await cluster.doors(1)[0].get("/v1/topology").fields["etag"]
+                let again = try await cluster.clients(1)[0].get("/v1/topology").fields["etag"]
                 #expect(again == revision)
             }
         }
 
         @Test func `a killed node is repaired by start, and data outlives stop`() async throws {
             try await withLocalCluster { cluster in
-                let doors = cluster.doors(3)
+                let clients = cluster.clients(3)
                 let started = try await cluster.script()
                 #expect(started.succeeded, "\(started)")
-                let ids = try await Cluster.members(seenFrom: doors[0])
+                let ids = try await Cluster.members(seenFrom: clients[0])
 
                 kill(try #require(cluster.process(2)), SIGKILL)
                 try await eventually(
@@ -55,12 +55,12 @@ extension RealProcesses {
                 let back = try await cluster.script()
                 #expect(back.succeeded && !back.errors.contains("forming"), "\(back)")
                 #expect(try await cluster.script("status").succeeded)
-                #expect(try await Cluster.members(seenFrom: doors[2]) == ids)
+                #expect(try await Cluster.members(seenFrom: clients[2]) == ids)
 
                 let cleaned = try await cluster.script("clean")
                 #expect(cleaned.succeeded, "\(cleaned)")
                 #expect(!FileManager.default.fileExists(atPath: cluster.folder))
-                let nobody = try? await doors[0].get("/livez")
+                let nobody = try? await clients[0].get("/livez")
                 #expect(nobody == nil)
             }
         }

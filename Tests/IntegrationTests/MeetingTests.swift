@@ -13,14 +13,14 @@ extension RealProcesses {
                     try await eventually(
                         "PONG",
                         holds: {
-                            try await Loopback.resp("PING", port: node.door.port) == "+PONG"
+                            try await Loopback.resp("PING", port: node.client.port) == "+PONG"
                         })
                 }
                 let created = try await run(
-                    ["redis-cli", "--cluster", "create"] + nodes.map(\.door.address)
+                    ["redis-cli", "--cluster", "create"] + nodes.map(\.client.address)
                         + ["--cluster-yes"])
                 #expect(created.succeeded, "\(created)")
-                let cluster = try await nodes[0].door.get("/v1/cluster").json
+                let cluster = try await nodes[0].client.get("/v1/cluster").json
                 #expect(cluster["slots_assigned"].int == 16_384)
             }
         }
@@ -29,24 +29,24 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(4) { nodes in
-                let doors = nodes.map(\.door)
+                let clients = nodes.map(\.client)
                 await withTaskGroup { group in
-                    for (first, second) in zip(doors, doors.dropFirst()) {
+                    for (first, second) in zip(clients, clients.dropFirst()) {
                         group.addTask {
                             _ = try? await first.redis(
                                 "cluster", "meet", "127.0.0.1", "\(second.port)")
                         }
                     }
                 }
-                for door in doors {
+                for client in clients {
                     try await eventually(
-                        "node \(door.port) serves in a cluster whose nodes are all alive",
+                        "node \(client.port) serves in a cluster whose nodes are all alive",
                         holds: {
-                            let cluster = try await door.get("/v1/cluster").json
+                            let cluster = try await client.get("/v1/cluster").json
                             let joining = cluster["conditions"].list.first {
                                 $0["type"].string == "not_joining"
                             }
-                            let ready = try await door.get("/readyz").status == 200
+                            let ready = try await client.get("/readyz").status == 200
                             return ready && joining?["holds"].bool == true
                                 && cluster["nodes"]["alive"].int == cluster["node_count"].int
                         })
@@ -56,70 +56,70 @@ extension RealProcesses {
 
         @Test func `every node may be asked to form the same cluster`() async throws {
             try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
+                let clients = nodes.map(\.client)
                 let states = try await withThrowingTaskGroup(of: String.self) { group in
-                    for door in doors {
+                    for client in clients {
                         group.addTask {
-                            let reply = try await door.send(
-                                "POST", "/v1/cluster/bootstrap?wait=30s", Cluster.manifest(doors))
+                            let reply = try await client.send(
+                                "POST", "/v1/cluster/bootstrap?wait=30s", Cluster.manifest(clients))
                             return try reply.json["state"].string ?? reply.text
                         }
                     }
                     return try await group.reduce(into: []) { $0.append($1) }
                 }
                 #expect(states == ["succeeded", "succeeded", "succeeded"])
-                try await Cluster.waitUntilHealthy(doors)
+                try await Cluster.waitUntilHealthy(clients)
             }
         }
 
         @Test func `whoever names an address where nobody is hears so in seconds`() async throws {
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
+                let client = nodes[0].client
                 let free = try Ports.base(for: 1)
                 let bus = "127.0.0.1:\(free + 10_000)"
-                let met = try await door.redis("cluster", "meet", "127.0.0.1", "\(free)")
+                let met = try await client.redis("cluster", "meet", "127.0.0.1", "\(free)")
                 #expect(met.contains("nothing listens on \(bus) (bus)"), "\(met)")
 
-                let job = try await door.send(
+                let job = try await client.send(
                     "POST", "/v1/nodes", #"{"address":"127.0.0.1:\#(free)"}"#)
                 let location = try #require(job.fields["location"])
                 try await eventually(
                     "the job names what it tried",
                     holds: {
-                        try await door.get(location).json["blockers"][0]["message"].string
+                        try await client.get(location).json["blockers"][0]["message"].string
                             == "nothing listens on \(bus) (bus)"
                     })
-                let cancelled = try await door.send("POST", location + "/cancel")
+                let cancelled = try await client.send("POST", location + "/cancel")
                 #expect(try cancelled.json["state"].string == "cancelled", "\(cancelled.text)")
             }
         }
 
         @Test func `a new node at a lost one's address needs the operator's word`() async throws {
             try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
                 try await nodes[2].kill()
-                let newcomer = TestNode(port: doors[2].port, data: nodes[2].data + "-new")
+                let newcomer = TestNode(port: clients[2].port, data: nodes[2].data + "-new")
                 defer { newcomer.destroy() }
                 try await newcomer.start()
-                try await Cluster.waitUntilLed(newcomer.door)
+                try await Cluster.waitUntilLed(newcomer.client)
 
-                let body = #"{"address":"\#(doors[2].address)"}"#
-                let refused = try await doors[0].send("POST", "/v1/nodes?wait=30s", body)
+                let body = #"{"address":"\#(clients[2].address)"}"#
+                let refused = try await clients[0].send("POST", "/v1/nodes?wait=30s", body)
                 #expect(
                     try refused.json["blockers"][0]["code"].string == "address_taken",
                     "\(refused.text)")
-                let taking = #"{"address":"\#(doors[2].address)","take_over_address":true}"#
-                let taken = try await doors[0].send("POST", "/v1/nodes?wait=30s", taking)
+                let taking = #"{"address":"\#(clients[2].address)","take_over_address":true}"#
+                let taken = try await clients[0].send("POST", "/v1/nodes?wait=30s", taking)
                 #expect(try taken.json["state"].string == "succeeded", "\(taken.text)")
                 // The slot of foo is still the lost node's, and nobody is sent in a circle.
-                for door in doors {
-                    let answer = try await door.redis("get", "foo")
-                    #expect(!answer.hasPrefix("MOVED"), "\(door.port): \(answer)")
+                for client in clients {
+                    let answer = try await client.redis("get", "foo")
+                    #expect(!answer.hasPrefix("MOVED"), "\(client.port): \(answer)")
                     try await eventually(
-                        "\(door.port) knows that the slot is not served",
+                        "\(client.port) knows that the slot is not served",
                         holds: {
-                            try await door.redis("get", "foo")
+                            try await client.redis("get", "foo")
                                 == "CLUSTERDOWN Hash slot not served"
                         })
                 }

@@ -4,13 +4,13 @@ extension RealProcesses {
     @Suite struct Membership {
         @Test func `a fourth node joins, gives up its slots and leaves`() async throws {
             try await withNodes(4) { nodes in
-                let doors = nodes.map(\.door)
-                let (entry, last) = (doors[0], doors[3])
-                try await Cluster.bootstrap(Array(doors[..<3]))
-                try await joins(last, through: doors[1], members: doors)
+                let clients = nodes.map(\.client)
+                let (entry, last) = (clients[0], clients[3])
+                try await Cluster.bootstrap(Array(clients[..<3]))
+                try await joins(last, through: clients[1], members: clients)
 
                 // A node cannot be removed while it serves slots, so these are taken first.
-                let leaving = try await doors[2].id
+                let leaving = try await clients[2].id
                 let blocked = try await entry.send("DELETE", "/v1/nodes/\(leaving)")
                 #expect(blocked.status == 422, "\(blocked.text)")
                 let problem = try blocked.json
@@ -19,11 +19,11 @@ extension RealProcesses {
 
                 #expect(try await entry.redis("cluster", "delslotsrange", "10922", "16383") == "OK")
                 try await assign(10922...16383, to: last, through: entry)
-                let removed = try await doors[1].send("DELETE", "/v1/nodes/\(leaving)")
+                let removed = try await clients[1].send("DELETE", "/v1/nodes/\(leaving)")
                 #expect(removed.status == 204, "\(removed.text)")
-                try await isAlone(doors[2])
+                try await isAlone(clients[2])
 
-                let others = [doors[0], doors[1], doors[3]]
+                let others = [clients[0], clients[1], clients[3]]
                 try await Cluster.waitUntilHealthy(others)
                 #expect(try await Cluster.members(seenFrom: last).count == 3)
                 #expect(try await entry.redisCluster("set", "foo", "bar") == "OK")
@@ -35,21 +35,21 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(Array(doors[..<2]))
-                try await joins(doors[2], through: doors[0], members: doors)
-                let id = try await doors[2].id
-                #expect(try await doors[1].redis("cluster", "forget", id) == "OK")
-                try await isAlone(doors[2])
-                #expect(try await Cluster.members(seenFrom: doors[0]).count == 2)
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(Array(clients[..<2]))
+                try await joins(clients[2], through: clients[0], members: clients)
+                let id = try await clients[2].id
+                #expect(try await clients[1].redis("cluster", "forget", id) == "OK")
+                try await isAlone(clients[2])
+                #expect(try await Cluster.members(seenFrom: clients[0]).count == 2)
 
-                let port = "\(doors[2].port)"
-                #expect(try await doors[0].redis("cluster", "meet", "127.0.0.1", port) == "OK")
-                for door in doors {
+                let port = "\(clients[2].port)"
+                #expect(try await clients[0].redis("cluster", "meet", "127.0.0.1", port) == "OK")
+                for client in clients {
                     try await eventually(
-                        "node \(door.port) knows three",
+                        "node \(client.port) knows three",
                         holds: {
-                            try await Cluster.members(seenFrom: door).count == 3
+                            try await Cluster.members(seenFrom: client).count == 3
                         })
                 }
             }
@@ -57,33 +57,33 @@ extension RealProcesses {
 
         @Test func `two nodes that own the same slots do not become one cluster`() async throws {
             try await withNodes(2) { nodes in
-                let doors = nodes.map(\.door)
-                #expect(try await doors[0].redis("cluster", "addslotsrange", "0", "99") == "OK")
-                #expect(try await doors[1].redis("cluster", "addslotsrange", "50", "60") == "OK")
-                let refused = try await doors[0].send(
-                    "POST", "/v1/nodes?wait=30s", #"{"address":"\#(doors[1].address)"}"#)
+                let clients = nodes.map(\.client)
+                #expect(try await clients[0].redis("cluster", "addslotsrange", "0", "99") == "OK")
+                #expect(try await clients[1].redis("cluster", "addslotsrange", "50", "60") == "OK")
+                let refused = try await clients[0].send(
+                    "POST", "/v1/nodes?wait=30s", #"{"address":"\#(clients[1].address)"}"#)
                 let json = try refused.json
                 // The request is refused at once, or its job fails for this reason.
                 let blockers = json["blockers"].list.compactMap(\.["code"].string)
                 #expect(blockers.contains("slots_overlap"), "\(refused.status) \(refused.text)")
                 #expect(refused.status >= 400 || json["state"].string == "failed")
                 #expect(refused.text.contains("50-60"), "\(refused.text)")
-                for door in doors {
-                    #expect(try await Cluster.members(seenFrom: door).count == 1)
+                for client in clients {
+                    #expect(try await Cluster.members(seenFrom: client).count == 1)
                 }
                 // Without the overlap the slots come along.
-                #expect(try await doors[1].redis("cluster", "delslotsrange", "50", "60") == "OK")
-                #expect(try await doors[1].redis("cluster", "addslotsrange", "100", "199") == "OK")
-                try await joins(doors[1], through: doors[0], members: doors)
-                #expect(try await doors[0].get("/v1/cluster").json["slots_assigned"].int == 200)
+                #expect(try await clients[1].redis("cluster", "delslotsrange", "50", "60") == "OK")
+                #expect(try await clients[1].redis("cluster", "addslotsrange", "100", "199") == "OK")
+                try await joins(clients[1], through: clients[0], members: clients)
+                #expect(try await clients[0].get("/v1/cluster").json["slots_assigned"].int == 200)
             }
         }
 
         private func joins(
-            _ door: NodeDoor, through entry: NodeDoor, members: [NodeDoor]
+            _ client: NodeClient, through entry: NodeClient, members: [NodeClient]
         ) async throws {
             let reply = try await entry.send(
-                "POST", "/v1/nodes?wait=30s", #"{"address":"\#(door.address)"}"#)
+                "POST", "/v1/nodes?wait=30s", #"{"address":"\#(client.address)"}"#)
             #expect(reply.status == 200, "\(reply.text)")
             #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
             for member in members {
@@ -97,9 +97,9 @@ extension RealProcesses {
 
         /// The owner of a moment ago has a lease: until it has let go, the answer is `retryable`.
         private func assign(
-            _ slots: ClosedRange<Int>, to door: NodeDoor, through entry: NodeDoor
+            _ slots: ClosedRange<Int>, to client: NodeClient, through entry: NodeClient
         ) async throws {
-            let shard = try await Cluster.shard(of: door.id, seenFrom: entry)
+            let shard = try await Cluster.shard(of: client.id, seenFrom: entry)
             let range = #"{"start":\#(slots.lowerBound),"end":\#(slots.upperBound)}"#
             let body = #"{"assignments":[{"shard_id":"\#(shard)","ranges":[\#(range)]}]}"#
             try await eventually(
@@ -113,14 +113,14 @@ extension RealProcesses {
                 })
         }
 
-        private func isAlone(_ door: NodeDoor) async throws {
+        private func isAlone(_ client: NodeClient) async throws {
             try await eventually(
-                "node \(door.port) is a cluster of one",
+                "node \(client.port) is a cluster of one",
                 holds: {
-                    let cluster = try await door.get("/v1/cluster").json
+                    let cluster = try await client.get("/v1/cluster").json
                     return cluster["node_count"].int == 1 && cluster["slots_assigned"].int == 0
                 })
-            #expect(try await door.redis("cluster", "nodes").split(separator: "\n").count == 1)
+            #expect(try await client.redis("cluster", "nodes").split(separator: "\n").count == 1)
         }
     }
 }

@@ -8,8 +8,8 @@ extension RealProcesses {
                 if: Environment.tool("promtool") != nil,
                 "promtool is not installed; deploy/test installs it"))
         func `promtool has nothing to say about the metrics`() async throws {
-            try await withBusyNode { door in
-                let metrics = try await door.get("/metrics").text
+            try await withBusyNode { client in
+                let metrics = try await client.get("/metrics").text
                 let check = try await run(["promtool", "check", "metrics"], input: metrics)
                 #expect(check.succeeded, "\(check)")
                 #expect(check.text.isEmpty && check.errors.isEmpty, "\(check)")
@@ -36,16 +36,16 @@ extension RealProcesses {
                     String($0.output).replacing(/_bucket$/, with: "")
                 })
             #expect(asked.count > 20)
-            try await withBusyNode { door in
-                let metrics = try await door.get("/metrics").text
+            try await withBusyNode { client in
+                let metrics = try await client.get("/metrics").text
                 let missing = asked.filter { !metrics.contains("# TYPE \($0) ") }
                 #expect(missing.isEmpty)
             }
         }
 
         @Test func `a scrape parses, and its values are those of the cluster`() async throws {
-            try await withBusyNode { door in
-                let reply = try await door.get("/metrics")
+            try await withBusyNode { client in
+                let reply = try await client.get("/metrics")
                 #expect(reply.fields["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
                 var values: [String: Double] = [:]
                 for line in reply.text.split(separator: "\n") where !line.hasPrefix("#") {
@@ -63,16 +63,16 @@ extension RealProcesses {
             }
         }
 
-        private func withBusyNode(_ body: (NodeDoor) async throws -> Void) async throws {
+        private func withBusyNode(_ body: (NodeClient) async throws -> Void) async throws {
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
-                let reply = try await door.redis("cluster", "addslotsrange", "0", "16383")
+                let client = nodes[0].client
+                let reply = try await client.redis("cluster", "addslotsrange", "0", "16383")
                 #expect(reply == "OK")
                 for command in [["set", "a", "1"], ["get", "a"], ["get"], ["cluster", "nodes"]] {
-                    _ = try await run(["redis-cli", "-p", "\(door.port)"] + command)
+                    _ = try await run(["redis-cli", "-p", "\(client.port)"] + command)
                 }
-                _ = try await door.get("/v1/nodes/nobody")
-                try await body(door)
+                _ = try await client.get("/v1/nodes/nobody")
+                try await body(client)
             }
         }
     }

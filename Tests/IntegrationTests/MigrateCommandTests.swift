@@ -14,8 +14,8 @@ extension RealProcesses {
             let redis = try RedisServer(isCluster: false)
             let there = Int(redis.port)
             try await withNodes(1) { nodes in
-                try await Cluster.bootstrap([nodes[0].door])
-                let here = nodes[0].door.port
+                try await Cluster.bootstrap([nodes[0].client])
+                let here = nodes[0].client.port
                 func migrate(_ words: String...) async throws -> String {
                     try await run(
                         ["redis-cli", "-p", "\(here)", "MIGRATE", "127.0.0.1", "\(there)"] + words
@@ -58,8 +58,8 @@ extension RealProcesses {
             let redis = try RedisServer(isCluster: false)
             let there = Int(redis.port)
             try await withNodes(1) { nodes in
-                try await Cluster.bootstrap([nodes[0].door])
-                let here = nodes[0].door.port
+                try await Cluster.bootstrap([nodes[0].client])
+                let here = nodes[0].client.port
                 #expect(try await ask(here, "SET", "k", "0") == "OK")
                 let mover = KeyMover("k", between: here, and: there)
                 let (near, far) = (ClusterConnections([here]), ClusterConnections([there]))

@@ -5,72 +5,72 @@ extension RealProcesses {
     @Suite struct Migration {
         /// Writers, nodes and disks share one machine here. With the usual times a lease could run
         /// out because its process gets no turn.
-        static let patientTimes = [
+        static let longTimeouts = [
             "--election-timeout-ms", "1500", "--lease-ms", "6000",
         ]
 
         @Test func `slots move under load, and clients see redirects only`() async throws {
-            try await withNodes(3, options: Self.patientTimes) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(Array(doors[..<2]))
-                let joined = try await doors[0].send(
-                    "POST", "/v1/nodes?wait=30s", #"{"address":"\#(doors[2].address)"}"#)
+            try await withNodes(3, options: Self.longTimeouts) { nodes in
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(Array(clients[..<2]))
+                let joined = try await clients[0].send(
+                    "POST", "/v1/nodes?wait=30s", #"{"address":"\#(clients[2].address)"}"#)
                 #expect(try joined.json["state"].string == "succeeded", "\(joined.text)")
-                try await Cluster.waitUntilLed(doors[2])
-                let ports = doors.map(\.port)
+                try await Cluster.waitUntilLed(clients[2])
+                let ports = clients.map(\.port)
                 let writers = (0..<2).map { ClusterWriter(number: $0, through: ports) }
 
-                let new = try await Cluster.shard(of: doors[2].id, seenFrom: doors[0])
-                try await rebalance(doors[0], "{}")
-                try await rebalance(doors[1], #"{"excluded_shard_ids":["\#(new)"]}"#)
+                let new = try await Cluster.shard(of: clients[2].id, seenFrom: clients[0])
+                try await rebalance(clients[0], "{}")
+                try await rebalance(clients[1], #"{"excluded_shard_ids":["\#(new)"]}"#)
 
                 let written = await writers.stopAndCheck(through: ports)
                 // No key is counted where it was before.
-                let counts = try await count(doors)
+                let counts = try await count(clients)
                 #expect(counts.reduce(0, +) == written)
                 #expect(counts[2] == 0)
             }
         }
 
-        private func rebalance(_ door: NodeDoor, _ order: String) async throws {
-            let reply = try await door.send("POST", "/v1/rebalances?wait=60s", order)
+        private func rebalance(_ client: NodeClient, _ order: String) async throws {
+            let reply = try await client.send("POST", "/v1/rebalances?wait=60s", order)
             let id = try reply.json["id"].string ?? ""
             try await eventually(
                 "the slots have moved",
                 holds: {
-                    let progress = try await door.get("/v1/migrations/\(id)").json
+                    let progress = try await client.get("/v1/migrations/\(id)").json
                     return progress["state"].string == "succeeded"
                         && progress["slots_moved"].int == progress["slots_total"].int
                 })
         }
 
-        private func count(_ doors: [NodeDoor]) async throws -> [Int] {
+        private func count(_ clients: [NodeClient]) async throws -> [Int] {
             var counts: [Int] = []
-            for door in doors { counts.append(Int(try await door.redis("dbsize")) ?? -1) }
+            for client in clients { counts.append(Int(try await client.redis("dbsize")) ?? -1) }
             return counts
         }
 
         @Test func `keys are spread by their number or their memory`() async throws {
             try await withNodes(2) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
-                let clients = ClusterConnections(doors.map(\.port))
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
+                let clients = ClusterConnections(clients.map(\.port))
                 for number in 0..<2_000 {
                     // A tenth of the keys has almost all the memory.
                     let value = String(repeating: "x", count: number % 10 == 0 ? 10_000 : 10)
                     #expect(clients.ask(["SET", "key:\(number)", value], in: "") == "+OK")
                 }
-                let heavy = try await Cluster.shard(of: doors[1].id, seenFrom: doors[0])
+                let heavy = try await Cluster.shard(of: clients[1].id, seenFrom: clients[0])
                 try await rebalance(
-                    doors[1],
+                    clients[1],
                     #"{"strategy":"keys","weights":[{"shard_id":"\#(heavy)","weight":3}]}"#)
-                let counts = try await count(doors)
+                let counts = try await count(clients)
                 #expect(
                     (450...550).contains(counts[0]) && counts.reduce(0, +) == 2_000, "\(counts)")
-                try await rebalance(doors[0], #"{"strategy":"memory","threshold_percent":0}"#)
+                try await rebalance(clients[0], #"{"strategy":"memory","threshold_percent":0}"#)
                 var bytes: [Int] = []
-                for door in doors {
-                    let slots = try await door.get("/v1/slots/stats?limit=16384").json["slots"]
+                for client in clients {
+                    let slots = try await client.get("/v1/slots/stats?limit=16384").json["slots"]
                     bytes.append(slots.list.compactMap { $0["memory_bytes"].int }.reduce(0, +))
                 }
                 #expect(abs(Double(bytes[0]) / Double(bytes[1]) - 1) < 0.1, "\(bytes)")
@@ -81,25 +81,25 @@ extension RealProcesses {
             async throws
         {
             try await withNodes(2, options: ["--max-memory", "8000000"]) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
-                let clients = ClusterConnections(doors.map(\.port))
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
+                let clients = ClusterConnections(clients.map(\.port))
                 let value = String(repeating: "x", count: 10_000)
                 for number in 0..<900 {
                     #expect(clients.ask(["SET", "key:\(number)", value], in: "") == "+OK")
                 }
-                let target = try await Cluster.shard(of: doors[1].id, seenFrom: doors[0])
+                let target = try await Cluster.shard(of: clients[1].id, seenFrom: clients[0])
                 let all = #"{"slots":["0-8191"],"target_shard_id":"\#(target)"}"#
                 let few = #"{"slots":["0-99"],"target_shard_id":"\#(target)"}"#
                 for (path, body, codes) in [
                     ("migrations", few, []), ("migrations", all, ["no_memory"]),
                     ("rebalances", #"{"excluded_shard_ids":["\#(target)"]}"#, ["no_memory"]),
                 ] as [(String, String, [String])] {
-                    let plan = try await doors[0].send("POST", "/v1/\(path)?dry_run", body)
+                    let plan = try await clients[0].send("POST", "/v1/\(path)?dry_run", body)
                     #expect(try plan.json["blockers"].list.map { $0["code"].string } == codes)
                     #expect(plan.text.contains("not known") == false)
                 }
-                let job = try await doors[0].send("POST", "/v1/migrations?wait=60s", all)
+                let job = try await clients[0].send("POST", "/v1/migrations?wait=60s", all)
                 #expect(try job.json["state"].string == "failed", "\(job.text)")
                 // Slot 15495, and most of the tenth that is left.
                 for number in 0..<60 {
@@ -111,28 +111,28 @@ extension RealProcesses {
         @Test func `the plan of a dry run is carried out once, and metrics count it`() async throws
         {
             try await withNodes(2) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
                 // Slot 3300.
-                #expect(try await doors[0].redis("set", "b", "1") == "OK")
-                _ = try await doors[0].get("/metrics")
-                let target = try await Cluster.shard(of: doors[1].id, seenFrom: doors[0])
-                let dry = try await doors[0].send(
+                #expect(try await clients[0].redis("set", "b", "1") == "OK")
+                _ = try await clients[0].get("/metrics")
+                let target = try await Cluster.shard(of: clients[1].id, seenFrom: clients[0])
+                let dry = try await clients[0].send(
                     "POST", "/v1/migrations?dry_run",
                     #"{"slots":["3300-3309"],"target_shard_id":"\#(target)"}"#)
                 let order = try await run(["jq", "{plan, based_on_revision}"], input: dry.text).text
 
-                let job = try await doors[0].send("POST", "/v1/rebalances?wait=60s", order).json
+                let job = try await clients[0].send("POST", "/v1/rebalances?wait=60s", order).json
                 #expect(job["state"].string == "succeeded", "\(job)")
-                #expect(try await doors[0].send("POST", "/v1/rebalances", order).status == 412)
+                #expect(try await clients[0].send("POST", "/v1/rebalances", order).status == 412)
                 let path = "/v1/migrations/\(job["id"].string ?? "")/slots"
-                let ranges = try await doors[0].get(path).json["ranges"].list
+                let ranges = try await clients[0].get(path).json["ranges"].list
                 #expect(ranges.map { [$0["start"].int, $0["end"].int] } == [[3_300, 3_309]])
                 #expect(ranges.first?["state"].string == "at_target")
                 try await eventually(
                     "the metrics count the move",
                     holds: {
-                        let page = try await doors[0].get("/metrics").text
+                        let page = try await clients[0].get("/metrics").text
                         return page.contains("\nember_migration_keys_total 1\n")
                             && page.contains(#"_count{kind="migration",outcome="succeeded"} 1"#)
                     })

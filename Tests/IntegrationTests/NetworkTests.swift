@@ -47,7 +47,7 @@ extension RealProcesses {
                     let guest = TestNode(port: port, in: folder, options: ["--bind", "::1"])
                     defer { guest.destroy() }
                     try guest.launch()
-                    let (entry, other) = (nodes[0].door, nodes[1].door)
+                    let (entry, other) = (nodes[0].client, nodes[1].client)
                     for (host, port) in [("127.0.0.1", other.port), ("::1", port)] {
                         try await eventually(
                             "\(host):\(port) joins",
@@ -55,15 +55,15 @@ extension RealProcesses {
                                 try await entry.redis("cluster", "meet", host, "\(port)") == "OK"
                             })
                     }
-                    for door in [entry, other] {
+                    for client in [entry, other] {
                         try await eventually(
-                            "node \(door.port) reaches both by datagrams",
+                            "node \(client.port) reaches both by datagrams",
                             holds: {
-                                let members = try await door.get("/v1/gossip/members").json
+                                let members = try await client.get("/v1/gossip/members").json
                                 let ways = members["members"].list.map(\.["reached_by"].string)
                                 return ways == ["direct", "direct"]
                             })
-                        let checks = try await door.get("/readyz?verbose").json["checks"].list
+                        let checks = try await client.get("/readyz?verbose").json["checks"].list
                         let socket = checks.first { $0["name"].string == "gossip_socket" }
                         #expect(socket?["ok"].bool == true)
                     }

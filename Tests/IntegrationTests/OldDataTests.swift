@@ -17,11 +17,11 @@ extension RealProcesses {
         @Test(arguments: versions)
         func `a founder finds its slots`(version: String) async throws {
             try await withOldNodes(version, "alone", [6]) { nodes in
-                let cluster = try await nodes[0].door.get("/v1/cluster").json
+                let cluster = try await nodes[0].client.get("/v1/cluster").json
                 #expect(cluster["slots_assigned"].int == 16_284)
                 try await eventually(
                     "it serves them",
-                    holds: { try await nodes[0].door.redis("set", "foo", "bar") == "OK" })
+                    holds: { try await nodes[0].client.redis("set", "foo", "bar") == "OK" })
             }
         }
 
@@ -30,19 +30,19 @@ extension RealProcesses {
             try await withOldNodes(version, "cluster", [1, 2, 3]) { nodes in
                 for node in nodes {
                     try await eventually(
-                        "node \(node.door.port) sees three nodes alive",
+                        "node \(node.client.port) sees three nodes alive",
                         holds: {
-                            let cluster = try await node.door.get("/v1/cluster").json
+                            let cluster = try await node.client.get("/v1/cluster").json
                             return cluster["nodes"]["alive"].int == 3
                                 && cluster["slots_assigned"].int == 16_383
                         })
                 }
                 try await eventually(
                     "they serve their slots",
-                    holds: { try await nodes[0].door.redisCluster("set", "foo", "bar") == "OK" })
-                #expect(try await nodes[1].door.redisCluster("get", "foo") == "bar")
+                    holds: { try await nodes[0].client.redisCluster("set", "foo", "bar") == "OK" })
+                #expect(try await nodes[1].client.redisCluster("get", "foo") == "bar")
                 // Entries of this version follow the old ones.
-                #expect(try await nodes[1].door.redis("cluster", "addslots", "16001") == "OK")
+                #expect(try await nodes[1].client.redis("cluster", "addslots", "16001") == "OK")
             }
         }
 
@@ -51,12 +51,12 @@ extension RealProcesses {
             version: String
         ) async throws {
             try await withOldNodes(version, "sealed", [7]) { nodes in
-                let door = nodes[0].door
-                let reply = try await door.send("DELETE", "/v1/cluster/join")
+                let client = nodes[0].client
+                let reply = try await client.send("DELETE", "/v1/cluster/join")
                 #expect(reply.status == 204, "\(reply.text)")
-                #expect(try await door.get("/v1/cluster").json["slots_assigned"].int == 5_001)
+                #expect(try await client.get("/v1/cluster").json["slots_assigned"].int == 5_001)
                 // In slot 3300.
-                #expect(try await door.redis("set", "b", "1") == "OK")
+                #expect(try await client.redis("set", "b", "1") == "OK")
             }
         }
 
@@ -78,7 +78,7 @@ extension RealProcesses {
                 }
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes { try await node.start() }
-                for node in nodes { try await Cluster.waitUntilLed(node.door) }
+                for node in nodes { try await Cluster.waitUntilLed(node.client) }
                 try await body(nodes)
             }
         }

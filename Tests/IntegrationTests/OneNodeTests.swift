@@ -15,7 +15,7 @@ extension RealProcesses {
                         try await eventually(
                             "PONG",
                             holds: {
-                                try await Loopback.resp("PING", port: node.door.port) == "+PONG"
+                                try await Loopback.resp("PING", port: node.client.port) == "+PONG"
                             })
                     }
                     best = min(best, duration)
@@ -28,13 +28,13 @@ extension RealProcesses {
 
         @Test func `one node with all slots serves redis-cli`() async throws {
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
-                let blank = try await door.redis("set", "foo", "bar")
+                let client = nodes[0].client
+                let blank = try await client.redis("set", "foo", "bar")
                 #expect(blank.contains("CLUSTERDOWN"), "\(blank)")
-                #expect(try await door.redis("cluster", "addslotsrange", "0", "16383") == "OK")
-                #expect(try await door.redis("set", "foo", "bar") == "OK")
-                #expect(try await door.redis("get", "foo") == "bar")
-                #expect(try await door.redis("cluster", "info").contains("cluster_state:ok"))
+                #expect(try await client.redis("cluster", "addslotsrange", "0", "16383") == "OK")
+                #expect(try await client.redis("set", "foo", "bar") == "OK")
+                #expect(try await client.redis("get", "foo") == "bar")
+                #expect(try await client.redis("cluster", "info").contains("cluster_state:ok"))
             }
         }
 
@@ -59,7 +59,7 @@ extension RealProcesses {
                     second.errors.hasSuffix(
                         "ember-node: \(nodes[0].data) is in use by another ember-node; "
                             + "stop it, or give this one a --data-dir of its own\n"))
-                #expect(try await Loopback.resp("PING", port: nodes[0].door.port) == "+PONG")
+                #expect(try await Loopback.resp("PING", port: nodes[0].client.port) == "+PONG")
             }
         }
 
@@ -67,7 +67,7 @@ extension RealProcesses {
             try await withNodes(1) { nodes in
                 let second = try await run([
                     Environment.node, "--data-dir", nodes[0].data + "-too",
-                    "--port", "\(nodes[0].door.port)",
+                    "--port", "\(nodes[0].client.port)",
                 ])
                 #expect(second.ending == .exited(69))
                 let lines = second.errors.split(separator: "\n")
@@ -80,43 +80,43 @@ extension RealProcesses {
 
         @Test func `a node starts on the ports of one that is stopping`() async throws {
             try await withNodes(2) { nodes in
-                try await Cluster.bootstrap(nodes.map(\.door))
-                let heir = TestNode(port: nodes[0].door.port, data: nodes[0].data + "-too")
+                try await Cluster.bootstrap(nodes.map(\.client))
+                let heir = TestNode(port: nodes[0].client.port, data: nodes[0].data + "-too")
                 defer { heir.destroy() }
-                let former = try await nodes[0].door.id
+                let former = try await nodes[0].client.id
                 nodes[0].beginStop()
                 try heir.launch()
                 try await eventually(
-                    "the new node has the ports", holds: { try await heir.door.id != former })
+                    "the new node has the ports", holds: { try await heir.client.id != former })
             }
         }
 
         @Test func `identity survives restarts and the boot epoch rises`() async throws {
             try await withNodes(1) { nodes in
-                let (node, door) = (nodes[0], nodes[0].door)
+                let (node, client) = (nodes[0], nodes[0].client)
                 func identity() async throws -> (node: String, cluster: String?, boot: Int) {
-                    let id = try await door.redis("cluster", "myid")
-                    let boot = try await door.get("/v1/nodes/\(id)").json["boot_epoch"].int
-                    return (id, try await door.get("/v1/cluster").json["id"].string, boot ?? -1)
+                    let id = try await client.redis("cluster", "myid")
+                    let boot = try await client.get("/v1/nodes/\(id)").json["boot_epoch"].int
+                    return (id, try await client.get("/v1/cluster").json["id"].string, boot ?? -1)
                 }
                 let first = try await identity()
                 #expect(first.node.count == 40 && first.cluster?.count == 40)
-                #expect(try await door.redis("cluster", "addslotsrange", "0", "16383") == "OK")
+                #expect(try await client.redis("cluster", "addslotsrange", "0", "16383") == "OK")
 
                 _ = try await node.terminate()
                 try await node.start()
-                try await Cluster.waitUntilLed(door)
+                try await Cluster.waitUntilLed(client)
                 let second = try await identity()
                 #expect((second.node, second.cluster) == (first.node, first.cluster))
                 #expect(second.boot > first.boot)
 
                 try await node.kill()
                 try await node.start()
-                try await Cluster.waitUntilLed(door)
+                try await Cluster.waitUntilLed(client)
                 let third = try await identity()
                 #expect((third.node, third.cluster) == (first.node, first.cluster))
                 #expect(third.boot > second.boot)
-                #expect(try await door.get("/v1/cluster").json["slots_assigned"].int == 16_384)
+                #expect(try await client.get("/v1/cluster").json["slots_assigned"].int == 16_384)
             }
         }
 

@@ -5,11 +5,11 @@ import Testing
 
 /// Slot 5061 between two nodes. It has the keys `{bar}0` to `{bar}9`, each with its number.
 private struct HalfMovedSlot {
-    let source: NodeDoor
-    let target: NodeDoor
+    let source: NodeClient
+    let target: NodeClient
 
     /// Opens the slot and moves the first so many keys.
-    init(from source: NodeDoor, to target: NodeDoor, moved: Int = 4) async throws {
+    init(from source: NodeClient, to target: NodeClient, moved: Int = 4) async throws {
         self.source = source
         self.target = target
         for number in 0..<10 {
@@ -38,7 +38,7 @@ private struct HalfMovedSlot {
     }
 }
 
-extension NodeDoor {
+extension NodeClient {
     fileprivate func waitUntilClosed(withKeys count: Int) async throws {
         try await eventually(
             "node \(port) has closed the slot with \(count) keys",
@@ -68,11 +68,11 @@ extension NodeDoor {
 extension TestNode {
     /// Returns when all threads have stopped. That is a moment after the signal.
     fileprivate func suspend() async throws {
-        let info = try await door.redis("INFO", "server")
+        let info = try await client.redis("INFO", "server")
         let pid = try #require(info.firstMatch(of: /process_id:(\d+)/)).1
         send(SIGSTOP)
         try await eventually(
-            "node \(door.port) has stopped",
+            "node \(client.port) has stopped",
             holds: {
                 try FileManager.default.contentsOfDirectory(atPath: "/proc/\(pid)/task").allSatisfy
                 {
@@ -90,11 +90,11 @@ extension RealProcesses {
             options: [String] = [], _ body: ([TestNode]) async throws -> Void
         ) async throws {
             try await withNodes(3, options: options) { nodes in
-                try await Cluster.bootstrap(nodes.map(\.door))
+                try await Cluster.bootstrap(nodes.map(\.client))
                 try await eventually(
                     "one node may fail",
                     holds: {
-                        try await nodes[0].door.get("/v1/cluster").json["failure_tolerance"].int
+                        try await nodes[0].client.get("/v1/cluster").json["failure_tolerance"].int
                             == 1
                     })
                 try await body(nodes)
@@ -106,7 +106,7 @@ extension RealProcesses {
             try await withThree { nodes in
                 let file =
                     try Environment.repository + "/Tests/IntegrationTests/Fixtures/open_slots.py"
-                let ports = nodes.map { "\($0.door.port)" } + servers.map { "\($0.port)" }
+                let ports = nodes.map { "\($0.client.port)" } + servers.map { "\($0.port)" }
                 let script = try await run(
                     [Environment.python, file, "1", "500"] + ports, within: .seconds(300))
                 #expect(script.succeeded, "\(script)")
@@ -118,7 +118,7 @@ extension RealProcesses {
             async throws
         {
             try await withThree { nodes in
-                let (source, target) = (nodes[0].door, nodes[1].door)
+                let (source, target) = (nodes[0].client, nodes[1].client)
                 var slot = try await HalfMovedSlot(from: source, to: target)
                 #expect(try await slot.migrate(4, host: "localhost") == "OK")
                 #expect(try await source.redisCluster("SET", "{bar}new", "made there") == "OK")
@@ -137,12 +137,12 @@ extension RealProcesses {
                         == "cancelled")
 
                 slot = try await HalfMovedSlot(from: source, to: target)
-                func migrate(to door: NodeDoor) async throws -> Loopback.Reply {
-                    let shard = try await Cluster.shard(of: door.id, seenFrom: source)
+                func migrate(to client: NodeClient) async throws -> Loopback.Reply {
+                    let shard = try await Cluster.shard(of: client.id, seenFrom: source)
                     let order = #"{"slots":["5060-5062"],"target_shard_id":"\#(shard)"}"#
                     return try await source.send("POST", "/v1/migrations?wait=60s", order)
                 }
-                #expect(try await migrate(to: nodes[2].door).status == 409)
+                #expect(try await migrate(to: nodes[2].client).status == 409)
                 let reply = try await migrate(to: target)
                 #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
                 try await target.waitUntilClosed(withKeys: 11)
@@ -154,24 +154,24 @@ extension RealProcesses {
         @Test(arguments: [0, 3, 8])
         func `redis-cli fixes a slot that a script has left open`(moved: Int) async throws {
             try await withThree { nodes in
-                let doors = nodes.map(\.door)
-                _ = try await HalfMovedSlot(from: doors[0], to: doors[1], moved: moved)
-                let check = ["redis-cli", "--cluster", "check", doors[2].address]
+                let clients = nodes.map(\.client)
+                _ = try await HalfMovedSlot(from: clients[0], to: clients[1], moved: moved)
+                let check = ["redis-cli", "--cluster", "check", clients[2].address]
                 #expect(try await !run(check).succeeded)
-                let fix = try await run(["redis-cli", "--cluster", "fix", doors[2].address])
+                let fix = try await run(["redis-cli", "--cluster", "fix", clients[2].address])
                 #expect(fix.succeeded, "\(fix)")
                 try await eventually(
                     "the tool is content", holds: { try await run(check).succeeded })
-                try await doors[2].expectKeys()
+                try await clients[2].expectKeys()
                 var count = 0
-                for door in doors { count += Int(try await door.redis("DBSIZE")) ?? 0 }
+                for client in clients { count += Int(try await client.redis("DBSIZE")) ?? 0 }
                 #expect(count == 10)
             }
         }
 
         @Test func `a key that a crash leaves on both sides does not come back`() async throws {
             try await withThree { nodes in
-                let (source, target) = (nodes[0].door, nodes[1].door)
+                let (source, target) = (nodes[0].client, nodes[1].client)
                 let slot = try await HalfMovedSlot(from: source, to: target)
                 try await nodes[1].suspend()
                 // The stopped node may have been the leader, which renews the source's lease.
@@ -196,18 +196,18 @@ extension RealProcesses {
 
         @Test func `an open slot outlives the failover of both sides`() async throws {
             try await withReplicas { nodes in
-                for node in nodes { try await waitUntilReady(node.door) }
+                for node in nodes { try await waitUntilReady(node.client) }
                 // Only a listed replica takes over while a slot is open.
-                for door in nodes[..<2].map(\.door) {
-                    let path = "/v1/shards/\(try await Cluster.shard(of: door.id, seenFrom: door))"
+                for client in nodes[..<2].map(\.client) {
+                    let path = "/v1/shards/\(try await Cluster.shard(of: client.id, seenFrom: client))"
                     try await eventually(
-                        "the replica of node \(door.port) is in sync",
+                        "the replica of node \(client.port) is in sync",
                         holds: {
-                            try await door.get(path).json["in_sync_replica_ids"].list.count == 1
+                            try await client.get(path).json["in_sync_replica_ids"].list.count == 1
                         })
                 }
-                _ = try await HalfMovedSlot(from: nodes[0].door, to: nodes[1].door)
-                let (source, target) = (nodes[3].door, nodes[4].door)
+                _ = try await HalfMovedSlot(from: nodes[0].client, to: nodes[1].client)
+                let (source, target) = (nodes[3].client, nodes[4].client)
                 // A replica has no answer for a key that it lacks.
                 let reader = ClusterConnections([source.port])
                 try await eventually(
@@ -245,19 +245,19 @@ extension RealProcesses {
         func `the slot of a side that is gone is closed by force`(gone: Int, left: Int) async throws
         {
             try await withThree { nodes in
-                let job = try await HalfMovedSlot(from: nodes[0].door, to: nodes[1].door).job
-                let (door, path) = (nodes[1 - gone].door, "/v1/operations/\(job)")
-                #expect(try await door.send("POST", path + "/cancel?unsafe").text.contains("alive"))
+                let job = try await HalfMovedSlot(from: nodes[0].client, to: nodes[1].client).job
+                let (client, path) = (nodes[1 - gone].client, "/v1/operations/\(job)")
+                #expect(try await client.send("POST", path + "/cancel?unsafe").text.contains("alive"))
                 try await nodes[gone].kill()
                 try await eventually(
                     "the slot is closed",
-                    holds: { try await door.send("POST", path + "/cancel?unsafe").status == 200 })
-                #expect(try await door.get(path).text.contains("are lost"))
-                try await door.waitUntilClosed(withKeys: left)
+                    holds: { try await client.send("POST", path + "/cancel?unsafe").status == 200 })
+                #expect(try await client.get(path).text.contains("are lost"))
+                try await client.waitUntilClosed(withKeys: left)
                 let key = gone == 0 ? 0 : 9
                 try await eventually(
                     "the rest is served",
-                    holds: { try await door.redis("GET", "{bar}\(key)") == "\(key)" })
+                    holds: { try await client.redis("GET", "{bar}\(key)") == "\(key)" })
             }
         }
 
@@ -266,7 +266,7 @@ extension RealProcesses {
         private func expectRefusal(
             with code: String, in nodes: [TestNode], makeRoom: () async throws -> Void
         ) async throws {
-            let (source, target) = (nodes[0].door, nodes[1].door)
+            let (source, target) = (nodes[0].client, nodes[1].client)
             let slot = try await HalfMovedSlot(from: source, to: target, moved: 0)
             var (reply, moved) = ("OK", -1)
             while reply == "OK", moved < 9 {
@@ -294,7 +294,7 @@ extension RealProcesses {
         @Test func `a key that does not fit into the target's memory stays`() async throws {
             try await withThree(options: ["--max-memory", "8000000"]) { nodes in
                 try await expectRefusal(with: "OOM", in: nodes) {
-                    try await nodes[0].door.waitForReply("1", to: "DEL", "{bar}0")
+                    try await nodes[0].client.waitForReply("1", to: "DEL", "{bar}0")
                 }
             }
         }
@@ -311,7 +311,7 @@ extension RealProcesses {
                 defer { _ = umount2(folder, Int32(MNT_DETACH)) }
                 try #require(try await run(["bash", "-c", script]).succeeded)
                 try await nodes[1].start()
-                for node in nodes { try await waitUntilReady(node.door) }
+                for node in nodes { try await waitUntilReady(node.client) }
                 try await expectRefusal(with: "MISCONF", in: nodes) {
                     _ = try await run(["mount", "-o", "remount,size=200m", folder])
                 }
@@ -320,7 +320,7 @@ extension RealProcesses {
 
         @Test func `redis-py loses nothing while redis-cli reshards`() async throws {
             try await withThree { nodes in
-                let (source, target) = (nodes[0].door, nodes[1].door)
+                let (source, target) = (nodes[0].client, nodes[1].client)
                 let ids = [try await source.id, try await target.id]
                 let script = try await run(
                     [Environment.python, "-c", Self.reshard, "\(source.port)"] + ids,

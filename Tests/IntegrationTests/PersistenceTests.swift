@@ -6,20 +6,20 @@ extension RealProcesses {
         private static let tags = 0..<12
         private static let keyCount = 50
 
-        private func set(_ value: String, through door: NodeDoor) async throws {
+        private func set(_ value: String, through client: NodeClient) async throws {
             for tag in Self.tags {
                 let pairs = (0..<Self.keyCount).flatMap { ["{tag\(tag)}\($0)", "\(value)-\($0)"] }
-                let command = ["redis-cli", "-c", "-p", "\(door.port)", "MSET"] + pairs
+                let command = ["redis-cli", "-c", "-p", "\(client.port)", "MSET"] + pairs
                 try await eventually(
                     "keys are set", holds: { try await run(command).line == "OK" })
             }
         }
 
-        private func expect(_ value: String, through door: NodeDoor) async throws {
+        private func expect(_ value: String, through client: NodeClient) async throws {
             let expected = (0..<Self.keyCount).map { "\(value)-\($0)" }
             for tag in Self.tags {
                 let keys = (0..<Self.keyCount).map { "{tag\(tag)}\($0)" }
-                let command = ["redis-cli", "-c", "-p", "\(door.port)", "MGET"] + keys
+                let command = ["redis-cli", "-c", "-p", "\(client.port)", "MGET"] + keys
                 let found = try await eventually("tag \(tag) is served") {
                     let lines = try await run(command).line.split(separator: "\n").map(String.init)
                     return lines.count == Self.keyCount ? lines : nil
@@ -38,31 +38,31 @@ extension RealProcesses {
 
         @Test func `no key is lost when all nodes are killed, or stopped`() async throws {
             try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
-                try await set("first", through: doors[0])
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
+                try await set("first", through: clients[0])
                 for node in nodes { try await node.kill() }
                 for node in nodes { try await node.start() }
-                try await expect("first", through: doors[1])
+                try await expect("first", through: clients[1])
 
-                try await set("second", through: doors[1])
+                try await set("second", through: clients[1])
                 try await stopAll(nodes)
                 for node in nodes { try await node.start() }
-                try await expect("second", through: doors[2])
-                let info = try await doors[0].redis("INFO", "persistence")
+                try await expect("second", through: clients[2])
+                let info = try await clients[0].redis("INFO", "persistence")
                 #expect(info.contains("aof_enabled:1"))
             }
         }
 
         @Test func `a write is flushed before its reply if that is asked for`() async throws {
             try await withNodes(1, options: ["--persistence", "always"]) { nodes in
-                let door = nodes[0].door
-                try await Cluster.bootstrap([door])
-                try await set("flushed", through: door)
-                #expect(try await door.redis("CONFIG", "GET", "appendfsync").hasSuffix("always"))
+                let client = nodes[0].client
+                try await Cluster.bootstrap([client])
+                try await set("flushed", through: client)
+                #expect(try await client.redis("CONFIG", "GET", "appendfsync").hasSuffix("always"))
                 try await nodes[0].kill()
                 try await nodes[0].start()
-                try await expect("flushed", through: door)
+                try await expect("flushed", through: client)
             }
         }
     }

@@ -5,25 +5,25 @@ extension RealProcesses {
     @Suite struct PythonClient {
         @Test func `redis-py sets and gets ten thousand keys, pipelined and not`() async throws {
             try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
                 let script = try await run(
-                    [Environment.python, "-c", Self.tenThousandKeys, "\(doors[0].port)"],
+                    [Environment.python, "-c", Self.tenThousandKeys, "\(clients[0].port)"],
                     within: .seconds(150))
                 #expect(script.succeeded, "\(script)")
                 print(script.line)
                 var keys = 0
-                for door in doors { keys += Int(try await door.redis("dbsize")) ?? 0 }
+                for client in clients { keys += Int(try await client.redis("dbsize")) ?? 0 }
                 #expect(keys == 20_000)
             }
         }
 
         @Test func `redis-py's transactions are atomic, and see other writers`() async throws {
             try await withNodes(3) { nodes in
-                let doors = nodes.map(\.door)
-                try await Cluster.bootstrap(doors)
+                let clients = nodes.map(\.client)
+                try await Cluster.bootstrap(clients)
                 let script = try await run(
-                    [Environment.python, "-c", Self.transactions, "\(doors[0].port)"],
+                    [Environment.python, "-c", Self.transactions, "\(clients[0].port)"],
                     within: .seconds(90))
                 #expect(script.succeeded, "\(script)")
                 #expect(script.line == "200 increments")
@@ -34,10 +34,10 @@ extension RealProcesses {
             async throws
         {
             try await withReplicas { nodes in
-                for node in nodes { try await waitUntilReady(node.door) }
+                for node in nodes { try await waitUntilReady(node.client) }
                 for text in [Self.glideTransactions, Self.replicas] {
                     let script = try await run(
-                        [Environment.python, "-c", text, "\(nodes[0].door.port)"],
+                        [Environment.python, "-c", text, "\(nodes[0].client.port)"],
                         within: .seconds(90))
                     #expect(script.succeeded, "\(script)")
                 }
@@ -46,7 +46,7 @@ extension RealProcesses {
 
         @Test func `a generated client lists nodes and assigns slots`() async throws {
             try await withNodes(1) { nodes in
-                let door = nodes[0].door
+                let client = nodes[0].client
                 try await withFolder { folder in
                     let python = try Environment.python
                     let tools = URL(fileURLWithPath: python).deletingLastPathComponent().path
@@ -60,11 +60,11 @@ extension RealProcesses {
                         environment: ["PATH": tools + ":" + path], within: .seconds(120))
                     #expect(generated.succeeded, "\(generated)")
                     let script = try await run(
-                        [python, "-c", Self.listsAndAssigns, "\(door.httpPort)"], in: folder)
+                        [python, "-c", Self.listsAndAssigns, "\(client.httpPort)"], in: folder)
                     #expect(script.succeeded, "\(script)")
                     #expect(script.line == "1 node, 16384 slots")
                 }
-                #expect(try await door.redis("set", "foo", "bar") == "OK")
+                #expect(try await client.redis("set", "foo", "bar") == "OK")
             }
         }
 

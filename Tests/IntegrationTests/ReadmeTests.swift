@@ -110,7 +110,7 @@ extension RealProcesses {
         {
             #expect(try await cluster.script("clean").succeeded)
             return try await withFolder { folder in
-                let nodes = cluster.doors(3).map { TestNode(port: $0.port, in: folder) }
+                let nodes = cluster.clients(3).map { TestNode(port: $0.port, in: folder) }
                 defer { nodes.forEach { $0.destroy() } }
                 for node in nodes { try await node.start() }
                 return try await cluster.shell(line, input: "yes\n")

@@ -8,20 +8,20 @@ extension RealProcesses {
         @Test func `it adds a shard, gives it slots by weight, and removes it under load`()
             async throws
         {
-            try await withNodes(3, options: Migration.patientTimes) { nodes in
-                let doors = nodes.map(\.door)
-                let entry = doors[0].address
-                try await Cluster.bootstrap(Array(doors[..<2]))
-                let ports = doors[..<2].map(\.port)
+            try await withNodes(3, options: Migration.longTimeouts) { nodes in
+                let clients = nodes.map(\.client)
+                let entry = clients[0].address
+                try await Cluster.bootstrap(Array(clients[..<2]))
+                let ports = clients[..<2].map(\.port)
                 let writers = [ClusterWriter(number: 0, through: ports)]
-                try await tool("add-node", doors[2].address, entry)
-                try await Cluster.waitUntilHealthy(doors)
-                let new = try await doors[2].id
+                try await tool("add-node", clients[2].address, entry)
+                try await Cluster.waitUntilHealthy(clients)
+                let new = try await clients[2].id
 
                 try await tool(
                     "rebalance", entry, "--cluster-use-empty-masters", "--cluster-weight",
                     "\(new)=0.013")
-                #expect((103...108).contains(try await slotCount(of: doors[2])))
+                #expect((103...108).contains(try await slotCount(of: clients[2])))
                 try await eventually("all nodes agree") { try await tool("check", entry) }
                 try await tool("rebalance", entry, "--cluster-weight", "\(new)=0")
                 try await tool("del-node", entry, new)
@@ -32,39 +32,39 @@ extension RealProcesses {
         }
 
         @Test func `it removes a primary that has a replica and no slots`() async throws {
-            try await withNodes(3, options: Migration.patientTimes) { nodes in
-                let doors = nodes.map(\.door)
-                let (entry, empty) = (doors[0].address, try await doors[1].id)
-                try await Cluster.bootstrap([doors[0]])
-                try await tool("add-node", doors[1].address, entry)
+            try await withNodes(3, options: Migration.longTimeouts) { nodes in
+                let clients = nodes.map(\.client)
+                let (entry, empty) = (clients[0].address, try await clients[1].id)
+                try await Cluster.bootstrap([clients[0]])
+                try await tool("add-node", clients[1].address, entry)
                 try await tool(
-                    "add-node", doors[2].address, entry, "--cluster-slave", "--cluster-master-id",
+                    "add-node", clients[2].address, entry, "--cluster-slave", "--cluster-master-id",
                     empty)
-                try await waitUntilReady(doors[2])
-                _ = try await doors[0].get("/v1/slots?consistency=linearizable")
+                try await waitUntilReady(clients[2])
+                _ = try await clients[0].get("/v1/slots?consistency=linearizable")
 
                 // The shard keeps its replica while slots are on their way to it.
-                let shard = try await Cluster.shard(of: empty, seenFrom: doors[0])
+                let shard = try await Cluster.shard(of: empty, seenFrom: clients[0])
                 let body =
                     #"{"slots":["0-9"],"target_shard_id":"\#(shard)","#
                     + #""options":{"cutover":"manual"}}"#
-                let started = try await doors[0].send("POST", "/v1/migrations", body).json
+                let started = try await clients[0].send("POST", "/v1/migrations", body).json
                 let job = try #require(started["id"].string)
-                #expect(try await doors[0].redis("CLUSTER", "FORGET", empty).hasPrefix("ERR"))
-                #expect(try await Cluster.shard(of: doors[2].id, seenFrom: doors[0]) == shard)
-                _ = try await doors[0].send("POST", "/v1/migrations/\(job)/cancel")
-                let ended = try await doors[0].get("/v1/operations/\(job)?wait=30s").json
+                #expect(try await clients[0].redis("CLUSTER", "FORGET", empty).hasPrefix("ERR"))
+                #expect(try await Cluster.shard(of: clients[2].id, seenFrom: clients[0]) == shard)
+                _ = try await clients[0].send("POST", "/v1/migrations/\(job)/cancel")
+                let ended = try await clients[0].get("/v1/operations/\(job)?wait=30s").json
                 #expect(ended["state"].string == "cancelled")
 
                 try await tool("del-node", entry, empty)
-                #expect(try await !Cluster.members(seenFrom: doors[0]).contains(empty))
+                #expect(try await !Cluster.members(seenFrom: clients[0]).contains(empty))
             }
         }
 
         @Test(arguments: 1...3)
         func `it fixes a cluster after a script died at a step`(stepCount: Int) async throws {
             try await withNodes(2) { nodes in
-                let (source, target) = (nodes[0].door, nodes[1].door)
+                let (source, target) = (nodes[0].client, nodes[1].client)
                 try await Cluster.bootstrap([source, target])
                 // Slot 3300.
                 #expect(try await source.redis("set", "b", "kept") == "OK")
@@ -72,12 +72,12 @@ extension RealProcesses {
                     (target, "importing", source), (source, "migrating", target),
                     (target, "node", target),
                 ]
-                for (door, word, other) in steps.prefix(stepCount) {
+                for (client, word, other) in steps.prefix(stepCount) {
                     if word == "node" {
                         let port = "\(target.port)"
                         _ = try await source.redis("migrate", "127.0.0.1", port, "b", "0", "30000")
                     }
-                    let reply = try await door.redis("cluster", "setslot", "3300", word, other.id)
+                    let reply = try await client.redis("cluster", "setslot", "3300", word, other.id)
                     #expect(reply == "OK")
                 }
                 // And a slot has lost its owner.
@@ -101,37 +101,37 @@ extension RealProcesses {
                     source.ask(["SET", "k\(number)", "\(number)", "EX", "999"], in: "") == "+OK")
             }
             try await withNodes(2) { nodes in
-                let door = nodes[0].door
-                try await Cluster.bootstrap(nodes.map(\.door))
-                try await tool("import", door.address, "--cluster-from", "127.0.0.1:\(redis.port)")
-                #expect(try await tool("check", door.address).contains("200 keys in 2 masters"))
-                #expect(try await door.redisCluster("get", "k7") == "7")
-                #expect(Int(try await door.redisCluster("ttl", "k7")) ?? 0 > 0)
+                let client = nodes[0].client
+                try await Cluster.bootstrap(nodes.map(\.client))
+                try await tool("import", client.address, "--cluster-from", "127.0.0.1:\(redis.port)")
+                #expect(try await tool("check", client.address).contains("200 keys in 2 masters"))
+                #expect(try await client.redisCluster("get", "k7") == "7")
+                #expect(Int(try await client.redisCluster("ttl", "k7")) ?? 0 > 0)
             }
         }
 
         @Test func `it creates a cluster with replicas, and adds another one`() async throws {
-            try await withNodes(7, options: Migration.patientTimes) { nodes in
-                let doors = nodes.map(\.door)
+            try await withNodes(7, options: Migration.longTimeouts) { nodes in
+                let clients = nodes.map(\.client)
                 try await tool(
-                    ["create"] + doors[..<6].map(\.address) + ["--cluster-replicas", "1"])
-                try await Cluster.waitUntilHealthy(Array(doors[..<6]))
-                #expect(try await doors[0].redis("set", "b", "1") == "OK")
+                    ["create"] + clients[..<6].map(\.address) + ["--cluster-replicas", "1"])
+                try await Cluster.waitUntilHealthy(Array(clients[..<6]))
+                #expect(try await clients[0].redis("set", "b", "1") == "OK")
                 try await tool(
-                    "add-node", doors[6].address, doors[0].address, "--cluster-slave",
-                    "--cluster-master-id", doors[0].id)
+                    "add-node", clients[6].address, clients[0].address, "--cluster-slave",
+                    "--cluster-master-id", clients[0].id)
                 try await eventually(
                     "the new replica has the key",
-                    holds: { try await doors[6].redis("dbsize") == "1" })
-                let check = try await tool("check", doors[6].address)
+                    holds: { try await clients[6].redis("dbsize") == "1" })
+                let check = try await tool("check", clients[6].address)
                 #expect(check.components(separatedBy: "   replicates ").count == 5, "\(check)")
             }
         }
 
-        private func slotCount(of door: NodeDoor) async throws -> Int {
+        private func slotCount(of client: NodeClient) async throws -> Int {
             // This waits for the slots that the script was promised.
-            _ = try await door.redis("cluster", "nodes")
-            return try await door.get("/v1/nodes/\(door.id)").json["slot_count"].int ?? 0
+            _ = try await client.redis("cluster", "nodes")
+            return try await client.get("/v1/nodes/\(client.id)").json["slot_count"].int ?? 0
         }
 
         @discardableResult

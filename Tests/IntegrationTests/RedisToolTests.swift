@@ -5,9 +5,9 @@ extension RealProcesses {
     @Suite struct RedisTool {
         @Test func `redis-cli creates, checks and asks a cluster`() async throws {
             try await withNodes(4) { nodes in
-                let doors = nodes.map(\.door)
-                let entry = doors[0].address
-                try await create(Array(doors[..<3]))
+                let clients = nodes.map(\.client)
+                let entry = clients[0].address
+                try await create(Array(clients[..<3]))
                 try await checkAgrees(entry)
 
                 let info = try await tool("info", entry)
@@ -16,9 +16,9 @@ extension RealProcesses {
                 #expect(call.succeeded, "\(call)")
                 #expect(call.text.components(separatedBy: "PONG").count == 4, "\(call)")
 
-                try await followsRedirections(Array(doors[..<3]))
-                try await savesKeys(doors)
-                try await addsNode(doors[3], to: doors)
+                try await followsRedirections(Array(clients[..<3]))
+                try await savesKeys(clients)
+                try await addsNode(clients[3], to: clients)
             }
         }
 
@@ -27,13 +27,13 @@ extension RealProcesses {
                 ["redis-cli", "--cluster"] + arguments, input: input, within: .seconds(90))
         }
 
-        private func create(_ doors: [NodeDoor]) async throws {
+        private func create(_ clients: [NodeClient]) async throws {
             let created = try await run(
-                ["redis-cli", "--cluster", "create"] + doors.map(\.address), input: "yes\n",
+                ["redis-cli", "--cluster", "create"] + clients.map(\.address), input: "yes\n",
                 within: .seconds(90))
             #expect(created.succeeded, "\(created)")
             #expect(created.text.contains("[OK] All 16384 slots covered."), "\(created)")
-            try await Cluster.waitUntilHealthy(doors)
+            try await Cluster.waitUntilHealthy(clients)
         }
 
         private func checkAgrees(_ entry: String) async throws {
@@ -43,25 +43,25 @@ extension RealProcesses {
             #expect(check.text.contains("[OK] All 16384 slots covered."), "\(check)")
         }
 
-        private func followsRedirections(_ doors: [NodeDoor]) async throws {
+        private func followsRedirections(_ clients: [NodeClient]) async throws {
             // foo is in slot 12182, which create gave to the third.
-            let moved = try await doors[0].redis("set", "foo", "bar")
-            #expect(moved == "MOVED 12182 \(doors[2].address)")
-            #expect(try await doors[0].redisCluster("set", "foo", "bar") == "OK")
-            for door in doors {
-                #expect(try await door.redisCluster("get", "foo") == "bar")
+            let moved = try await clients[0].redis("set", "foo", "bar")
+            #expect(moved == "MOVED 12182 \(clients[2].address)")
+            #expect(try await clients[0].redisCluster("set", "foo", "bar") == "OK")
+            for client in clients {
+                #expect(try await client.redisCluster("get", "foo") == "bar")
             }
-            let crossed = try await doors[2].redisCluster("mget", "foo", "hello")
+            let crossed = try await clients[2].redisCluster("mget", "foo", "hello")
             #expect(crossed == "CROSSSLOT Keys in request don't hash to the same slot")
         }
 
         /// `foo` is at the third node.
-        private func savesKeys(_ doors: [NodeDoor]) async throws {
+        private func savesKeys(_ clients: [NodeClient]) async throws {
             let folder = FileManager.default.temporaryDirectory
                 .appendingPathComponent("ember-backup-\(UUID().uuidString)")
             try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
             defer { try? FileManager.default.removeItem(at: folder) }
-            let backup = try await tool("backup", doors[0].address, folder.path)
+            let backup = try await tool("backup", clients[0].address, folder.path)
             #expect(backup.succeeded && backup.text.contains("[OK] Backup created"), "\(backup)")
             let files = try FileManager.default.contentsOfDirectory(atPath: folder.path)
                 .filter { $0.hasSuffix(".rdb") }
@@ -69,24 +69,24 @@ extension RealProcesses {
             for file in files {
                 let path = folder.appendingPathComponent(file).path
                 let check = try await run(["redis-check-rdb", path])
-                let count = file.contains("-\(doors[2].port)-") ? 1 : 0
+                let count = file.contains("-\(clients[2].port)-") ? 1 : 0
                 #expect(check.succeeded && check.text.contains("] \(count) keys read"), "\(check)")
             }
-            #expect(try await doors[2].redis("save") == "OK")
+            #expect(try await clients[2].redis("save") == "OK")
         }
 
-        private func addsNode(_ door: NodeDoor, to doors: [NodeDoor]) async throws {
-            let added = try await tool("add-node", door.address, doors[0].address)
+        private func addsNode(_ client: NodeClient, to clients: [NodeClient]) async throws {
+            let added = try await tool("add-node", client.address, clients[0].address)
             #expect(added.succeeded, "\(added)")
             #expect(added.text.contains("[OK] New node added correctly."), "\(added)")
-            for door in doors {
+            for client in clients {
                 try await eventually(
-                    "node \(door.port) knows four",
+                    "node \(client.port) knows four",
                     holds: {
-                        try await Cluster.members(seenFrom: door).count == 4
+                        try await Cluster.members(seenFrom: client).count == 4
                     })
             }
-            try await checkAgrees(door.address)
+            try await checkAgrees(client.address)
         }
     }
 }

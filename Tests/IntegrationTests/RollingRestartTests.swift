@@ -6,17 +6,17 @@ extension RealProcesses {
         private func restart(_ node: TestNode) async throws {
             #expect(try await node.terminate() == .exited(0))
             try await node.start()
-            try await waitUntilReady(node.door)
+            try await waitUntilReady(node.client)
         }
 
         @Test(arguments: ["async", "sync"])
         func `it loses no write, and clients see redirects only`(durability: String) async throws {
             try await withReplicas { nodes in
-                for node in nodes { try await waitUntilReady(node.door) }
+                for node in nodes { try await waitUntilReady(node.client) }
                 let settings = #"{"durability":"\#(durability)","sync_without_replicas":"degrade"}"#
-                let reply = try await nodes[0].door.send("PATCH", "/v1/cluster/config", settings)
+                let reply = try await nodes[0].client.send("PATCH", "/v1/cluster/config", settings)
                 #expect(reply.status == 200, "\(reply.text)")
-                let ports = nodes.map(\.door.port)
+                let ports = nodes.map(\.client.port)
                 let writers = (0..<3).map { ClusterWriter(number: $0, through: ports) }
                 // A primary that leads the log, the replica that takes over from it and hands back,
                 // and the primary of another shard.

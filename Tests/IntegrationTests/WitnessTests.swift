@@ -7,21 +7,21 @@ extension RealProcesses {
         ///
         /// - Returns: The lost bytes in the record of the failover.
         private func lossOfKill(in nodes: [TestNode], losesWrite: Bool) async throws -> Int? {
-            #expect(try await nodes[0].door.redis("SET", "kept", "1") == "OK")
-            #expect(try await nodes[0].door.redis("WAIT", "2", "30000") == "2")
+            #expect(try await nodes[0].client.redis("SET", "kept", "1") == "OK")
+            #expect(try await nodes[0].client.redis("WAIT", "2", "30000") == "2")
             if losesWrite {
                 // The sockets to the stopped replicas take only a part of this value.
                 for node in nodes[1...] { node.send(SIGSTOP) }
                 let value = String(repeating: "v", count: Self.valueLength)
-                let command = ["redis-cli", "-p", "\(nodes[0].door.port)", "-x", "SET", "lost"]
+                let command = ["redis-cli", "-p", "\(nodes[0].client.port)", "-x", "SET", "lost"]
                 #expect(try await run(command, input: value).line == "OK")
             }
             try await nodes[0].kill()
             for node in nodes[1...] { node.send(SIGCONT) }
-            let door = try await waitForPrimary(among: nodes[1...]).door
-            #expect(try await door.redis("EXISTS", "kept") == "1")
-            #expect(try await door.redis("EXISTS", "lost") == "0")
-            let records = try await door.get("/v1/failovers").json["failovers"].list
+            let client = try await waitForPrimary(among: nodes[1...]).client
+            #expect(try await client.redis("EXISTS", "kept") == "1")
+            #expect(try await client.redis("EXISTS", "lost") == "0")
+            let records = try await client.get("/v1/failovers").json["failovers"].list
             return records.first { $0["outcome"].string == "succeeded" }?["lost_bytes"].int
         }
 

@@ -6,15 +6,15 @@ import Testing
 /// Numbers and lengths that no server writes.
 @Suite struct HostileSourceTests {
     /// Reads the file in a partial import, and returns how that ended, if it did.
-    private func read(_ file: [UInt8]) throws -> (ImportProgress, ImportEffect?) {
+    private func read(_ file: [UInt8]) throws -> (ImportProgress, ImportAction?) {
         let session = ImportSession(fileOf: file.count, isPartial: true)
         session.follow(ImportRoutes(try oneNode()))
         let time = ImportTime(Instant(nanoseconds: 1), unixMilliseconds: 1)
-        var effects = session.tick(at: time)
-        if case .openFile(let link)? = effects.first {
-            effects = session.received(file, on: link, at: time)
+        var actions = session.tick(at: time)
+        if case .openFile(let link)? = actions.first {
+            actions = session.received(file, on: link, at: time)
         }
-        return (session.progress, effects.last)
+        return (session.progress, actions.last)
     }
 
     @Test func `key counts do not overflow`() throws {

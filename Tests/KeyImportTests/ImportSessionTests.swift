@@ -48,10 +48,10 @@ import Testing
         let session = ImportSession(fileOf: sample.file.count, isPartial: false)
         session.follow(ImportRoutes(state))
         let time = ImportTime(Instant(nanoseconds: 1), unixMilliseconds: 1)
-        let effects = session.tick(at: time)
-        guard case .openFile(let file)? = effects.first, case .open(let node, _)? = effects.last
+        let actions = session.tick(at: time)
+        guard case .openFile(let file)? = actions.first, case .open(let node, _)? = actions.last
         else {
-            Issue.record("\(effects)")
+            Issue.record("\(actions)")
             return
         }
         #expect(session.opened(node, at: time) == [.send(node, KeyWriter.greeting)])

@@ -212,9 +212,9 @@ final class ImportWorld {
 
     // MARK: Peers
 
-    private func carryOut(_ effects: [ImportEffect]) {
-        for effect in effects {
-            switch effect {
+    private func carryOut(_ actions: [ImportAction]) {
+        for action in actions {
+            switch action {
             case .open(let link, let address):
                 links.append(link)
                 peers[link] = Peer(port: address.port)

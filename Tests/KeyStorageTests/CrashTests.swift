@@ -52,11 +52,11 @@ import Testing
         var generator = SplitMix64(seed: seed)
         let volume = SimVolume()
         var run = Run()
-        for life in 1...8 as ClosedRange<UInt64> {
+        for bootCount in 1...8 as ClosedRange<UInt64> {
             volume.operationsUntilCrash = nil
             let kept = try KeptStore(volume)
             expectKept(kept, from: run.written, run)
-            kept.lead(since: life)
+            kept.lead(since: bootCount)
             volume.operationsUntilCrash = generator.below(120)
             live(kept, &run, &generator)
         }
@@ -68,11 +68,11 @@ import Testing
         var generator = SplitMix64(seed: seed)
         let volume = SimVolume()
         var run = Run()
-        for life in 1...8 as ClosedRange<UInt64> {
+        for bootCount in 1...8 as ClosedRange<UInt64> {
             volume.operationsUntilCrash = nil
             let kept = try KeptStore(volume)
             expectKept(kept, from: run.flushed, run)
-            kept.lead(since: life)
+            kept.lead(since: bootCount)
             volume.operationsUntilCrash = generator.below(120)
             live(kept, &run, &generator)
             volume.losePower(using: &generator)

@@ -19,13 +19,13 @@ import Testing
     }
 
     /// Of a primary that has taken over at this offset.
-    private func successor(at offset: UInt64) throws -> Lineage {
-        var lineage = try #require(own.store.lineage)
-        lineage.fork(to: History(shard: KeptStore.shard, since: 7, boot: 9), at: offset)
-        return lineage
+    private func successor(at offset: UInt64) throws -> HistoryChain {
+        var histories = try #require(own.store.histories)
+        histories.fork(to: History(shard: KeptStore.shard, since: 7, boot: 9), at: offset)
+        return histories
     }
 
-    private func beginCopy(from primary: Lineage) throws {
+    private func beginCopy(from primary: HistoryChain) throws {
         own.store.follow(primaryOf: primary.current.shard)
         try own.store.prepareCopy(from: primary, byteCount: 1_000)
         own.store.beginCopy(at: 1_000_000)
@@ -38,7 +38,7 @@ import Testing
         try own.flush()
     }
 
-    private func copy(from primary: Lineage) throws {
+    private func copy(from primary: HistoryChain) throws {
         try beginCopy(from: primary)
         own.store.endCopy(primary)
         try own.flush()
@@ -70,7 +70,7 @@ import Testing
     @Test func `a part of a first copy is not served, and what it replaces is set aside`() throws {
         let other = History(shard: ShardID(high: 4, middle: 5, low: 6), since: 7, boot: 9)
         own.store.follow(primaryOf: KeptStore.shard)
-        try beginCopy(from: Lineage(other))
+        try beginCopy(from: HistoryChain(other))
         own.store.lead(History(shard: other.shard, since: 8, boot: 1), isFollowed: true)
         #expect(own.store.keyspace.storedKeyCount() == 0)
         try own.flush()
@@ -96,8 +96,8 @@ import Testing
 
     @Test func `files of a history that the primary does not know are set aside whole`() throws {
         let digest = own.digest
-        try beginCopy(from: Lineage(History(shard: KeptStore.shard, since: 7, boot: 9)))
-        own.store.endCopy(Lineage(History(shard: KeptStore.shard, since: 7, boot: 9)))
+        try beginCopy(from: HistoryChain(History(shard: KeptStore.shard, since: 7, boot: 9)))
+        own.store.endCopy(HistoryChain(History(shard: KeptStore.shard, since: 7, boot: 9)))
         try own.commit()
         // The process ends before it has renamed them.
         let next = try KeptStore(own.volume)

@@ -19,7 +19,7 @@ import Testing
         #expect(second.send("GET", "{t0}1").hasPrefix("-LOADING"))
         second.lead(since: 9)
         #expect(second.send("GET", "{t0}1").hasPrefix("$50"))
-        #expect(second.store.lineage?.former.map(\.end) == [first.store.offset])
+        #expect(second.store.histories?.former.map(\.end) == [first.store.offset])
     }
 
     @Test func `a whole base makes room, and nothing is lost`() throws {
@@ -119,7 +119,7 @@ import Testing
         #expect(aborted.digest == digest)
         #expect(aborted.store.place == place)
 
-        own.store.endCopy(try #require(other.store.lineage))
+        own.store.endCopy(try #require(other.store.histories))
         try own.commit()
         let whole = try KeptStore(volume)
         #expect(whole.repair == nil)
@@ -215,7 +215,7 @@ import Testing
         #expect(try KeptStore(volume, at: elsewhere).store.keptBoot == .none)
         let second = try KeptStore(volume, at: elsewhere)
         second.store.boot = Boot(epoch: 6, nonce: 1)
-        second.store.proceed(try #require(second.store.lineage))
+        second.store.proceed(try #require(second.store.histories))
         try second.commit()
         #expect(try KeptStore(volume, at: elsewhere).store.keptBoot == .none)
         second.store.noteCaughtUp()

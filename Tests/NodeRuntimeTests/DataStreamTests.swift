@@ -83,12 +83,12 @@ import WireCodec
         for index in 0..<500 { primary.set("before\(index)", "\(index)") }
         let shard = ShardID(ofFirstPrimary: primary.node.id)
         for (member, role) in [
-            (primary, ReplicationDuty.Role.primary(isFollowed: true)),
+            (primary, ReplicationAssignment.Role.primary(isFollowed: true)),
             (replica, .replica(of: primary.node.id)),
         ] {
             let boot = member.node.service.view.boot
             member.replication.send(
-                .follow(MemberDuty(ReplicationDuty(role, of: shard, since: 1, as: boot))))
+                .follow(MemberAssignment(ReplicationAssignment(role, of: shard, since: 1, as: boot))))
         }
         for index in 0..<500 { primary.set("during\(index)", "\(index)") }
         primary.set("large", large)

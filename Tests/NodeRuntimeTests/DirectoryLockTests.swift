@@ -70,7 +70,7 @@ import Testing
         #expect(try await next.place == holder.place)
         await #expect(throws: DataDirectoryError.self) {
             try await DataDirectory.claim(
-                directory("a"), patience: .milliseconds(150), log: quietLog)
+                directory("a"), timeout: .milliseconds(150), log: quietLog)
         }
     }
 

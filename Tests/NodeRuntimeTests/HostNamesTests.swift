@@ -67,7 +67,7 @@ import Testing
             try await loop.flatSubmit { names.value.addresses(of: host) }.get().map(\.ipAddress)
         }
 
-        func tell(_ body: @escaping @Sendable (HostNames) -> Void) async throws {
+        func onLoop(_ body: @escaping @Sendable (HostNames) -> Void) async throws {
             try await loop.submit { body(names.value) }.get()
         }
 
@@ -85,7 +85,7 @@ import Testing
         try await withNames(least: .seconds(0)) { names in
             #expect(try await names.known("127.0.0.1") == ["127.0.0.1"])
             #expect(try await names.addresses("::1") == ["::1"])
-            try await names.tell { $0.doubt("127.0.0.1") }
+            try await names.onLoop { $0.doubt("127.0.0.1") }
             #expect(server.questions == 0)
         }
     }
@@ -112,7 +112,7 @@ import Testing
             #expect(try await names.addresses("a.test") == ["10.0.0.1"])
             server.set("a.test", ["10.0.0.2"])
             #expect(try await names.known("a.test") == ["10.0.0.1"])
-            try await names.tell { $0.doubt("a.test") }
+            try await names.onLoop { $0.doubt("a.test") }
             try await names.eventually("a.test", ["10.0.0.2"])
         }
     }
@@ -143,7 +143,7 @@ import Testing
 
     @Test func `after the end no name is looked up`() async throws {
         try await withNames(least: .seconds(0)) { names in
-            try await names.tell { $0.close() }
+            try await names.onLoop { $0.close() }
             await #expect(throws: HostNames.Unknown.self) {
                 _ = try await names.addresses("a.test")
             }
@@ -158,11 +158,11 @@ import Testing
         try await withNames(least: .milliseconds(1), usual: .milliseconds(1)) { names in
             #expect(try await names.addresses("a.test") == ["::1", "127.0.0.1"])
             let reached = try SocketAddress(ipAddress: "127.0.0.1", port: 17_001)
-            try await names.tell { $0.prefer(reached, for: "a.test") }
+            try await names.onLoop { $0.prefer(reached, for: "a.test") }
             let before = server.questions
             while server.questions < before + 3 { _ = try await names.known("a.test") }
             #expect(try await names.known("a.test") == ["127.0.0.1", "::1"])
-            try await names.tell { $0.avoid(reached, for: "a.test") }
+            try await names.onLoop { $0.avoid(reached, for: "a.test") }
             #expect(try await names.known("a.test") == ["::1", "127.0.0.1"])
         }
     }

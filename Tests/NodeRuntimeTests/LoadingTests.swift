@@ -23,7 +23,7 @@ import Testing
         _ = replication.keep(on: disk, at: .unknown, .everysec, KeyLogSettings())
         let node = try await TestNode.start(folder("node"), data: replication)
         await node.sees("it leads") { $0.raft.leader != nil && $0.selfNode != nil }
-        #expect(node.runtime.board.leaseDeadline <= .zero)
+        #expect(node.runtime.published.leaseDeadline <= .zero)
         #expect(replication.effects.isLoading && !keyspace.isWhole)
 
         disk.isReadable.store(true, ordering: .relaxed)

@@ -29,7 +29,7 @@ import Testing
         let node = try await TestNode.start(directory("a"), settings: settings, data: data)
         await node.isReady()
         let latch = Latch()
-        let readers = node.runtime.board.readers
+        let readers = node.runtime.published.readers
         switch thread {
         case .io: _ = readers.add {}
         case .data: data.loop.execute { latch.wait() }

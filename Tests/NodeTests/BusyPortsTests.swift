@@ -10,7 +10,7 @@ import Testing
     private let log = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
     @Test func `a port that is free in a moment is waited for`() async throws {
-        var ports = BusyPorts(patience: .seconds(60), log: log)
+        var ports = BusyPorts(timeout: .seconds(60), log: log)
         var attempts = 0
         let port = try await ports.wait {
             attempts += 1
@@ -22,7 +22,7 @@ import Testing
 
     @Test func `other failures, and a port that stays busy, end the start`() async {
         for isBusy in [true, false] {
-            var ports = BusyPorts(patience: isBusy ? .zero : .seconds(60), log: log)
+            var ports = BusyPorts(timeout: isBusy ? .zero : .seconds(60), log: log)
             await #expect(throws: Refusal.self) {
                 try await ports.wait { throw Refusal(isPortBusy: isBusy) }
             }

@@ -11,7 +11,7 @@ import Testing
 private final class VirtualThread {
     let keyspace = EmbeddedKeyspace(
         UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: 1, high: 2)))
-    let board = ViewBoard(view: ClusterFixture.alone().view)
+    let published = PublishedState(view: ClusterFixture.alone().view)
     private var expiry = ActiveExpiry()
     private var time = Instant(nanoseconds: 1_000_000_000)
     private var written = 0
@@ -19,8 +19,8 @@ private final class VirtualThread {
     private static let writeCost = Duration.microseconds(50)
 
     init() {
-        board.publishLease(until: .distantFuture)
-        keyspace.follow(board.routing.owned, at: time)
+        published.publishLease(until: .distantFuture)
+        keyspace.follow(published.routing.owned, at: time)
     }
 
     func pass(_ duration: Duration) { time = time.advanced(by: duration) }
@@ -45,8 +45,8 @@ private final class VirtualThread {
     /// - Returns: The time until the next cycle.
     func runCycle() -> Duration {
         let start = time
-        var gate = ServingGate(board)
-        gate.look(board, clock: { start }, follow: { _, _ in })
+        var gate = ServingGate(published)
+        gate.refresh(published, clock: { start }, follow: { _, _ in })
         var count = keyspace.storedKeyCount()
         let now = start.nanoseconds / 1_000_000
         let delay = expiry.runCycle(on: keyspace, gate: gate, now: now) { [keyspace] in
@@ -87,10 +87,10 @@ private final class VirtualThread {
         let thread = VirtualThread()
         thread.write(10)
         thread.pass(.seconds(1))
-        thread.board.publishLease(until: .zero)
+        thread.published.publishLease(until: .zero)
         #expect(thread.runCycle() == ActiveExpiry.interval)
         #expect(thread.keyspace.storedKeyCount() == 10)
-        thread.board.publishLease(until: .distantFuture)
+        thread.published.publishLease(until: .distantFuture)
         _ = thread.runCycle()
         #expect(thread.keyspace.storedKeyCount() == 0)
     }
@@ -99,10 +99,10 @@ private final class VirtualThread {
         let thread = VirtualThread()
         thread.write(10)
         thread.pass(.seconds(1))
-        thread.board.effects.limitWrites(to: 0)
+        thread.published.effects.limitWrites(to: 0)
         #expect(thread.runCycle() == ActiveExpiry.pause)
         #expect(thread.keyspace.storedKeyCount() == 10)
-        thread.board.effects.limitWrites(to: EffectProgress.unlimited)
+        thread.published.effects.limitWrites(to: EffectProgress.unlimited)
         _ = thread.runCycle()
         #expect(thread.keyspace.storedKeyCount() == 0)
     }
@@ -112,7 +112,7 @@ private final class VirtualThread {
         thread.write(10)
         thread.pass(.seconds(1))
         for (admitsDeletions, left) in [(false, 10), (true, 0)] {
-            thread.board.effects.admit(
+            thread.published.effects.admit(
                 DiskAdmission(requestByteLimit: 0, admitsDeletions: admitsDeletions))
             #expect(thread.runCycle() == ActiveExpiry.interval)
             #expect(thread.keyspace.storedKeyCount() == left)

@@ -16,7 +16,7 @@ import Testing
             try await client.expect("SET", "k", "1", is: "+OK\r\n")
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("SET", "k", "2", is: "+QUEUED\r\n")
-            let effects = node.control.board.effects
+            let effects = node.control.published.effects
             effects.admit(.stalled)
             try await client.expect("EXEC", is: Self.refusal)
             try await client.expect("SET", "k", "3", is: Self.refusal)
@@ -34,7 +34,7 @@ import Testing
     @Test func `deletions pass when other writes have no room`() async throws {
         try await withNode { node, client in
             try await client.expect("MSET", "{k}1", "1", "{k}2", "2", is: "+OK\r\n")
-            node.control.board.effects.admit(
+            node.control.published.effects.admit(
                 DiskAdmission(requestByteLimit: 0, admitsDeletions: true))
             try await client.expect("SET", "k", "3", is: Self.refusal)
             try await client.expect("EXPIRE", "{k}1", "100", is: Self.refusal)
@@ -51,7 +51,7 @@ import Testing
 
     @Test func `a write that is too large is refused, or waits for a rewrite`() async throws {
         try await withNode { node, client in
-            let (effects, large) = (node.control.board.effects, String(repeating: "x", count: 200))
+            let (effects, large) = (node.control.published.effects, String(repeating: "x", count: 200))
             effects.admit(DiskAdmission(requestByteLimit: 100, admitsDeletions: true))
             try await client.expect("SET", "k", "1", is: "+OK\r\n")
             try await client.expect("SET", "k", large, is: Self.refusal)
@@ -74,7 +74,7 @@ import Testing
         let start = "*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$\(payload.count)\r\n"
         let restore = Array(start.utf8) + payload + Array("\r\n".utf8)
         try await withNode { node, client in
-            let effects = node.control.board.effects
+            let effects = node.control.published.effects
             effects.admit(DiskAdmission(requestByteLimit: 1 << 20, admitsDeletions: true))
             try await client.send(restore)
             try await client.expectReply(is: Self.refusal)
@@ -120,7 +120,7 @@ import Testing
         async throws
     {
         try await withNode { node, client in
-            let effects = node.control.board.effects
+            let effects = node.control.published.effects
             effects.flush(through: 0)
             effects.write(through: 1)
             try await client.send("SET k 1\r\n")
@@ -134,7 +134,7 @@ import Testing
 
     @Test func `a reply waits for the disk as it waits for replicas`() async throws {
         try await withNode { node, client in
-            let effects = node.control.board.effects
+            let effects = node.control.published.effects
             effects.flush(through: 0)
             effects.write(through: 1)
             try await client.send("SET k 1\r\n")
@@ -147,15 +147,15 @@ import Testing
 
     @Test func `while the keys are being read, clients hear that`() async throws {
         try await withNode { node, client in
-            let board = node.control.board
-            board.effects.load(true)
-            board.publishLease(until: .zero)
+            let published = node.control.published
+            published.effects.load(true)
+            published.publishLease(until: .zero)
             let refusal = "-LOADING Redis is loading the dataset in memory\r\n"
             try await client.expect("GET", "k", is: refusal)
             try await client.expect("FLUSHALL", is: refusal)
             try await client.expect("INFO", "persistence", shows: "loading:1\r\n")
-            board.effects.load(false)
-            board.publishLease(until: .distantFuture)
+            published.effects.load(false)
+            published.publishLease(until: .distantFuture)
             try await client.expect("GET", "k", is: "$-1\r\n")
         }
     }

@@ -14,15 +14,15 @@ import Testing
 
     @Test func `commands wait while the primary is being decided`() async throws {
         try await withNode { node, client in
-            let board = node.control.board
+            let published = node.control.published
             try await client.expect("SET", "k", "1", is: "+OK\r\n")
             let reader = try await node.client()
             try await reader.expect("READONLY", is: "+OK\r\n")
-            board.publishLease(until: .zero, orWaitUntil: later)
+            published.publishLease(until: .zero, orWaitUntil: later)
             try await client.send("INCR k\r\nINCR k\r\n")
             // A client that reads from replicas waits too: this node has the slot, and no copy.
             try await reader.send("GET k\r\n")
-            board.publishLease(until: .distantFuture)
+            published.publishLease(until: .distantFuture)
             for reply in [":2\r\n", ":3\r\n"] { try await client.expectReply(is: reply) }
             #expect(try await reader.reply().hasPrefix("$1\r\n"))
         }
@@ -30,8 +30,8 @@ import Testing
 
     @Test func `commands that need no keys are answered meanwhile, in their order`() async throws {
         try await withNode { node, client in
-            let board = node.control.board
-            board.publishLease(until: .zero, orWaitUntil: later)
+            let published = node.control.published
+            published.publishLease(until: .zero, orWaitUntil: later)
             let other = try await node.client()
             try await client.send("PING\r\nCLUSTER KEYSLOT k\r\nINCR k\r\nECHO a\r\nINCR k\r\n")
             try await client.expectReply(is: "+PONG\r\n")
@@ -43,7 +43,7 @@ import Testing
             let scanner = try await node.client()
             try await scanner.send("WATCH k\r\nSCAN 0\r\n")
             #expect(node.keyspace.totalKeyCount() == 0)
-            board.publishLease(until: .distantFuture)
+            published.publishLease(until: .distantFuture)
             for reply in [":1\r\n", "$1\r\na\r\n", ":2\r\n"] {
                 try await client.expectReply(is: reply)
             }
@@ -56,14 +56,14 @@ import Testing
 
     @Test func `then they are told who it is`() async throws {
         try await withNode { node, client in
-            node.control.board.publishLease(until: .zero, orWaitUntil: later)
+            node.control.published.publishLease(until: .zero, orWaitUntil: later)
             try await client.send("GET foo\r\n")
             var fixture = ClusterFixture()
             fixture.revision += 1
             fixture.health = [:]
             fixture.slots = [(ClusterFixture.second, 0, 16_383)]
             node.publish(fixture)
-            node.control.board.publishLease(until: .zero)
+            node.control.published.publishLease(until: .zero)
             try await client.expectReply(is: "-MOVED 12182 127.0.0.1:7002\r\n")
         }
     }
@@ -71,7 +71,7 @@ import Testing
     @Test func `nobody waits longer than was said`() async throws {
         try await withNode { node, client in
             let end = NodeClock.now().advanced(by: .milliseconds(50))
-            node.control.board.publishLease(until: .zero, orWaitUntil: end)
+            node.control.published.publishLease(until: .zero, orWaitUntil: end)
             try await client.expect("GET", "k", is: "-CLUSTERDOWN The cluster is down\r\n")
             #expect(NodeClock.now() >= end)
         }
@@ -96,7 +96,7 @@ import Testing
                 isHeld.wait()
                 continuation.resume(returning: thread)
             }
-            node.control.board.publishLease(until: end)
+            node.control.published.publishLease(until: end)
             try await client.send("INCR k\r\n")
             try await client.waitForClose()
             await #expect(throws: (any Error).self) { try await client.reply() }

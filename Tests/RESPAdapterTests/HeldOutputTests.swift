@@ -13,7 +13,7 @@ import Testing
         _ body: (TestNode, RESPClient, EffectProgress) async throws -> Void
     ) async throws {
         try await withNode(configure: configure) { node, client in
-            let effects = node.control.board.effects
+            let effects = node.control.published.effects
             effects.release(through: 0)
             effects.write(through: 1)
             try await body(node, client, effects)
@@ -109,17 +109,17 @@ import Testing
         try await withReplicas { node, client, effects in
             try await client.send("INCR k\r\n")
             try await wait(node) { $0 == 4 }
-            node.control.board.publishLease(until: .zero)
+            node.control.published.publishLease(until: .zero)
             effects.release(through: 1)
             let other = try await node.client()
             try await other.expect("GET", "k", is: "-CLUSTERDOWN The cluster is down\r\n")
-            node.control.board.publishLease(until: .distantFuture)
+            node.control.published.publishLease(until: .distantFuture)
             try await client.expectReply(is: ":1\r\n")
 
             effects.write(through: 2)
             try await client.send("INCR k\r\n")
             try await wait(node) { $0 == 4 }
-            node.control.board.publishLease(until: .zero)
+            node.control.published.publishLease(until: .zero)
             effects.release(through: 2)
             try await client.waitForClose()
         }

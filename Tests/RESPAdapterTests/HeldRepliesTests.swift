@@ -8,31 +8,31 @@ import Testing
 @Suite struct HeldRepliesTests {
     /// A node with a lease of ten seconds, and what it holds.
     private struct Holder {
-        let board = ViewBoard(view: ClusterFixture.alone().view)
+        let published = PublishedState(view: ClusterFixture.alone().view)
         var gate: ServingGate
         var held = HeldReplies<String>()
         var now = Instant.zero.advanced(by: .seconds(100))
 
         init() {
-            gate = ServingGate(board)
-            board.publishLease(until: now.advanced(by: .seconds(10)))
-            look()
+            gate = ServingGate(published)
+            published.publishLease(until: now.advanced(by: .seconds(10)))
+            refresh()
         }
 
-        mutating func look() {
-            gate.look(board, clock: { now }, follow: { _, _ in })
+        mutating func refresh() {
+            gate.refresh(published, clock: { now }, follow: { _, _ in })
         }
 
         mutating func hold(_ reply: String, until offset: UInt64) {
             held.hold(
-                reply, until: offset, primarySince: gate.routing.primarySince, at: gate.lookedAt)
+                reply, until: offset, primarySince: gate.routing.primarySince, at: gate.refreshedAt)
         }
 
         /// Everything that happens now, such as `write a` and `close b`.
         mutating func steps(
             safeOffset: UInt64, abandonedAfter: UInt64 = .max, handedOverOffset: UInt64 = 0
         ) -> [String] {
-            look()
+            refresh()
             var steps: [String] = []
             while true {
                 switch held.next(
@@ -64,7 +64,7 @@ import Testing
         holder.hold("a", until: 1)
         holder.now = holder.now.advanced(by: .seconds(9))
         #expect(holder.steps(safeOffset: 0) == [])
-        holder.board.publishLease(until: .zero)
+        holder.published.publishLease(until: .zero)
         holder.now = holder.now.advanced(by: .milliseconds(1_999))
         #expect(holder.steps(safeOffset: 1) == [])
         holder.now = holder.now.advanced(by: .milliseconds(1))
@@ -75,7 +75,7 @@ import Testing
         var holder = Holder()
         holder.hold("a", until: 1)
         holder.hold("b", until: 2)
-        holder.board.publishLease(until: .zero)
+        holder.published.publishLease(until: .zero)
         #expect(holder.steps(safeOffset: 2, handedOverOffset: 0) == [])
         #expect(holder.steps(safeOffset: 2, handedOverOffset: 1) == ["write a"])
         #expect(holder.steps(safeOffset: 1, handedOverOffset: 2) == [])
@@ -84,10 +84,10 @@ import Testing
     @Test func `a lease that comes back in time releases`() {
         var holder = Holder()
         holder.hold("a", until: 1)
-        holder.board.publishLease(until: .zero)
+        holder.published.publishLease(until: .zero)
         #expect(holder.steps(safeOffset: 1) == [])
         holder.now = holder.now.advanced(by: .seconds(1))
-        holder.board.publishLease(until: .distantFuture)
+        holder.published.publishLease(until: .distantFuture)
         #expect(holder.steps(safeOffset: 1) == ["write a"])
     }
 
@@ -97,9 +97,9 @@ import Testing
         var fixture = ClusterFixture.alone()
         fixture.revision += 1
         fixture.primarySince = fixture.revision
-        holder.board.publish(fixture.view, at: holder.now)
+        holder.published.publish(fixture.view, at: holder.now)
         holder.hold("b", until: 1)
-        holder.look()
+        holder.refresh()
         holder.hold("c", until: 1)
         #expect(holder.steps(safeOffset: 1) == ["close a", "close b", "write c"])
     }
@@ -109,7 +109,7 @@ import Testing
         for (reply, offset, isOfWrite) in [("a", 1, true), ("b", 2, true), ("c", 2, false)] {
             holder.held.hold(
                 reply, until: UInt64(offset), isOfWrite: isOfWrite,
-                primarySince: holder.gate.routing.primarySince, at: holder.gate.lookedAt)
+                primarySince: holder.gate.routing.primarySince, at: holder.gate.refreshedAt)
         }
         #expect(holder.steps(safeOffset: 0) == [])
         let steps = holder.steps(safeOffset: .max, abandonedAfter: 1)

@@ -187,11 +187,11 @@ import Testing
     }
 
     @Test func `slots are listed by their number of keys`() async throws {
-        func entry(_ slot: Int, _ figures: Int...) -> String {
-            "*2\r\n:\(slot)\r\n*8\r\n$9\r\nkey-count\r\n:\(figures[0])\r\n"
-                + "$12\r\nmemory-bytes\r\n:\(figures[1])\r\n"
-                + "$16\r\nnetwork-bytes-in\r\n:\(figures[2])\r\n"
-                + "$17\r\nnetwork-bytes-out\r\n:\(figures[3])\r\n"
+        func entry(_ slot: Int, _ metrics: Int...) -> String {
+            "*2\r\n:\(slot)\r\n*8\r\n$9\r\nkey-count\r\n:\(metrics[0])\r\n"
+                + "$12\r\nmemory-bytes\r\n:\(metrics[1])\r\n"
+                + "$16\r\nnetwork-bytes-in\r\n:\(metrics[2])\r\n"
+                + "$17\r\nnetwork-bytes-out\r\n:\(metrics[3])\r\n"
         }
         let (bar, foo) = (entry(5_061, 2, 160, 61, 10), entry(12_182, 1, 112, 29, 5))
         try await withNode { _, client in

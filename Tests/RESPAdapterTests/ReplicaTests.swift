@@ -39,7 +39,7 @@ import Testing
         fixture.selfAddress = ClusterFixture.address(3)
         fixture.health = [:]
         let node = try await TestNode.start(fixture)
-        node.control.board.publishLease(until: .zero)
+        node.control.published.publishLease(until: .zero)
         node.keyspace.take(.replica)
         let client = try await node.client()
         let moved = "-MOVED 5061 127.0.0.1:7001\r\n"
@@ -68,7 +68,7 @@ import Testing
         fixture.selfID = ClusterFixture.replica
         fixture.selfAddress = ClusterFixture.address(3)
         let node = try await TestNode.start(fixture)
-        node.control.board.publishLease(until: .zero)
+        node.control.published.publishLease(until: .zero)
         node.keyspace.take(.replica)
         let client = try await node.client()
         let down = "-CLUSTERDOWN The cluster is down\r\n"

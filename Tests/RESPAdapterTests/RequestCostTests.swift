@@ -292,14 +292,14 @@ import Testing
                 throw .outcomeUnknown
             }
         ) { node, client in
-            let board = node.control.board
+            let published = node.control.published
             let leaver = try await node.client()
             try await leaver.expect("PING", is: "+PONG\r\n")
-            if wait == .lease { board.publishLease(until: .zero, orWaitUntil: .distantFuture) }
-            if wait == .backPressure { board.effects.limitWrites(to: 0) }
+            if wait == .lease { published.publishLease(until: .zero, orWaitUntil: .distantFuture) }
+            if wait == .backPressure { published.effects.limitWrites(to: 0) }
             if wait == .heldReply {
-                board.effects.release(through: 0)
-                board.effects.write(through: 1)
+                published.effects.release(through: 0)
+                published.effects.write(through: 1)
             }
             let request = wait == .change ? "CLUSTER ADDSLOTS 0\r\n" : "SET k 1\r\n"
             try await leaver.send(request + String(repeating: "PING\r\n", count: pingsBehind))

@@ -31,10 +31,10 @@ import Testing
         fixture.health = [:]
         try await withNode(fixture) { node, client in
             try await client.expect("SET", "bar", "1", is: "+OK\r\n")
-            node.control.board.publishLease(until: NodeClock.now())
+            node.control.published.publishLease(until: NodeClock.now())
             try await client.expect("GET", "bar", is: "-CLUSTERDOWN The cluster is down\r\n")
             try await client.expect("GET", "foo", is: "-MOVED 12182 127.0.0.1:7003\r\n")
-            node.control.board.publishLease(until: .distantFuture)
+            node.control.published.publishLease(until: .distantFuture)
             try await client.expect("GET", "bar", is: "$1\r\n1\r\n")
         }
     }

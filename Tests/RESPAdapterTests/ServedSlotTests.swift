@@ -39,14 +39,14 @@ import Testing
     @Test func `commands that touch keys without naming them need the lease`() async throws {
         try await withNode { node, client in
             try await client.expect("SET", "foo", "1", is: "+OK\r\n")
-            node.control.board.publishLease(until: .zero)
+            node.control.published.publishLease(until: .zero)
             let down = "-CLUSTERDOWN The cluster is down\r\n"
             for words in [["FLUSHALL"], ["FLUSHDB"], ["KEYS", "*"], ["SCAN", "0"], ["RANDOMKEY"]] {
                 try await client.send(words: words)
                 try await client.expectReply(is: down)
             }
             try await client.expect("DBSIZE", is: ":1\r\n")
-            node.control.board.publishLease(until: .distantFuture)
+            node.control.published.publishLease(until: .distantFuture)
             try await client.expect("FLUSHALL", is: "+OK\r\n")
             try await client.expect("DBSIZE", is: ":0\r\n")
         }
@@ -63,13 +63,13 @@ import Testing
             for round in 0..<8 {
                 let count = 100 << round
                 let lease = NodeClock.now().advanced(by: .milliseconds(60))
-                node.control.board.publishLease(until: lease)
+                node.control.published.publishLease(until: lease)
                 try await client.send(String(repeating: scan, count: count) + "SET foo late\r\n")
                 var last = "the connection is closed"
                 do {
                     for _ in 0...count { last = try await client.reply() }
                 } catch { last = "\(error)" }
-                node.control.board.publishLease(until: .distantFuture)
+                node.control.published.publishLease(until: .distantFuture)
                 guard last == "+OK\r\n" else {
                     return try await node.client().expect("GET", "foo", is: "$-1\r\n")
                 }
@@ -84,7 +84,7 @@ import Testing
         try await withNode { node, client in
             let down = "-CLUSTERDOWN The cluster is down\r\n"
             try await client.expect("SET", "bar", "1", is: "+OK\r\n")
-            node.control.board.publishLease(until: .zero)
+            node.control.published.publishLease(until: .zero)
             try await client.expect("CONFIG", "GET", name, shows: "\r\nno\r\n")
             try await client.expect("GET", "bar", is: down)
             try await client.expect("CONFIG", "SET", name, "yes", is: "+OK\r\n")
@@ -128,7 +128,7 @@ import Testing
             try await client.expect("SET", "k9", value, is: "+QUEUED\r\n")
             try await client.expect(
                 "EXEC", is: "-EXECABORT Transaction discarded because of: \(refusal)\r\n")
-            try await client.wait { node.control.board.condition(.memory) != nil }
+            try await client.wait { node.control.published.condition(.memory) != nil }
             try await client.expect("DEL", "k0", is: ":1\r\n")
             try await client.expect("SET", "k9", value, is: "+OK\r\n")
         }

@@ -38,10 +38,10 @@ import Testing
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("SET", "foo", "1", is: "+QUEUED\r\n")
             try await client.expect("FLUSHALL", is: "+QUEUED\r\n")
-            node.control.board.claim(SlotSet(keySlot("bar")))
+            node.control.published.claim(SlotSet(keySlot("bar")))
             try await client.send(words: ["EXEC"])
             for _ in 0..<50 { try await other.expect("GET", "kept", is: "$1\r\n1\r\n") }
-            node.control.board.claim(SlotSet())
+            node.control.published.claim(SlotSet())
             #expect(try await client.reply() == "*2\r\n+OK\r\n+OK\r\n")
             #expect(node.keyspace.totalKeyCount() == 0)
         }
@@ -51,7 +51,7 @@ import Testing
         try await withNode { node, client in
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("SET", "foo", "1", is: "+QUEUED\r\n")
-            node.control.board.publishLease(until: .zero)
+            node.control.published.publishLease(until: .zero)
             try await client.expect("EXEC", is: Self.down)
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("FLUSHALL", is: Self.down)

@@ -20,7 +20,7 @@ import Testing
     @Test func `three members elect one leader and follow it`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         for id in group.ids {
             #expect(group.core(id).leader == leader)
             #expect(group.core(id).term == Term(1))
@@ -49,7 +49,7 @@ import Testing
     func `when the leader has ended for sure, nobody waits for its silence`(seed: UInt64) {
         let group = Group(seed: seed, voters: [1, 2, 3, 4, 5])
         let old = group.elect()
-        group.settle()
+        group.converge()
         group.crash(old)
         for id in group.ids where id != old { group.members[id]?.core?.leaderEnded(at: group.now) }
         #expect(group.run(within: .milliseconds(150)) { group.leader != nil })
@@ -60,7 +60,7 @@ import Testing
     @Test func `a member cut off raises no term and disturbs nobody when it returns`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let lonely = group.ids.first { $0 != leader }!
         group.partition([lonely])
         group.run(for: .seconds(5))
@@ -77,7 +77,7 @@ import Testing
     {
         let group = Group(voters: [1, 2, 3])
         let old = group.elect()
-        group.settle()
+        group.converge()
         group.partition([old])
         _ = try group.propose(9, at: old)
         // The election timeout, and a heartbeat interval because that is when the leader looks.
@@ -93,7 +93,7 @@ import Testing
     @Test func `a member that only misses the leader does not depose it`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let half = group.ids.first { $0 != leader }!
         group.cut(leader, half)
         group.run(for: .seconds(5))
@@ -104,7 +104,7 @@ import Testing
     @Test func `a bridge between two halves keeps the group live`() {
         let group = Group(voters: [1, 2, 3, 4, 5])
         _ = group.elect()
-        group.settle()
+        group.converge()
         // 1 and 2 reach 3, and 4 and 5 reach 3, but not each other.
         for left in [RaftID(1), RaftID(2)] {
             for right in [RaftID(4), RaftID(5)] { group.cut(left, right) }
@@ -121,17 +121,17 @@ import Testing
     @Test func `a pre-vote is ignored while a leader is heard and granted after`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         var voter = group.core(group.ids.first { $0 != leader }!)
         let request = VoteRequest(
             lastIndex: voter.lastIndex, lastTerm: voter.term(at: voter.lastIndex)!,
             isTransfer: false)
         let message = Message(term: Term(2), body: .preVote(request))
         voter.receive(message, from: RaftID(9), at: group.now)
-        #expect(voter.takeEffects().messages == [])
+        #expect(voter.takeActions().messages == [])
         voter.receive(message, from: RaftID(9), at: group.now.advanced(by: .milliseconds(301)))
         let reply = Message(term: Term(2), body: .preVoteReply(VoteReply(isGranted: true)))
-        #expect(voter.takeEffects().messages.map(\.message) == [reply])
+        #expect(voter.takeActions().messages.map(\.message) == [reply])
         #expect(voter.term == Term(1), "a pre-vote changes no term")
     }
 
@@ -143,14 +143,14 @@ import Testing
         let request = VoteRequest(lastIndex: .zero, lastTerm: .zero, isTransfer: false)
         let message = Message(term: Term(3), body: .vote(request))
         core.receive(message, from: RaftID(2), at: .zero)
-        let effects = core.takeEffects()
-        #expect(effects.messages == [])
-        #expect(effects.write?.hardState == HardState(term: Term(3), votedFor: RaftID(2)))
-        #expect(effects.write?.messagesAfterFlush.count == 1)
+        let actions = core.takeActions()
+        #expect(actions.messages == [])
+        #expect(actions.write?.hardState == HardState(term: Term(3), votedFor: RaftID(2)))
+        #expect(actions.write?.messagesAfterFlush.count == 1)
 
         // The second candidate's refusal must not overtake the unflushed term either.
         core.receive(message, from: RaftID(3), at: .zero)
-        let second = core.takeEffects()
+        let second = core.takeActions()
         #expect(second.messages == [])
         #expect(second.write?.isBarrier == true)
         #expect(
@@ -167,7 +167,7 @@ import Testing
         core.tick(at: start)
         let grant = Message(term: Term(1), body: .preVoteReply(VoteReply(isGranted: true)))
         core.receive(grant, from: RaftID(2), at: start)
-        let vote = try #require(core.takeEffects().write)
+        let vote = try #require(core.takeActions().write)
         #expect(vote.hardState?.votedFor == RaftID(1))
 
         let flushed = start.advanced(by: .milliseconds(250))
@@ -178,7 +178,7 @@ import Testing
     @Test func `a member behind in the log gets no vote`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let behind = group.ids.first { $0 != leader }!
         group.partition([behind])
         for command in 1...5 { _ = try group.propose(UInt64(command), at: leader) }
@@ -216,19 +216,19 @@ import Testing
         let request = VoteRequest(
             lastIndex: LogIndex(lastIndex), lastTerm: Term(lastTerm), isTransfer: true)
         core.receive(Message(term: Term(4), body: .vote(request)), from: RaftID(2), at: .zero)
-        let answers = core.takeEffects().write?.messagesAfterFlush.map(\.message.body)
+        let answers = core.takeActions().write?.messagesAfterFlush.map(\.message.body)
         #expect(answers == [.voteReply(VoteReply(isGranted: isGranted))])
     }
 
     @Test func `a tick that comes too late blames nobody`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let follower = group.ids.first { $0 != leader }!
         var core = group.core(follower)
         let late = core.nextDeadline.advanced(by: .milliseconds(301))
         core.tick(at: late)
-        #expect(core.takeEffects().messages == [])
+        #expect(core.takeActions().messages == [])
         #expect(core.nextDeadline >= late.advanced(by: .milliseconds(300)))
 
         var leading = group.core(leader)
@@ -257,7 +257,7 @@ import Testing
     @Test func `an older leader learns the newer term`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let ahead = group.ids.first { $0 != leader }!
         let request = VoteRequest(lastIndex: .zero, lastTerm: .zero, isTransfer: true)
         group.deliver(Message(term: Term(8), body: .vote(request)), from: RaftID(9), to: ahead)

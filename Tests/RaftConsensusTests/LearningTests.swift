@@ -32,13 +32,13 @@ import Testing
     }
 
     /// Drains, and reports every write as durable; the indexes that were applied.
-    private func settle(_ core: inout Core) -> [UInt64] {
+    private func drain(_ core: inout Core) -> [UInt64] {
         var applied: [UInt64] = []
         while true {
-            let effects = core.takeEffects()
-            if effects.isEmpty { return applied }
-            applied += effects.committed.map(\.index.rawValue)
-            if let write = effects.write { core.persisted(write.token, at: start) }
+            let actions = core.takeActions()
+            if actions.isEmpty { return applied }
+            applied += actions.committed.map(\.index.rawValue)
+            if let write = actions.write { core.persisted(write.token, at: start) }
             core.checkInvariants()
         }
     }
@@ -47,12 +47,12 @@ import Testing
         var core = core(9)
         let isTaken = core.learn([entry(1, 2), entry(2, 5)], after: position(0, 0), at: start)
         #expect(isTaken)
-        let effects = core.takeEffects()
-        #expect(effects.committed.isEmpty, "not before it is durable")
-        #expect(effects.write?.entries.count == 2)
-        #expect(effects.write?.hardState?.term == Term(5))
-        core.persisted(effects.write!.token, at: start)
-        let later = core.takeEffects()
+        let actions = core.takeActions()
+        #expect(actions.committed.isEmpty, "not before it is durable")
+        #expect(actions.write?.entries.count == 2)
+        #expect(actions.write?.hardState?.term == Term(5))
+        core.persisted(actions.write!.token, at: start)
+        let later = core.takeActions()
         #expect(later.committed.map(\.index.rawValue) == [1, 2])
         #expect(core.commitIndex == LogIndex(2))
         #expect(core.configuration == voters)
@@ -61,15 +61,15 @@ import Testing
     @Test func `entries that are there already are neither written nor applied again`() {
         var core = core(9)
         core.learn([entry(1, 1), entry(2, 1)], after: position(0, 0), at: start)
-        let first = settle(&core)
+        let first = drain(&core)
         #expect(first == [1, 2])
         let isTaken = core.learn([entry(2, 1), entry(3, 1)], after: position(1, 1), at: start)
         #expect(isTaken)
-        let second = settle(&core)
+        let second = drain(&core)
         #expect(second == [3])
         let isAgreed = core.learn([], after: position(1, 1), at: start)
         #expect(isAgreed)
-        let third = settle(&core)
+        let third = drain(&core)
         #expect(third == [])
         #expect(core.commitIndex == LogIndex(3))
     }
@@ -91,7 +91,7 @@ import Testing
         let isTaken = contradicting.learn([entry(2, 2)], after: position(1, 1), at: start)
         #expect(isTaken)
         #expect(contradicting.lastIndex == LogIndex(2))
-        let cut = settle(&contradicting)
+        let cut = drain(&contradicting)
         #expect(cut == [1, 2])
 
         // After a restart: nothing is known to be committed, and one word is enough.
@@ -99,7 +99,7 @@ import Testing
         #expect(restarted.lastPosition == position(3, 1))
         let isAgreed = restarted.learn([], after: restarted.lastPosition, at: start)
         #expect(isAgreed)
-        let kept = settle(&restarted)
+        let kept = drain(&restarted)
         #expect(kept == [1, 2, 3])
     }
 
@@ -110,7 +110,7 @@ import Testing
             index: LogIndex(1), term: Term(1),
             payload: .configuration(RaftConfiguration(voters: [RaftID(9)])), byteCount: 1)
         core.learn([alone, entry(2, 1)], after: position(0, 0), at: start)
-        let learned = settle(&core)
+        let learned = drain(&core)
         #expect(learned == [1, 2])
         #expect(core.configuration.voters == [RaftID(9)])
         #expect(core.nextDeadline == .distantFuture)
@@ -125,19 +125,19 @@ import Testing
             id: RaftID(1), recovered: .founding(voters: [RaftID(1), RaftID(2)]),
             settings: RaftSettings(), at: start, using: &generator)
         var now = core.nextDeadline
-        func hear(_ body: RaftMessage<String>.Body, _ term: UInt64 = 1) -> RaftEffects<String> {
+        func hear(_ body: RaftMessage<String>.Body, _ term: UInt64 = 1) -> RaftActions<String> {
             core.receive(RaftMessage(term: Term(term), body: body), from: RaftID(2), at: now)
-            let effects = core.takeEffects()
-            if let write = effects.write { core.persisted(write.token, at: now) }
-            return effects
+            let actions = core.takeActions()
+            if let write = actions.write { core.persisted(write.token, at: now) }
+            return actions
         }
         core.tick(at: now)
-        _ = settle(&core)
+        _ = drain(&core)
         _ = hear(.preVoteReply(VoteReply(isGranted: true)))
-        _ = settle(&core)
+        _ = drain(&core)
         _ = hear(.voteReply(VoteReply(isGranted: true)))
         #expect(core.isLeader)
-        _ = settle(&core)
+        _ = drain(&core)
         _ = hear(
             .appendReply(AppendReply(outcome: .accepted(match: LogIndex(1)), round: 1)))
         #expect(core.commitIndex == LogIndex(1))
@@ -146,7 +146,7 @@ import Testing
         #expect(hear(.appendReply(AppendReply(outcome: lost, round: 1))).forgetfulPeers == [])
         now = core.nextDeadline
         core.tick(at: now)
-        _ = settle(&core)
+        _ = drain(&core)
         #expect(
             hear(.appendReply(AppendReply(outcome: lost, round: 2))).forgetfulPeers == [RaftID(2)])
     }
@@ -159,9 +159,9 @@ import Testing
         core.tick(at: start)
         #expect(core.isLeader)
         core.abstain(at: start)
-        let effects = core.takeEffects()
+        let actions = core.takeActions()
         #expect(!core.isLeader)
-        #expect(effects.roleChanges.contains(.lostLeadership(of: Term(1))))
+        #expect(actions.roleChanges.contains(.lostLeadership(of: Term(1))))
         #expect(throws: RaftRefusal.self) { try core.propose("a", byteCount: 1) }
     }
 
@@ -169,18 +169,18 @@ import Testing
         var core = core(9, entries: [entry(1, 1)], term: 1)
         let point = SnapshotPoint(index: LogIndex(7), term: Term(3), configuration: voters)
         core.learn(SnapshotToInstall(point: point, bytes: [1]), at: start)
-        let write = core.takeEffects().write
+        let write = core.takeActions().write
         #expect(write?.snapshot?.point == point)
         core.persisted(write!.token, at: start)
-        let installed = core.takeEffects()
+        let installed = core.takeActions()
         #expect(installed.installedSnapshot?.bytes == [1])
         let old = SnapshotPoint(index: LogIndex(5), term: Term(3), configuration: voters)
         core.learn(SnapshotToInstall(point: old, bytes: [2]), at: start)
-        let late = core.takeEffects()
+        let late = core.takeActions()
         #expect(late.isEmpty)
         let isTaken = core.learn([entry(8, 3)], after: position(7, 3), at: start)
         #expect(isTaken)
-        let applied = settle(&core)
+        let applied = drain(&core)
         #expect(applied == [8])
     }
 
@@ -192,7 +192,7 @@ import Testing
         }
         #expect(passedOn(after: 0) == [])
         core.learn([entry(2, 1)], after: position(1, 1), at: start)
-        _ = settle(&core)
+        _ = drain(&core)
         #expect(passedOn(after: 0) == [1, 2])
         #expect(passedOn(after: 1) == [2])
         #expect(passedOn(after: 2) == [])
@@ -207,7 +207,7 @@ import Testing
             id: RaftID(1), recovered: .founding(voters: [RaftID(1)]), settings: RaftSettings(),
             at: start, using: &generator)
         leader.tick(at: start)
-        _ = settle(&leader)
+        _ = drain(&leader)
         #expect(leader.isLeader)
         let isTaken = leader.learn([entry(2, 9)], after: position(1, 1), at: start)
         #expect(!isTaken)

@@ -8,7 +8,7 @@ import Testing
         let group = Group(voters: voters)
         group.checksQuorumOnDisk = false
         let leader = group.elect()
-        group.settle()
+        group.converge()
         return (group, leader)
     }
 
@@ -21,14 +21,14 @@ import Testing
             try group.configure(voters: [1, 10], at: leader)
         }
         #expect(try group.configure(voters: [1], learners: [10, 11], at: leader) != nil)
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.ledger(RaftID(10)).commands == Array(1...5))
         #expect(group.core(RaftID(10)).status.role == .learner)
         #expect(group.core(RaftID(10)).nextDeadline == .distantFuture, "a learner campaigns never")
 
         #expect(try group.configure(voters: [1, 10, 11], at: leader) != nil)
         #expect(group.core(leader).configuration.isJoint, "in force when appended")
-        #expect(group.settle())
+        #expect(group.converge())
         let target = RaftConfiguration(voters: [1, 10, 11].map { RaftID($0) })
         for id in group.ids { #expect(group.core(id).configuration == target) }
         group.crash(leader)
@@ -48,7 +48,7 @@ import Testing
         #expect(throws: RaftRefusal.changeInFlight) {
             try group.configure(voters: [1, 2, 3], learners: [10, 11], at: leader)
         }
-        group.settle()
+        group.converge()
         _ = try group.configure(voters: [1, 2, 10], at: leader)
         #expect(throws: RaftRefusal.changeInFlight) {
             try group.configure(voters: [1, 2, 3], at: leader)
@@ -71,7 +71,7 @@ import Testing
         let companions = group.ids.filter { $0 != leader }
         for id in [10, 11] as [UInt64] { group.add(RaftID(id)) }
         _ = try group.configure(voters: [1, 2, 3], learners: [10, 11], at: leader)
-        group.settle()
+        group.converge()
         // Each half has a majority only with one of these pairs.
         group.partition(isNewHalfSilent ? [RaftID(10), RaftID(11)] : companions)
         let kept = leader.rawValue
@@ -100,7 +100,7 @@ import Testing
         group.run(within: .seconds(3)) { group.leader != nil && group.leader != leader }
         group.run(for: .milliseconds(100))
         group.heal()
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.core(leader).configuration.learners == [])
         group.crash(leader)
         group.restart(leader)
@@ -139,7 +139,7 @@ import Testing
         let voters = group.ids.filter { $0 != demoted }.map(\.rawValue)
         _ = try group.configure(voters: voters, learners: [demoted.rawValue], at: leader)
         _ = try group.propose(5, at: leader)
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.ledger(demoted).commands == [5])
         #expect(group.core(demoted).status.role == .learner)
     }
@@ -148,7 +148,7 @@ import Testing
         let (group, leader) = founded([1, 2, 3])
         group.add(RaftID(10))
         _ = try group.configure(voters: [1, 2, 3], learners: [10], at: leader)
-        group.settle()
+        group.converge()
         let others = group.ids.filter { $0 != leader }.map(\.rawValue)
         _ = try group.configure(voters: others, at: leader)
         // The joint entry is on its way, its commit is not known to anybody else.
@@ -167,7 +167,7 @@ import Testing
         let (group, leader) = founded([1])
         for id in [10, 11] as [UInt64] { group.add(RaftID(id)) }
         _ = try group.configure(voters: [1], learners: [10, 11], at: leader)
-        group.settle()
+        group.converge()
         group.filter = { _, envelope in
             guard case .append(let request) = envelope.message.body,
                 case .configuration(let configuration) = request.entries.last?.payload
@@ -184,7 +184,7 @@ import Testing
         group.restart(leader)
         #expect(group.core(leader).status.role == .learner)
         #expect(group.run { group.leader.map { $0 != leader } ?? false })
-        #expect(group.settle())
+        #expect(group.converge())
         let voters = group.core(group.leader!).configuration.voters
         #expect(voters == [RaftID(10), RaftID(11)])
         #expect(group.core(leader).nextDeadline == .distantFuture)
@@ -195,13 +195,13 @@ import Testing
         let (group, leader) = founded([1, 2, 3])
         group.add(RaftID(10))
         _ = try group.configure(voters: [1, 2, 3], learners: [10], at: leader)
-        group.settle()
+        group.converge()
         var learner = group.core(RaftID(10))
         let request = VoteRequest(
             lastIndex: learner.lastIndex, lastTerm: learner.term, isTransfer: false)
         let later = group.now.advanced(by: .seconds(1))
         learner.receive(Message(term: Term(2), body: .vote(request)), from: RaftID(2), at: later)
-        let answers = learner.takeEffects().write?.messagesAfterFlush.map(\.message.body)
+        let answers = learner.takeActions().write?.messagesAfterFlush.map(\.message.body)
         #expect(answers == [.voteReply(VoteReply(isGranted: true))])
     }
 }

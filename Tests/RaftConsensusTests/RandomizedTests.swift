@@ -97,14 +97,14 @@ import Testing
         group.lossPercent = 0
         group.repeatPercent = 0
         restartAll(group)
-        let isSettled = group.settle(within: .seconds(20))
-        #expect(isSettled, "seed \(seed): no agreement after the faults ended")
+        let hasConverged = group.converge(within: .seconds(20))
+        #expect(hasConverged, "seed \(seed): no agreement after the faults ended")
         // A transfer, or the end of an old leader, may still take the first one or two.
         for _ in 0..<3 where group.history.last?.entry.payload != .command(.max) {
             group.run(within: .seconds(5)) {
                 group.leader.map { (try? group.propose(.max, at: $0)) != nil } ?? false
             }
-            group.settle()
+            group.converge()
         }
         group.checkLogMatching()
         #expect(group.violations == [], "seed \(seed)")

@@ -7,7 +7,7 @@ import Testing
     @Test func `a read is confirmed in one round trip at the commit index`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         try group.read(1, at: leader)
         #expect(group.members[leader]!.reads == [])
         group.run(for: .milliseconds(2))
@@ -25,39 +25,39 @@ import Testing
     @Test func `reads between two drains share one round`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
-        _ = leader.takeEffects()
+        _ = leader.takeActions()
         for token in 1...5 { try leader.readIndex(ReadToken(UInt64(token))) }
-        #expect(leader.takeEffects().messages.count == 2)
+        #expect(leader.takeActions().messages.count == 2)
     }
 
     @Test func `a patient read goes with the next heartbeat and costs no message`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
-        _ = leader.takeEffects()
-        try leader.readIndex(ReadToken(1), isPatient: true)
-        #expect(leader.takeEffects().messages == [])
+        _ = leader.takeActions()
+        try leader.readIndex(ReadToken(1), canWait: true)
+        #expect(leader.takeActions().messages == [])
         leader.tick(at: leader.nextDeadline)
-        #expect(leader.takeEffects().messages.count == 2)
+        #expect(leader.takeActions().messages.count == 2)
         #expect(leader.leadership?.reads.map(\.tokens) == [[ReadToken(1)]])
     }
 
     @Test func `a patient read that others wait for goes at once`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
-        _ = leader.takeEffects()
+        _ = leader.takeActions()
         leader.hurryReads()
-        #expect(leader.takeEffects().messages == [], "there is none")
-        try leader.readIndex(ReadToken(1), isPatient: true)
-        _ = leader.takeEffects()
+        #expect(leader.takeActions().messages == [], "there is none")
+        try leader.readIndex(ReadToken(1), canWait: true)
+        _ = leader.takeActions()
         leader.hurryReads()
-        #expect(leader.takeEffects().messages.count == 2)
+        #expect(leader.takeActions().messages.count == 2)
         #expect(leader.leadership?.reads.map(\.tokens) == [[ReadToken(1)]])
     }
 
     @Test func `answers to heartbeats lead to nothing unless a read waits for them`() throws {
         let group = Group(voters: [1, 2, 3])
         let id = group.elect()
-        group.settle()
+        group.converge()
         var leader = group.core(id)
         let now = leader.nextDeadline
         func answer() {
@@ -67,40 +67,40 @@ import Testing
                 RaftMessage(term: leader.term, body: .appendReply(reply)),
                 from: RaftID(id == RaftID(1) ? 2 : 1), at: now)
         }
-        _ = leader.takeEffects()
+        _ = leader.takeActions()
         answer()
-        #expect(!leader.mayHaveEffects)
+        #expect(!leader.mayHaveActions)
         try leader.readIndex(ReadToken(1))
-        _ = leader.takeEffects()
+        _ = leader.takeActions()
         answer()
-        #expect(leader.mayHaveEffects)
-        #expect(leader.takeEffects().reads.count == 1)
+        #expect(leader.mayHaveActions)
+        #expect(leader.takeActions().reads.count == 1)
     }
 
     @Test func `answers to an older round confirm nothing`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let peer = group.ids.first { $0 != leader }!
         var core = group.core(leader)
         let round = core.leadership!.round
         try core.readIndex(ReadToken(1))
-        _ = core.takeEffects()
+        _ = core.takeActions()
         func answer(_ round: UInt64) {
             let reply = AppendReply(outcome: .accepted(match: core.lastIndex), round: round)
             core.receive(
                 Message(term: core.term, body: .appendReply(reply)), from: peer, at: group.now)
         }
         answer(round)
-        #expect(core.takeEffects().reads == [])
+        #expect(core.takeActions().reads == [])
         answer(round + 1)
-        #expect(core.takeEffects().reads.count == 1)
+        #expect(core.takeActions().reads.count == 1)
     }
 
     @Test func `a deposed leader's reads are lost, not answered`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         group.partition([leader])
         try group.read(1, at: leader)
         group.run(for: .seconds(1))
@@ -118,13 +118,13 @@ import Testing
             Message(term: Term(2), body: .voteReply(VoteReply(isGranted: true))),
             from: RaftID(2), at: .zero)
         try core.readIndex(ReadToken(1))
-        let write = try #require(core.takeEffects().write)
+        let write = try #require(core.takeActions().write)
         core.persisted(write.token, at: .zero)
         func answer(match: UInt64, round: UInt64) -> [ReadOutcome] {
             let reply = AppendReply(outcome: .accepted(match: LogIndex(match)), round: round)
             core.receive(
                 Message(term: Term(2), body: .appendReply(reply)), from: RaftID(2), at: .zero)
-            return core.takeEffects().reads
+            return core.takeActions().reads
         }
         #expect(answer(match: 0, round: 1) == [])
         #expect(answer(match: 1, round: 1) == [], "the round begins after the commit")
@@ -134,11 +134,11 @@ import Testing
     @Test func `a read can be shared only until its heartbeats have left`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
-        try leader.readIndex(ReadToken(1), isPatient: true)
-        _ = leader.takeEffects()
+        try leader.readIndex(ReadToken(1), canWait: true)
+        _ = leader.takeActions()
         #expect(leader.isRoundAhead(of: ReadToken(1)))
         leader.tick(at: leader.nextDeadline)
-        _ = leader.takeEffects()
+        _ = leader.takeActions()
         #expect(!leader.isRoundAhead(of: ReadToken(1)))
     }
 }

@@ -7,7 +7,7 @@ import Testing
     @Test func `a proposal is applied everywhere in one round trip and a half`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let position = try group.propose(42, at: leader)
         // 1 ms there, 1 ms flush, 1 ms back, 1 ms for the commit index.
         group.run(for: .milliseconds(4))
@@ -22,15 +22,15 @@ import Testing
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
         for command in 1...10 { _ = try leader.propose(UInt64(command), byteCount: 8) }
-        let effects = leader.takeEffects()
-        #expect(effects.messages.count == 2)
-        #expect(effects.write?.entries.count == 10)
+        let actions = leader.takeActions()
+        #expect(actions.messages.count == 2)
+        #expect(actions.write?.entries.count == 10)
     }
 
     @Test func `a follower refuses and names the leader`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let follower = group.ids.first { $0 != leader }!
         #expect(throws: RaftRefusal.notLeader(leader: leader)) {
             try group.propose(1, at: follower)
@@ -51,7 +51,7 @@ import Testing
     @Test func `an answer to a heartbeat does not wait for the disk, one to entries does`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         var follower = group.core(group.ids.first { $0 != leader }!)
         let last = follower.lastIndex
         let term = follower.term
@@ -65,13 +65,13 @@ import Testing
         }
         let entry = Entry(index: last.next, term: term, payload: .command(5), byteCount: 8)
         follower.receive(append([entry], previous: last, round: 7), from: leader, at: group.now)
-        let first = follower.takeEffects()
+        let first = follower.takeActions()
         #expect(first.messages == [])
         #expect(first.write?.entries == [entry])
         #expect(first.write?.messagesAfterFlush.count == 1)
 
         follower.receive(append([], previous: last.next, round: 8), from: leader, at: group.now)
-        let second = follower.takeEffects()
+        let second = follower.takeActions()
         let reply = AppendReply(outcome: .accepted(match: last), round: 8)
         #expect(second.messages.map(\.message.body) == [.appendReply(reply)])
         #expect(second.write == nil)
@@ -107,7 +107,7 @@ import Testing
         let timeout = Message(term: Term(7), body: .timeoutNow)
         group.deliver(timeout, from: RaftID(3), to: RaftID(1))
         #expect(group.run { group.leader == RaftID(1) })
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.core(RaftID(3)).log.entries == group.core(RaftID(1)).log.entries)
         #expect(group.members[RaftID(3)]!.disk.entries == group.core(RaftID(1)).log.entries)
         #expect(refusals <= 4, "a refusal skips a term, not an entry")
@@ -142,7 +142,7 @@ import Testing
                 from: voter, at: .zero)
         }
         #expect(core.isLeader)
-        let write = try #require(core.takeEffects().write)
+        let write = try #require(core.takeActions().write)
         core.persisted(write.token, at: .zero)
         func accept(_ index: UInt64) {
             for voter in voters[1...2] {
@@ -155,15 +155,15 @@ import Testing
         #expect(core.commitIndex == .zero, "entry 2 of term 2 is on three of five")
         accept(3)
         #expect(core.commitIndex == LogIndex(3))
-        #expect(core.takeEffects().committed.map(\.index.rawValue) == [1, 2, 3])
+        #expect(core.takeActions().committed.map(\.index.rawValue) == [1, 2, 3])
     }
 
     @Test func `an old, shorter append does not cut the log`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         for command in 1...5 { _ = try group.propose(UInt64(command), at: leader) }
-        group.settle()
+        group.converge()
         let follower = group.ids.first { $0 != leader }!
         let last = group.core(follower).lastIndex
         let first = group.core(follower).log.entries[0]
@@ -177,7 +177,7 @@ import Testing
     @Test func `an append whose entries do not follow each other is dropped`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let follower = group.ids.first { $0 != leader }!
         let before = group.core(follower).log.entries
         let last = group.core(follower).lastIndex
@@ -209,7 +209,7 @@ import Testing
                 round: 1)
             core.receive(
                 Message(term: Term(term), body: .append(request)), from: RaftID(leader), at: .zero)
-            return core.takeEffects().write
+            return core.takeActions().write
         }
         let first = try #require(append(1, [1, 1, 1], from: 2))
         let second = try #require(append(2, [1, 2], from: 3))
@@ -227,7 +227,7 @@ import Testing
         settings.appendEntryLimit = 1
         let group = Group(voters: [1, 2, 3], settings: settings)
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let slow = group.ids.first { $0 != leader }!
         group.filter = { _, envelope in
             guard case .append(let request) = envelope.message.body else { return true }
@@ -237,14 +237,14 @@ import Testing
         group.run(for: .milliseconds(20))
         #expect(group.core(leader).leadership!.peers.first { $0.id == slow }!.next <= LogIndex(5))
         group.filter = { _, _ in true }
-        #expect(group.settle(within: .milliseconds(200)))
+        #expect(group.converge(within: .milliseconds(200)))
         #expect(group.ledger(slow).commands == Array(1...10))
     }
 
     @Test func `a caught-up peer reported unreachable goes on with the next heartbeat`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let peer = group.ids.first { $0 != leader }!
         group.members[leader]!.core!.reportUnreachable(peer)
         group.run(for: .milliseconds(60))
@@ -255,7 +255,7 @@ import Testing
     @Test func `a leader commits with its followers' disks before its own`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let position = try group.propose(1, at: leader)
         group.members[leader]!.queuedWrites[0].at = group.now.advanced(by: .milliseconds(30))
         group.run(for: .milliseconds(10))
@@ -268,14 +268,14 @@ import Testing
     @Test func `a crash loses what was not flushed and nothing that was acknowledged`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         for command in 1...20 { _ = try group.propose(UInt64(command), at: leader) }
         group.run { group.ledger(leader).commands.count == 20 }
         for id in group.ids { group.crash(id) }
         group.run(for: .milliseconds(10))
         for id in group.ids { group.restart(id) }
         let next = group.elect()
-        group.settle()
+        group.converge()
         #expect(group.ledger(next).commands == Array(1...20))
         #expect(group.violations == [])
     }
@@ -283,7 +283,7 @@ import Testing
     @Test func `the minority's proposals are lost and the majority's kept`() throws {
         let group = Group(voters: [1, 2, 3, 4, 5])
         let old = group.elect()
-        group.settle()
+        group.converge()
         let companion = group.ids.first { $0 != old }!
         group.partition([old, companion])
         _ = try group.propose(666, at: old)
@@ -293,7 +293,7 @@ import Testing
         _ = try group.propose(1, at: new)
         group.run(for: .milliseconds(500))
         group.heal()
-        #expect(group.settle())
+        #expect(group.converge())
         for id in group.ids { #expect(group.ledger(id).commands == [1]) }
         #expect(group.violations == [])
     }

@@ -10,7 +10,7 @@ import Testing
         settings.snapshotChunkByteLimit = chunk
         let group = Group(voters: [1, 2, 3], settings: settings)
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let slow = group.ids.first { $0 != leader }!
         group.partition([slow])
         for command in 1...100 { _ = try group.propose(UInt64(command), at: leader) }
@@ -23,7 +23,7 @@ import Testing
         let (group, leader, slow) = try compacted()
         _ = try group.propose(101, at: leader)
         group.heal()
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.ledger(slow).commands == Array(1...101))
         #expect(group.core(slow).snapshotPoint == group.core(leader).snapshotPoint)
         let peer = group.core(leader).status.peers.first { $0.id == slow }
@@ -34,7 +34,7 @@ import Testing
     @Test func `a snapshot of a later term than its message is not taken`() {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         var core = group.core(group.ids.first { $0 != leader }!)
         let before = core.status
         let point = SnapshotPoint(
@@ -43,7 +43,7 @@ import Testing
         let chunk = SnapshotChunk(
             point: point, totalByteCount: 0, offset: 0, bytes: [], checksum: SnapshotChecksum())
         core.receive(Message(term: core.term, body: .snapshot(chunk)), from: leader, at: group.now)
-        #expect(core.takeEffects().write == nil)
+        #expect(core.takeActions().write == nil)
         #expect(core.status == before)
         core.checkInvariants()
     }
@@ -59,7 +59,7 @@ import Testing
             return true
         }
         group.heal()
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(completed.first == group.members[leader]!.disk.snapshotBytes)
     }
 
@@ -75,7 +75,7 @@ import Testing
             default: return true
             }
         }
-        #expect(group.settle(within: .seconds(20)))
+        #expect(group.converge(within: .seconds(20)))
         #expect(group.ledger(slow).commands == Array(1...100))
     }
 
@@ -88,11 +88,11 @@ import Testing
         group.crash(slow)
         group.restart(slow)
         #expect(group.ledger(slow).commands == [])
-        #expect(group.settle())
+        #expect(group.converge())
         group.crash(slow)
         group.restart(slow)
         #expect(group.ledger(slow).commands == Array(1...100))
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.violations == [])
     }
 
@@ -103,7 +103,7 @@ import Testing
         for command in 101...110 { _ = try group.propose(UInt64(command), at: leader) }
         group.run { group.ledger(leader).commands.count == 110 }
         group.compact(leader)
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(group.ledger(slow).commands == Array(1...110))
         #expect(group.violations == [])
     }
@@ -134,12 +134,12 @@ import Testing
         {
             core.receive(
                 Message(term: Term(term), body: .snapshot(chunk)), from: RaftID(leader), at: .zero)
-            var effects = core.takeEffects()
-            if let write = effects.write {
+            var actions = core.takeActions()
+            if let write = actions.write {
                 core.persisted(write.token, at: .zero)
-                effects.messages += write.messagesAfterFlush
+                actions.messages += write.messagesAfterFlush
             }
-            for envelope in effects.messages {
+            for envelope in actions.messages {
                 if case .snapshotReply(let reply) = envelope.message.body {
                     return reply.nextOffset
                 }
@@ -161,10 +161,10 @@ import Testing
     @Test func `a late snapshot changes nothing`() throws {
         let (group, leader, slow) = try compacted()
         group.heal()
-        group.settle()
+        group.converge()
         let disk = group.members[leader]!.disk
         for command in 101...105 { _ = try group.propose(UInt64(command), at: leader) }
-        group.settle()
+        group.converge()
         let chunk = disk.chunk(
             for: SnapshotRequest(peer: slow, index: nil, offset: 0, byteLimit: .max / 2))
         group.deliver(
@@ -194,7 +194,7 @@ import Testing
     @Test func `a kept tail serves a member that is only a little behind`() throws {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let slow = group.ids.first { $0 != leader }!
         group.partition([slow])
         for command in 1...10 { _ = try group.propose(UInt64(command), at: leader) }
@@ -206,7 +206,7 @@ import Testing
             return true
         }
         group.heal()
-        #expect(group.settle())
+        #expect(group.converge())
         #expect(pieces == 0)
         group.crash(leader)
         group.restart(leader)

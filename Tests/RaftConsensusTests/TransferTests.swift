@@ -7,7 +7,7 @@ import Testing
     private func founded() -> (Group, leader: RaftID, target: RaftID) {
         let group = Group(voters: [1, 2, 3])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         return (group, leader, group.ids.first { $0 != leader }!)
     }
 
@@ -25,7 +25,7 @@ import Testing
     {
         let group = Group(voters: [1, 2, 3, 4, 5])
         let leader = group.elect()
-        group.settle()
+        group.converge()
         let others = group.ids.filter { $0 != leader }
         group.hangingDisks = Set([leader] + others.prefix(count))
         _ = try group.propose(1, at: leader)

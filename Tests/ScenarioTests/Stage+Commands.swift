@@ -57,7 +57,7 @@ struct StageCommand {
 }
 
 extension Stage {
-    /// Carries out one line; what it brings about is in `told`.
+    /// Carries out one line; what it brings about is in `lines`.
     func perform(_ line: Substring) throws {
         let command = StageCommand(line)
         switch command.name {
@@ -128,7 +128,7 @@ extension Stage {
         for _ in 0..<3 {
             let deadline = try core(id).nextDeadline
             guard deadline < .distantFuture, try !core(id).isLeader else {
-                return tell("\(id.number) does not campaign")
+                return write("\(id.number) does not campaign")
             }
             now = max(now, deadline)
             let sent = network.count
@@ -138,7 +138,7 @@ extension Stage {
                 return
             }
         }
-        tell("\(id.number) does not campaign")
+        write("\(id.number) does not campaign")
     }
 
     /// Up to the member's own deadline, and `late` milliseconds on.
@@ -180,7 +180,7 @@ extension Stage {
         let (voters, learners) = (try command.ids("voters"), try command.ids("learners"))
         try input(command.id()) { core in
             let position = try core.proposeConfiguration(voters: voters, learners: learners)
-            if position == nil { tell("already so") }
+            if position == nil { write("already so") }
         }
     }
 
@@ -188,7 +188,7 @@ extension Stage {
     private func compact(_ command: StageCommand) throws {
         let id = try command.id()
         guard let member = members[id], let point = try core(id).snapshotPoint(at: core(id).applied)
-        else { return tell("nothing to compact") }
+        else { return write("nothing to compact") }
         let tail = UInt64(try command.number("tail") ?? 0)
         let last = LogIndex(point.index.rawValue - min(tail, point.index.rawValue))
         member.disk.compact(to: point, member.applied, through: last)
@@ -219,7 +219,7 @@ extension Stage {
         }
         if ["deliver", "drop"].contains(command.name) { network = kept }
         for packet in moved {
-            tell(command.name == "drop" ? "\(packet.words) (lost)" : packet.words)
+            write(command.name == "drop" ? "\(packet.words) (lost)" : packet.words)
             if ["deliver", "repeat"].contains(command.name) { try receive(packet) }
         }
     }
@@ -230,13 +230,13 @@ extension Stage {
         for id in try command.words.isEmpty ? ids : command.ids() {
             let core = try core(id)
             switch command.name {
-            case "status": tell(core.status.words)
-            case "progress": for peer in core.status.peers { tell(peer.words) }
-            case "state": tell("\(id.number): \(members[id]!.applied.joined(separator: " "))")
+            case "status": write(core.status.words)
+            case "progress": for peer in core.status.peers { write(peer.words) }
+            case "state": write("\(id.number): \(members[id]!.applied.joined(separator: " "))")
             default:
                 let start = core.log.startIndex.rawValue
                 let entries = core.log.entries.map(\.words).joined(separator: ", ")
-                tell("\(id.number): after \(start): \(entries)")
+                write("\(id.number): after \(start): \(entries)")
             }
         }
     }

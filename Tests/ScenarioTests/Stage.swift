@@ -31,9 +31,9 @@ final class Stage {
     private(set) var members: [RaftID: Member] = [:]
     var network: [Packet] = []
     /// What the command under way has brought about, in words.
-    var told: [String] = []
+    var lines: [String] = []
 
-    func tell(_ line: String) { told.append(line) }
+    func write(_ line: String) { lines.append(line) }
 
     func core(_ id: RaftID) throws -> Core {
         guard let core = members[id]?.core else { throw StageError("no member \(id.number) runs") }
@@ -74,7 +74,7 @@ final class Stage {
         do {
             try body(&member.core!)
         } catch let refusal as RaftRefusal {
-            tell("\(id.number) refuses: \(refusal.words)")
+            write("\(id.number) refuses: \(refusal.words)")
         }
         drain(id)
     }
@@ -111,23 +111,23 @@ final class Stage {
     // MARK: Effects
 
     private func drain(_ id: RaftID) {
-        guard let member = members[id], let effects = member.core?.takeEffects() else { return }
+        guard let member = members[id], let actions = member.core?.takeActions() else { return }
         member.core!.checkInvariants()
-        post(effects.messages, from: id)
-        if let write = effects.write { member.writes.append(write) }
-        for change in effects.roleChanges {
-            if let words = change.words(at: id) { tell(words) }
+        post(actions.messages, from: id)
+        if let write = actions.write { member.writes.append(write) }
+        for change in actions.roleChanges {
+            if let words = change.words(at: id) { write(words) }
         }
-        if let snapshot = effects.installedSnapshot {
+        if let snapshot = actions.installedSnapshot {
             member.applied = MemberDisk.commands(snapshot.bytes)
-            tell("\(id.number) installs the snapshot of \(snapshot.point.index.rawValue)")
+            write("\(id.number) installs the snapshot of \(snapshot.point.index.rawValue)")
         }
-        for entry in effects.committed {
+        for entry in actions.committed {
             if case .command(let command) = entry.payload { member.applied.append(command) }
-            tell("\(id.number) applies \(entry.words)")
+            write("\(id.number) applies \(entry.words)")
         }
-        for read in effects.reads { tell("\(id.number) \(read.words)") }
-        for request in effects.snapshotRequests { send(request, from: id) }
+        for read in actions.reads { write("\(id.number) \(read.words)") }
+        for request in actions.snapshotRequests { send(request, from: id) }
     }
 
     private func post(_ envelopes: [RaftEnvelope<String>], from id: RaftID) {

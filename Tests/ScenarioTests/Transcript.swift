@@ -28,14 +28,14 @@ struct Transcript {
     private func play(_ paragraph: [Substring], on stage: Stage) -> [String] {
         if paragraph[0].hasPrefix("#") { return paragraph.map(String.init) }
         let commands = paragraph.prefix { $0 != "----" }
-        stage.told = []
+        stage.lines = []
         for command in commands {
             do {
                 try stage.perform(command)
             } catch {
-                stage.tell("error: \(error)")
+                stage.write("error: \(error)")
             }
         }
-        return commands.map(String.init) + ["----"] + (stage.told.isEmpty ? ["ok"] : stage.told)
+        return commands.map(String.init) + ["----"] + (stage.lines.isEmpty ? ["ok"] : stage.lines)
     }
 }

@@ -52,7 +52,7 @@ import Testing
         /// One of the others is promoted, and the old primary hears of it later.
         private mutating func failOver() {
             let next = (primary + 1 + below(2)) % 3
-            guard deposed == nil, world.nodes[next].replicator.store.lineage != nil else { return }
+            guard deposed == nil, world.nodes[next].replicator.store.histories != nil else { return }
             since += 1
             (deposed, primary) = (primary, next)
             world.lead(next, since: since, to: [0, 1, 2].filter { $0 != deposed })
@@ -77,7 +77,7 @@ import Testing
         var run = Run(seed: seed)
         for _ in 0..<3_000 { run.step() }
         run.learn()
-        #expect(run.world.settle(run.primary), "seed \(seed)")
+        #expect(run.world.converge(run.primary), "seed \(seed)")
         let nodes = run.world.nodes
         for index in 0..<3 where index != run.primary {
             #expect(nodes[run.primary].differences(from: nodes[index]) == [], "seed \(seed)")

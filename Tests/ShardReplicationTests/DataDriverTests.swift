@@ -21,13 +21,13 @@ private final class DrivenNode: DataPorts {
     private(set) var proposals: [ClusterCommand] = []
     private(set) var pauseCount = 0
 
-    init(_ number: Int, _ role: ReplicationDuty.Role, _ settings: ClusterSettings, at now: Instant)
+    init(_ number: Int, _ role: ReplicationAssignment.Role, _ settings: ClusterSettings, at now: Instant)
     {
         node = TestNode(number, boot: 1, backlog: 1_000)
         driver = DataDriver(node.replicator, effects: effects, ports: self)
         node.replicator.store.log.onChange = { [effects] end, _ in effects.write(through: end) }
-        let duty = ReplicationDuty(role, of: ShardWorld.shard, since: 1, as: node.replicator.boot)
-        driver.handle(.follow(MemberDuty(duty, settings)), at: now)
+        let assignment = ReplicationAssignment(role, of: ShardWorld.shard, since: 1, as: node.replicator.boot)
+        driver.handle(.follow(MemberAssignment(assignment, settings)), at: now)
     }
 
     func connect(_ link: DataLink, to node: NodeID) { self.link = link }
@@ -127,10 +127,10 @@ private final class DrivenNode: DataPorts {
 
     @Test func `a pause that a resume has overtaken stops nothing`() {
         let node = DrivenNode(1, .primary(isFollowed: true), ClusterSettings(), at: now)
-        let request = SettleRequest(shard: ShardWorld.shard, primarySince: 1)
+        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1)
         node.driver.handle(.resume, at: now)
         for count in [0, 1] {
-            let pause = PauseRequest(request, as: StandstillID(rawValue: 1), resumeCount: count)
+            let pause = PauseRequest(request, as: DataPauseID(rawValue: 1), resumeCount: count)
             node.driver.handle(.pause(pause), at: now)
             #expect((node.pauseCount, node.driver.replicator.isPaused) == (count, count == 1))
         }

@@ -88,16 +88,16 @@ import Testing
         var watch = InSyncWatch(.sync)
         watch.apply([Self.first])
         let end: UInt64 = 100 << 20
-        func look(lag: Int, silence: Int, at moment: Int) {
+        func check(lag: Int, silence: Int, at moment: Int) {
             let replica = progress(Self.first, 0, lag: lag, silence: silence, endWhenHeard: end)
             watch.update([replica], end: end, at: time(moment))
         }
-        look(lag: 7_000, silence: 900, at: 0)
+        check(lag: 7_000, silence: 900, at: 0)
         #expect(watch.takeRequest() == nil)
         // It executes the value.
-        look(lag: 7_000, silence: 5_000, at: 100)
+        check(lag: 7_000, silence: 5_000, at: 100)
         #expect(watch.takeRequest() == nil)
-        look(lag: 7_500, silence: 900, at: 500)
+        check(lag: 7_500, silence: 900, at: 500)
         #expect(watch.takeRequest() == [])
     }
 

@@ -23,7 +23,7 @@ import Testing
         let world = ShardWorld(nodes: 2, backlog: backlog)
         for index in 0..<200 { world.nodes[0].send("SET", "key\(index)", "\(index)") }
         world.lead(0, since: 1)
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         let store = world.nodes[1].replicator.store
         store.log.withBacklog { $0.journal = StoreJournal() }
         store.disk = disk
@@ -89,7 +89,7 @@ import Testing
         let end = replica.replicator.ended.last?.end.description ?? ""
         #expect(end.contains("no room for a copy") && end.contains("'keys'"), "\(end)")
         disk.room = .max
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         #expect(replica.send("DBSIZE") == ":203\r\n")
     }
 
@@ -105,7 +105,7 @@ import Testing
         #expect(replica.ended.map(\.end) == [.disconnected("cut"), .diskFull(waiting: 0)])
         #expect(world.nodes[1].send("DBSIZE") == ":200\r\n")
         disk.admission = .unlimited
-        #expect(world.settle(0))
+        #expect(world.converge(0))
     }
 
     @Test func `a primary hears whether its replica has room for writes`() {
@@ -121,7 +121,7 @@ import Testing
     @Test func `a primary whose log was cut does not overwrite a replica that has more`() {
         let world = ShardWorld(nodes: 3)
         world.lead(0, since: 1)
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         world.silent = [1]
         world.nodes[0].send("SET", "key", "1")
         pass(world)

@@ -10,7 +10,7 @@ import Testing
         let world = ShardWorld(nodes: count, backlog: backlog)
         for index in 0..<200 { world.nodes[0].send("SET", "key\(index)", "\(index)") }
         world.lead(0, since: 1)
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         return world
     }
 
@@ -20,7 +20,7 @@ import Testing
         for index in 0..<3_000 { world.nodes[0].send("SET", "key\(index)", value) }
         world.lead(0, since: 1)
         var hiddenCount = 0
-        for index in 0..<10_000 where !world.isSettled(0) {
+        for index in 0..<10_000 where !world.hasConverged(0) {
             if index < 200 { world.nodes[0].send("SET", "key\(index * 13)", "new \(index)") }
             let reply = world.nodes[1].send("GET", "key7")
             if world.nodes[1].replicator.primary?.phase == .copying {
@@ -39,8 +39,8 @@ import Testing
     @Test func `a primary that stands still takes no write behind the end it tells`() {
         let world = shard()
         let primary = world.nodes[0]
-        primary.replicator.standStill(now: world.now)
-        #expect(primary.replicator.standsStill)
+        primary.replicator.quiesce(now: world.now)
+        #expect(primary.replicator.isQuiesced)
         let end = primary.replicator.store.offset
         #expect(primary.send("SET", "late", "1").hasPrefix("-CLUSTERDOWN "))
         #expect(primary.send("FLUSHALL").hasPrefix("-CLUSTERDOWN "))
@@ -52,21 +52,21 @@ import Testing
     /// The primary tells the log this boot. With the old one the replica would never be in sync.
     @Test func `a replica that is readmitted is known under its new boot`() throws {
         let world = shard()
-        let former = try #require(world.nodes[1].replicator.duty)
-        let duty = ReplicationDuty(
+        let former = try #require(world.nodes[1].replicator.assignment)
+        let assignment = ReplicationAssignment(
             former.role, of: former.shard, since: former.since, as: Boot(epoch: 9, nonce: 1))
-        world.follow(1, duty)
+        world.follow(1, assignment)
         for _ in 0..<20 { world.pass(.milliseconds(20)) }
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         let boots = world.nodes[0].replicator.progress(at: world.now).map(\.member.boot)
-        #expect(boots == [duty.boot])
+        #expect(boots == [assignment.boot])
     }
 
     @Test func `a short break costs the missed effects only`() {
         let world = shard()
         world.cutAll()
         world.nodes[0].send("SET", "key1", "missed")
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         #expect(world.nodes[1].send("GET", "key1") == "$6\r\nmissed\r\n")
         let totals = world.nodes[0].replicator.totals
         #expect((totals.fullCount, totals.partialCount) == (1, 1))
@@ -77,9 +77,9 @@ import Testing
         let replica = world.nodes[1].replicator
         replica.closed(try #require(replica.primary?.id), "cut", at: world.now)
         // The primary does not hear of it.
-        _ = replica.takeEffects()
+        _ = replica.takeActions()
         for _ in 0..<20 { world.pass(.milliseconds(20)) }
-        #expect(world.isSettled(0))
+        #expect(world.hasConverged(0))
         #expect(world.nodes[0].replicator.totals.partialCount == 1)
     }
 
@@ -90,7 +90,7 @@ import Testing
         let value = String(repeating: "v", count: 300_000)
         for index in 0..<3 { world.nodes[0].send("SET", "large\(index)", value) }
         world.unreachable = []
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         #expect(world.nodes[0].differences(from: world.nodes[1]) == [])
         #expect(world.nodes[0].replicator.totals.fullCount == 2)
     }
@@ -103,7 +103,7 @@ import Testing
             world.pass(.milliseconds(10), limit: 200_000)
             world.cutAll()
         }
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         #expect(world.nodes[1].send("STRLEN", "large") == ":3000000\r\n")
         #expect(world.nodes[0].replicator.totals.fullCount == 1)
     }
@@ -154,7 +154,7 @@ import Testing
         #expect(world.nodes[1].replicator.totals == ReplicationTotals(partialCount: 1))
         world.unreachable = []
         world.lead(1, since: 5)
-        #expect(world.settle(1))
+        #expect(world.converge(1))
         #expect(world.nodes[0].send("GET", "key1") == "$1\r\n1\r\n")
         #expect(world.nodes[0].replicator.totals.givenUpBytes > 50)
         for index in [0, 2] {
@@ -166,7 +166,7 @@ import Testing
         let world = shard()
         world.lead(1, since: 5)
         world.nodes[1].send("SET", "key2", "new")
-        #expect(world.settle(1))
+        #expect(world.converge(1))
         #expect(world.nodes[0].send("GET", "key2") == "$3\r\nnew\r\n")
         #expect(world.nodes[1].replicator.totals == ReplicationTotals(partialCount: 1))
     }
@@ -176,15 +176,15 @@ import Testing
         let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
         world.nodes[0].send("SET", "key1", "before")
         let target = primary.store.offset
-        replica.standStill(at: target, now: world.now)
-        #expect(!replica.standsStill)
+        replica.quiesce(at: target, now: world.now)
+        #expect(!replica.isQuiesced)
         world.pass(.milliseconds(10))
         world.pass(.milliseconds(10))
-        #expect(replica.standsStill && replica.store.offset == target)
+        #expect(replica.isQuiesced && replica.store.offset == target)
         world.nodes[0].send("SET", "key1", "after")
         for _ in 0..<10 { world.pass(.milliseconds(100)) }
-        #expect(replica.standsStill && replica.store.offset == target)
-        #expect(world.settle(0))
+        #expect(replica.isQuiesced && replica.store.offset == target)
+        #expect(world.converge(0))
         #expect(world.nodes[1].send("GET", "key1") == "$5\r\nafter\r\n")
         #expect(primary.totals.fullCount == 1)
     }
@@ -194,10 +194,10 @@ import Testing
         let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
         world.nodes[0].send("SET", "key1", "last")
         let end = primary.store.offset
-        replica.standStill(now: world.now)
-        #expect(!replica.standsStill && replica.store.offset < end)
+        replica.quiesce(now: world.now)
+        #expect(!replica.isQuiesced && replica.store.offset < end)
         for _ in 0..<10 { world.pass(.milliseconds(10)) }
-        #expect(replica.standsStill && replica.store.offset == end)
+        #expect(replica.isQuiesced && replica.store.offset == end)
     }
 
     /// Field report B3.
@@ -230,7 +230,7 @@ import Testing
         world.nodes[0].send("SET", "key", "v")
         world.lead(0, since: 1)
         world.nodes[0].keyspace.follow(owned(2), at: world.now)
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         world.lead(1, since: 5)
         world.nodes[1].keyspace.follow(owned(3), at: world.now)
         #expect(world.nodes[1].send("GET", "key") == "$1\r\nv\r\n")
@@ -297,14 +297,14 @@ import Testing
             let replicator = world.nodes[generator.below(2)].replicator
             let link = replicator.primary?.id ?? replicator.replicas.first?.id ?? 0
             var bytes: [UInt8] = []
-            bytes.add(.proceed(replicator.store.lineage!))
+            bytes.add(.proceed(replicator.store.histories!))
             bytes.add(.acknowledgement(1 << 60, isComplete: true))
             bytes[generator.below(bytes.count)] ^= UInt8(1 << generator.below(8))
             replicator.receive(bytes.prefix(generator.below(60)), on: link, at: world.now)
             for _ in 0..<3 { world.pass(.milliseconds(100)) }
         }
         world.cutAll()
-        #expect(world.settle(0))
+        #expect(world.converge(0))
         #expect(world.nodes[0].differences(from: world.nodes[1]) == [])
     }
 }

@@ -86,10 +86,10 @@ final class ShardWorld {
     var generator: TestGenerator
     let backlog: Int
     private var boots: UInt64 = 1
-    private var nextSign = Instant.zero
+    private var nextHeartbeat = Instant.zero
     /// Gives a node its duty.
-    lazy var follow: (Int, ReplicationDuty) -> Void = { [unowned self] index, duty in
-        nodes[index].replicator.follow(duty, at: now)
+    lazy var follow: (Int, ReplicationAssignment) -> Void = { [unowned self] index, assignment in
+        nodes[index].replicator.follow(assignment, at: now)
     }
     /// Nodes that nobody reaches.
     var unreachable: Set<Int> = []
@@ -103,12 +103,12 @@ final class ShardWorld {
     }
 
     /// Tells the nodes who the primary is.
-    func lead(_ primary: Int, since: Revision, to told: [Int]? = nil) {
-        for index in told ?? Array(nodes.indices) {
-            let role: ReplicationDuty.Role =
+    func lead(_ primary: Int, since: Revision, to informed: [Int]? = nil) {
+        for index in informed ?? Array(nodes.indices) {
+            let role: ReplicationAssignment.Role =
                 index == primary ? .primary(isFollowed: true) : .replica(of: TestNode.id(primary))
             let boot = nodes[index].replicator.boot
-            follow(index, ReplicationDuty(role, of: Self.shard, since: since, as: boot))
+            follow(index, ReplicationAssignment(role, of: Self.shard, since: since, as: boot))
             carryOut(index)
         }
     }
@@ -135,8 +135,8 @@ final class ShardWorld {
     }
 
     private func carryOut(_ index: Int) {
-        for effect in nodes[index].replicator.takeEffects() {
-            switch effect {
+        for action in nodes[index].replicator.takeActions() {
+            switch action {
             case .connect(let link, let target):
                 let primary = Int(target.low)
                 guard unreachable.isDisjoint(with: [index, primary]) else {
@@ -189,15 +189,15 @@ final class ShardWorld {
     /// Lets time pass, with as many bytes on each connection.
     func pass(_ duration: Duration, limit: Int = .max) {
         now = now.advanced(by: duration)
-        if now >= nextSign {
-            nextSign = now.advanced(by: .milliseconds(100))
+        if now >= nextHeartbeat {
+            nextHeartbeat = now.advanced(by: .milliseconds(100))
             for index in nodes.indices {
                 nodes[index].replicator.tick(at: now)
                 carryOut(index)
             }
             for index in wires.indices where wires[index].down.isEmpty {
                 let end = wires[index].primary
-                nodes[end.node].replicator.writeSign(end.link, into: &wires[index].down)
+                nodes[end.node].replicator.writeHeartbeat(end.link, into: &wires[index].down)
             }
         }
         var index = 0
@@ -208,7 +208,7 @@ final class ShardWorld {
     }
 
     /// Whether all replicas of this primary have what it has.
-    func isSettled(_ primary: Int) -> Bool {
+    func hasConverged(_ primary: Int) -> Bool {
         let leader = nodes[primary].replicator
         return leader.replicas.count == nodes.count - 1
             && leader.replicas.allSatisfy {
@@ -217,10 +217,10 @@ final class ShardWorld {
     }
 
     /// Lets time pass until the replicas have caught up; false when they do not.
-    func settle(_ primary: Int, limit: Duration = .seconds(120)) -> Bool {
+    func converge(_ primary: Int, limit: Duration = .seconds(120)) -> Bool {
         let end = now.advanced(by: limit)
-        while !isSettled(primary), now < end { pass(.milliseconds(20)) }
-        return isSettled(primary)
+        while !hasConverged(primary), now < end { pass(.milliseconds(20)) }
+        return hasConverged(primary)
     }
 }
 

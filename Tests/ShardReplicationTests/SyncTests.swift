@@ -55,9 +55,9 @@ import WireCodec
             settings.withoutReplicas = policy
             rules = Array(repeating: .all, count: nodes)
             members = world.nodes.indices.map(member)
-            world.follow = { [unowned self] index, duty in
+            world.follow = { [unowned self] index, assignment in
                 members[index].follow(
-                    MemberDuty(duty, inSync: others, settings), at: world.now)
+                    MemberAssignment(assignment, inSync: others, settings), at: world.now)
             }
             inSync = [name(0)]
             world.lead(0, since: 1)
@@ -137,20 +137,20 @@ import WireCodec
         }
 
         private func acknowledge() {
-            let isTold: (Write) -> Bool
+            let isReported: (Write) -> Bool
             switch rules[primary] {
-            case .all: isTold = { _ in true }
-            case .through(let end): isTold = { $0.offset <= end }
+            case .all: isReported = { _ in true }
+            case .through(let end): isReported = { $0.offset <= end }
             case .reads(let end):
                 // The connections of the others are closed.
-                isTold = { $0.offset <= end }
+                isReported = { $0.offset <= end }
                 pending.removeAll { $0.offset > end }
             }
-            for write in pending where isTold(write) {
+            for write in pending where isReported(write) {
                 promised[write.key] = write.value
                 promiseCount += 1
             }
-            pending.removeAll(where: isTold)
+            pending.removeAll(where: isReported)
         }
 
         // MARK: Faults
@@ -214,10 +214,10 @@ import WireCodec
         run.isWriting = false
         let (world, member) = (run.world, run.members[0])
         world.nodes[0].send("SET", "key", "1")
-        let request = SettleRequest(shard: ShardWorld.shard, primarySince: 1, target: nil)
-        #expect(member.settle(request, at: world.now))
-        #expect(member.settledReport == nil)
-        while member.settledReport == nil { run.step() }
-        #expect(member.settledReport?.position?.offset == world.nodes[1].replicator.store.offset)
+        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1, target: nil)
+        #expect(member.quiesce(request, at: world.now))
+        #expect(member.quiescedReport == nil)
+        while member.quiescedReport == nil { run.step() }
+        #expect(member.quiescedReport?.position?.offset == world.nodes[1].replicator.store.offset)
     }
 }

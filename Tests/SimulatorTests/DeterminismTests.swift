@@ -22,9 +22,9 @@ import Testing
     @Test func `keeping the text of the trace changes nothing`() throws {
         let scenario = try #require(Scenario.named("raft-1"))
         let silent = Simulation.run(scenario, seed: 3)
-        let told = Simulation.run(scenario, seed: 3, tailLength: 10)
-        #expect(silent.traceHash == told.traceHash)
-        #expect(told.tails[0].count == 10)
+        let traced = Simulation.run(scenario, seed: 3, tailLength: 10)
+        #expect(silent.traceHash == traced.traceHash)
+        #expect(traced.tails[0].count == 10)
     }
 
     @Test func `a stream is the same whatever else is drawn, and differs by label and seed`() {

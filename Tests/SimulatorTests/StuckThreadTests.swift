@@ -9,8 +9,8 @@ import Testing
     private final class FailoverLog: Checker {
         var time: Int64?
 
-        func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-            guard time == nil, case .failOver? = effect.change?.command,
+        func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+            guard time == nil, case .failOver? = action.change?.command,
                 !world.activeFaults.isEmpty
             else { return }
             time = world.time

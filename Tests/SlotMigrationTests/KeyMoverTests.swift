@@ -58,8 +58,8 @@ private final class OpenSlotPair {
     }
 
     private func follow() {
-        source.follow(world.movers[0].duty, at: now)
-        target.follow(world.movers[1].duty, at: now)
+        source.follow(world.movers[0].assignment, at: now)
+        target.follow(world.movers[1].assignment, at: now)
     }
 
     private func exchange() {
@@ -70,7 +70,7 @@ private final class OpenSlotPair {
                 to.receive(bytes, on: to.links[0], at: now)
             }
         }
-        for effect in source.takeEffects() {
+        for effect in source.takeActions() {
             if case .finish(_, let outcome) = effect { outcomes.append(outcome) }
             guard case .propose(let command) = effect else { continue }
             world.commit(command)

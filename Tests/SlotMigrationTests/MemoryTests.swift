@@ -27,7 +27,7 @@ import Testing
     /// - Returns: The most memory that the target has used.
     private func run(each step: () -> Void = {}) -> Int {
         var peak = 0
-        for _ in 0..<2_000 where world.movers[0].duty?.moves.isEmpty == false {
+        for _ in 0..<2_000 where world.movers[0].assignment?.moves.isEmpty == false {
             step()
             world.pass()
             peak = max(peak, target.bytesUsed())

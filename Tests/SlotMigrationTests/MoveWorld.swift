@@ -101,8 +101,8 @@ final class MoveWorld {
         topologies += 1
         for number in movers.indices where state.nodes[Self.id(number)] != nil {
             let shard = shard(number)
-            let duty = MigrationDuty(of: Self.id(number), Self.boot, in: state)
-            movers[number].follow(duty, at: now)
+            let assignment = MigrationAssignment(of: Self.id(number), Self.boot, in: state)
+            movers[number].follow(assignment, at: now)
             let expected = state.pausedSlots.filter { $0.move.target == shard }
             movers[number].store.keyspace.follow(
                 OwnedSlots(
@@ -111,7 +111,7 @@ final class MoveWorld {
                     generations: state.generations,
                     expected: expected.reduce(SlotSet()) { $0.union($1.move.slots) }),
                 at: now)
-            if let pause = duty?.pauses.last { movers[number].calmed(through: pause.id, at: now) }
+            if let pause = assignment?.pauses.last { movers[number].barrierPassed(through: pause.id, at: now) }
         }
         return outcome
     }
@@ -241,8 +241,8 @@ final class MoveWorld {
         if isSecuring, movers[number].awaitedOffset != nil {
             movers[number].secured(replicated: .max, flushed: .max, at: now)
         }
-        for effect in movers[number].takeEffects() {
-            switch effect {
+        for action in movers[number].takeActions() {
+            switch action {
             case .connect(let link, let node):
                 let target = Int(node.low) - 1
                 wires.append(

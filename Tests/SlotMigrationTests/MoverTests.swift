@@ -46,9 +46,9 @@ import Testing
         for _ in 0..<50 { world.pass() }
         #expect(world.movers.map { $0.store.keyspace.storedKeyCount() } == [100, 100])
         // This node becomes the primary only now.
-        let duty = world.movers[0].duty
+        let assignment = world.movers[0].assignment
         world.movers[0].follow(nil, at: world.now)
-        world.movers[0].follow(duty, at: world.now)
+        world.movers[0].follow(assignment, at: world.now)
         for _ in 0..<150 { world.pass() }
         #expect(world.movers.map { $0.store.keyspace.storedKeyCount() } == [0, 100])
     }
@@ -83,7 +83,7 @@ import Testing
         _ = try #require(world.move(slots(0...99), from: 0))
         #expect(world.finish())
         #expect(world.commit(.unassignSlots(slots(0...9), from: nil)) == .changed)
-        #expect(world.movers[1].duty?.abandoned == SlotSet())
+        #expect(world.movers[1].assignment?.abandoned == SlotSet())
     }
 
     @Test func `a job fails when its target has no memory for the keys`() throws {

@@ -52,9 +52,9 @@ enum LayoutRules {
             return [file.finding(at: old, "XCTest is not run", "use Swift Testing")]
         }
         guard let test = file.code(has: "@Test").first else { return [] }
-        let signs = ["expect", "require", "Issue.record", "confirmation"]
+        let marks = ["expect", "require", "Issue.record", "confirmation"]
         // Helpers count too: `expectElected(…)` begins with the word.
-        guard !signs.contains(where: { !Search.all(Array($0.utf8), in: file.code).isEmpty }) else {
+        guard !marks.contains(where: { !Search.all(Array($0.utf8), in: file.code).isEmpty }) else {
             return []
         }
         return [file.finding(at: test, "tests that assert nothing", "use #expect or #require")]

@@ -28,16 +28,16 @@ extension Draw {
             ("join", .join(admission(), into: clusterID())),
             ("propose", .propose(command())), ("read index", .readIndex), ("lease", .lease(lease)),
             ("standing", .standing), ("transfer", .transfer(to: optional { $0.node() })),
-            ("topology", .topology(topologyRequest())), ("twin", .findTwin(of: node(), boot())),
+            ("topology", .topology(topologyRequest())), ("twin", .findClone(of: node(), boot())),
             ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
-            ("settle", .settle(settleRequest())), ("resume", .resume(shardID())),
-            ("inquire moves", .inquire(.moves)), ("inquire room", .inquire(.room)),
-            ("drain", .inquire(.drain(slot(), opening: counter()))),
-        ] + SlotMeasure.allCases.map { ("weigh \($0)", .inquire(.weights($0))) }
+            ("settle", .quiesce(quiesceRequest())), ("resume", .resume(shardID())),
+            ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),
+            ("drain", .query(.drain(slot(), opening: counter()))),
+        ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }
 
-    private mutating func settleRequest() -> SettleRequest {
-        SettleRequest(
+    private mutating func quiesceRequest() -> QuiesceRequest {
+        QuiesceRequest(
             shard: shardID(), primarySince: counter(), target: optional { $0.counter() })
     }
 
@@ -60,9 +60,9 @@ extension Draw {
         return weights
     }
 
-    private mutating func settledMember() -> SettledMember {
-        SettledMember(
-            request: settleRequest(), place: process().place,
+    private mutating func quiescedMember() -> QuiescedMember {
+        QuiescedMember(
+            request: quiesceRequest(), place: process().place,
             report: StreamReport(
                 position: optional { StreamPosition(history: $0.counter(), offset: $0.counter()) },
                 isComplete: bool(), primaryOffset: counter(), isRecovered: bool(),
@@ -102,16 +102,16 @@ extension Draw {
             ("introduced", .introduced(introduction())), ("joined", .joined(acceptance)),
             ("read index", .readIndex(counter())), ("leased", .leased(nodeStanding())),
             ("standing", .standing(nodeStanding())),
-            ("superseded", .superseded(by: boot())), ("no twin", .twin(.unknown)),
-            ("perhaps a twin", .twin(.unsure)), ("heard a twin", .twin(.heard)),
-            ("twin", .twin(.lives(boot(), at: address()))),
+            ("superseded", .superseded(by: boot())), ("no twin", .clone(.unknown)),
+            ("perhaps a twin", .clone(.unsure)), ("heard a twin", .clone(.heard)),
+            ("twin", .clone(.alive(boot(), at: address()))),
             ("withdrawn", .withdrawn(nonce: generator.next())),
-            ("settled", .settled(settledMember())),
-            ("room", .inquired(.rooms([MemoryRoom(of: shardID(), byteCount: counter())]))),
-            ("weighed", .inquired(.weights(slotWeights()))),
-            ("moves", .inquired(.moves([moveStatus(), moveStatus()]))),
-            ("drain unknown", .inquired(.drain(.unknown))), ("keys", .inquired(.drain(.hasKeys))),
-            ("drained", .inquired(.drain(.drained(primarySince: counter())))),
+            ("settled", .quiesced(quiescedMember())),
+            ("room", .queried(.rooms([MemoryRoom(of: shardID(), byteCount: counter())]))),
+            ("weighed", .queried(.weights(slotWeights()))),
+            ("moves", .queried(.moves([moveStatus(), moveStatus()]))),
+            ("drain unknown", .queried(.drain(.unknown))), ("keys", .queried(.drain(.hasKeys))),
+            ("drained", .queried(.drain(.drained(primarySince: counter())))),
             ("handing over", .handingOver(to: raftID(), from: Term(counter()))),
             (
                 "topology entries",

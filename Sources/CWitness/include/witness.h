@@ -40,7 +40,7 @@ struct ember_witness *ember_witness_start(int argument_count, char **arguments);
 ///
 /// Unless `checksum_position` is negative, the witness writes the offset into the last eight bytes,
 /// and a CRC32C at that position. Unless `key` is NULL, it then seals the message behind `header`.
-void ember_witness_tell(
+void ember_witness_set_notice(
     struct ember_witness *witness, const void *message, size_t byte_count,
     ptrdiff_t checksum_position, const uint8_t *header, const uint8_t *key,
     const struct sockaddr_storage *receivers, size_t receiver_count);

@@ -63,10 +63,10 @@ struct CallBook: Sendable {
 
     /// Whether the engine waits for a change of its own. It makes one at a time, because the next
     /// one depends on the outcome.
-    var hasDuty: Bool { calls.dutyCount > 0 }
+    var hasEngineChange: Bool { calls.engineChangeCount > 0 }
 
-    func hasDuty(of command: ClusterCommand) -> Bool {
-        hasDuty && calls.contains { $0.isDuty && $0.request.command == command }
+    func hasEngineChange(of command: ClusterCommand) -> Bool {
+        hasEngineChange && calls.contains { $0.isEngineChange && $0.request.command == command }
     }
 
     /// The change that the call is about; nil for a read, and for a call that has ended.
@@ -76,9 +76,9 @@ struct CallBook: Sendable {
 
     /// Whether the engine waits for the shard to get another primary.
     func isFailingOver(_ shard: ShardID) -> Bool {
-        hasDuty
+        hasEngineChange
             && calls.contains { call in
-                guard call.isDuty, case .failOver(let failover)? = call.request.command else {
+                guard call.isEngineChange, case .failOver(let failover)? = call.request.command else {
                     return false
                 }
                 return failover.shard == shard
@@ -87,9 +87,9 @@ struct CallBook: Sendable {
 
     /// Whether the engine waits for the end of the job to be recorded.
     func isEnding(_ job: JobID) -> Bool {
-        hasDuty
+        hasEngineChange
             && calls.contains { call in
-                guard call.isDuty, case .endJob(job, _, _)? = call.request.command else {
+                guard call.isEngineChange, case .endJob(job, _, _)? = call.request.command else {
                     return false
                 }
                 return true

@@ -19,8 +19,8 @@ extension ClusterEngine {
         case .surveyLevels: surveyLevels(for: caller, at: now)
         case .shareImport(let access): shareImport(access, for: caller)
         case .findImport(let job): findImport(job, for: caller)
-        case .inquire(let question, let shards):
-            inquire(question, of: shards, for: caller, at: now)
+        case .query(let question, let shards):
+            query(question, of: shards, for: caller, at: now)
         }
     }
 
@@ -41,7 +41,7 @@ extension ClusterEngine {
         let id = nextRequestNumber()
         calls.begin(request, as: id, for: origin, at: now)
         attempt(id, at: now)
-        lookAgain(by: now.advanced(by: .milliseconds(50)))
+        scheduleTick(by: now.advanced(by: .milliseconds(50)))
     }
 
     /// Whether the leader and the disks can read a change back. One of another node was just read.
@@ -54,8 +54,8 @@ extension ClusterEngine {
 
     /// A change that the engine makes by itself. Nobody waits for it; the next look at the state
     /// shows whether it was made.
-    mutating func proposeDuty(_ command: ClusterCommand, at now: Instant) {
-        request(.change(command), for: .duty, at: now)
+    mutating func proposeInternally(_ command: ClusterCommand, at now: Instant) {
+        request(.change(command), for: .engine, at: now)
     }
 
     /// Asks once how far the log was after this process began. Until then the state may lack
@@ -63,7 +63,7 @@ extension ClusterEngine {
     mutating func readPast(at now: Instant) {
         guard past == .unknown, leader != nil, state.nodes[identity.node] != nil else { return }
         past = .asked
-        request(.read, for: .duty, at: now)
+        request(.read, for: .engine, at: now)
     }
 
     private mutating func pastRead(_ result: Result<EngineAnswer, ClusterError>) {
@@ -72,7 +72,7 @@ extension ClusterEngine {
     }
 
     var hasRoomForCalls: Bool {
-        calls.count + meetings.count + transfers.count + inquiries.count
+        calls.count + meetings.count + transfers.count + queries.count
             < settings.pendingCallLimit
     }
 
@@ -148,7 +148,7 @@ extension ClusterEngine {
             return deliver(calls.decided(id, answer, at: index, applied: applied))
         }
         if case .admitNode(let admission) = command.action,
-            duties.jobs.isCancelled(admission, at: now)
+            controllers.jobs.isCancelled(admission, at: now)
         {
             return deliver(calls.end(id, .failure(.joinRefused(.withdrawn))))
         }
@@ -157,7 +157,7 @@ extension ClusterEngine {
             return calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
         }
         if case .setInSync(let shard, let since, _) = command.action,
-            duties.failovers.isDeciding(shard, since: since)
+            controllers.failovers.isDeciding(shard, since: since)
         {
             // The next primary is chosen from the set as it is.
             let refusal = ClusterError.notReady("the next primary of the shard is being chosen")
@@ -197,8 +197,8 @@ extension ClusterEngine {
             deliver(transfers.refused(id, error, at: now))
             meetingRefused(id, error)
         case .introduced(let introduction): introduced(introduction, answering: id, at: now)
-        case .joined, .leased, .standing, .topology, .superseded, .twin, .withdrawn, .settled,
-            .inquired:
+        case .joined, .leased, .standing, .topology, .superseded, .clone, .withdrawn, .quiesced,
+            .queried:
             break
         }
     }
@@ -215,7 +215,7 @@ extension ClusterEngine {
         guard let answer else { return }
         switch answer.origin {
         case .service(let caller): respond(to: caller, answer.result)
-        case .duty: if answer.request == .read { pastRead(answer.result) }
+        case .engine: if answer.request == .read { pastRead(answer.result) }
         case .peer(let request, let peer):
             let reply = reply(to: answer.request, answer.result)
             emit(.reply(id: request, reply), to: peer.address)
@@ -225,7 +225,7 @@ extension ClusterEngine {
     /// The only place where a call of the service layer gets its answer.
     mutating func respond(to caller: CallID, _ result: Result<EngineAnswer, ClusterError>) {
         tally.answered += 1
-        effects.append(.answer(caller, result))
+        actions.append(.answer(caller, result))
     }
 
     private func reply(

@@ -32,7 +32,7 @@ package enum EngineCall: Equatable, Sendable {
     /// Get the access of an import that this process has taken over.
     case findImport(JobID)
     /// Ask the primaries of these shards, or of all that have slots.
-    case inquire(PrimaryQuestion, of: Set<ShardID>? = nil)
+    case query(PrimaryQuestion, of: Set<ShardID>? = nil)
 }
 
 /// The result of an ``EngineCall``.

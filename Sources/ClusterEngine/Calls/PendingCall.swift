@@ -15,7 +15,7 @@ struct PendingCall: Identifiable, Sendable {
         /// Another node asked, with its own number for the request.
         case peer(request: UInt64, PeerIdentity)
         /// This engine itself. Nobody waits; a later look at the state shows the result.
-        case duty
+        case engine
     }
 
     /// The request to the log.
@@ -64,7 +64,7 @@ struct PendingCall: Identifiable, Sendable {
 
     /// Whether the engine asked for this change itself. It makes one at a time; its reads do not
     /// count.
-    var isDuty: Bool { origin == .duty && request != .read }
+    var isEngineChange: Bool { origin == .engine && request != .read }
 
     var isFromPeer: Bool { origin.isPeer }
 
@@ -80,7 +80,7 @@ struct PendingCall: Identifiable, Sendable {
     /// Whether only the leader that has decided this may write it to the log. It counts on the end
     /// of a lease, and the next leader may have renewed that lease.
     var endsWithLeadership: Bool {
-        guard isDuty else { return false }
+        guard isEngineChange else { return false }
         return switch request.command {
         case .failOver, .admitProcess, .releaseSlots: true
         default: false

@@ -10,7 +10,7 @@ struct PendingCalls: Sendable {
     /// Ascending; with numbers of calls that are gone, from `head` on.
     private var numbers: [UInt64] = []
     private var head = 0
-    private(set) var dutyCount = 0
+    private(set) var engineChangeCount = 0
 
     /// The call whose proposal is at an index of this node's log.
     private var proposed: [LogIndex: UInt64] = [:]
@@ -34,13 +34,13 @@ struct PendingCalls: Sendable {
         precondition(numbers.last.map { $0 < call.id } ?? true, "call \(call.id) is out of order")
         table[call.id] = call
         numbers.append(call.id)
-        if call.isDuty { dutyCount += 1 }
+        if call.isEngineChange { engineChangeCount += 1 }
     }
 
     /// Removes the call, and returns it.
     mutating func take(_ id: UInt64) -> PendingCall? {
         guard let call = table.removeValue(forKey: id) else { return nil }
-        if call.isDuty { dutyCount -= 1 }
+        if call.isEngineChange { engineChangeCount -= 1 }
         while head < numbers.count, table[numbers[head]] == nil { head += 1 }
         if numbers.count > 2 * table.count + 64 {
             numbers = numbers[head...].filter { table[$0] != nil }
@@ -95,7 +95,7 @@ struct PendingCalls: Sendable {
             numbers[head...].count(where: { table[$0] != nil }) == table.count,
             "\(table.count) calls, \(numbers.count - head) numbers")
         precondition(
-            dutyCount == table.values.count(where: \.isDuty), "\(dutyCount) duties are counted")
+            engineChangeCount == table.values.count(where: \.isEngineChange), "\(engineChangeCount) duties are counted")
         for (id, call) in table {
             precondition(call.id == id, "call \(call.id) stands under \(id)")
             if case .decided(_, let index) = call.stage {

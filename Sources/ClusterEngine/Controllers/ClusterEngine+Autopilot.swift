@@ -8,9 +8,9 @@ import WireCodec
 
 extension ClusterEngine {
     mutating func keepVoters(at now: Instant) {
-        guard duties.autopilot.isPlanDue(at: now) else { return }
+        guard controllers.autopilot.isPlanDue(at: now) else { return }
         let plan = makePlan(at: now)
-        duties.autopilot.adopt(plan, nodeCount: state.nodes.count, at: now)
+        controllers.autopilot.adopt(plan, nodeCount: state.nodes.count, at: now)
         switch plan.step {
         case .configure(let next):
             // Refused while the last change is under way: the next round asks again.
@@ -34,7 +34,7 @@ extension ClusterEngine {
         var candidate = VoterPlan.Candidate(
             id: id, zone: node.zone, shard: node.shard,
             isReplica: state.role(of: node.id) == .replica, preference: node.voting,
-            isLeaving: duties.autopilot.isLeaving(node.id))
+            isLeaving: controllers.autopilot.isLeaving(node.id))
         if node.id == identity.node {
             candidate.isCaughtUp = true
             candidate.isInContact = true
@@ -76,7 +76,7 @@ extension ClusterEngine {
             raft.configuration.isVoter(RaftID(node.raftID)),
             state.removalBlockers(of: node).isEmpty
         else { return false }
-        duties.autopilot.expel(id, until: now.advanced(by: settings.callTimeout))
+        controllers.autopilot.expel(id, until: now.advanced(by: settings.callTimeout))
         keepVoters(at: now)
         return true
     }
@@ -88,7 +88,7 @@ extension ClusterEngine {
         let alive = configuration.voters.count { id in
             addresses.node(of: id).map { isAlive($0) } ?? false
         }
-        let plan = raft.isLeader ? duties.autopilot.plan : nil
+        let plan = raft.isLeader ? controllers.autopilot.plan : nil
         return AutopilotStatus(
             voterTarget: plan?.voterTarget
                 ?? min(

@@ -12,12 +12,12 @@ extension ClusterEngine {
         guard let reason = endOfProcess(of: order) else { return }
         let time = wallMilliseconds(at: now)
         if job.phase == ImportOrder.cancelPhase {
-            return proposeDuty(.endJob(job.id, .cancelled, at: time), at: now)
+            return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
         }
         // A new process empties the cluster first, and has none of the former one's files.
         if case .server = order.source, !order.merges, job.hasBegun, state.featureLevel >= .third {
             let step = ImportStep.move(to: identity.node, boot)
-            return proposeDuty(.steerImport(job.id, runner: order.node, order.boot, step), at: now)
+            return proposeInternally(.steerImport(job.id, runner: order.node, order.boot, step), at: now)
         }
         let advice =
             job.phase == ImportOrder.cutOverPhase
@@ -25,7 +25,7 @@ extension ClusterEngine {
             : ""
         let error = ClusterError.notReady(
             "node \(order.node) \(reason); start the import again\(advice)")
-        proposeDuty(.endJob(job.id, .failed(error), at: time), at: now)
+        proposeInternally(.endJob(job.id, .failed(error), at: time), at: now)
     }
 
     /// Nil while the process may be there.

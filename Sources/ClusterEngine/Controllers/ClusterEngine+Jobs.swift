@@ -7,33 +7,33 @@ import WireCodec
 
 extension ClusterEngine {
     /// Refusals of younger meetings are not recorded, because each record costs a log entry.
-    private static let obstaclePatience = Duration.seconds(1)
+    private static let obstacleDelay = Duration.seconds(1)
 
     mutating func driveJobs(at now: Instant) {
-        for id in duties.jobs.removeEnded(in: state.jobs, at: now) { meetings.removeAll(of: id) }
+        for id in controllers.jobs.removeEnded(in: state.jobs, at: now) { meetings.removeAll(of: id) }
         watchMigrations(at: now)
-        if calls.hasDuty { return }
+        if calls.hasEngineChange { return }
         for job in state.jobs where !job.status.isEnded && !job.kind.isFailover {
             if case .migration = job.kind { continue }
             if case .keyImport(let order) = job.kind {
                 watchImport(job, order, at: now)
-                if calls.hasDuty { return }
+                if calls.hasEngineChange { return }
                 continue
             }
-            let nodes = duties.jobs.takeUp(job, own: peerIdentity, at: now)
+            let nodes = controllers.jobs.takeUp(job, own: peerIdentity, at: now)
             let view = JobController.View(
                 state: state, refusals: refusals(in: job, at: now),
                 lagging: nodes.first { !isServing($0) })
-            let steps = duties.jobs.nextSteps(for: job, in: view, at: now)
+            let steps = controllers.jobs.nextSteps(for: job, in: view, at: now)
             for step in steps { take(step, for: job, at: now) }
-            if calls.hasDuty { return }
+            if calls.hasEngineChange { return }
         }
     }
 
     /// The refusals that the meetings of the job have heard, by the position of the target.
     private func refusals(in job: Job, at now: Instant) -> [Int: ClusterError] {
         var refusals: [Int: ClusterError] = [:]
-        let begun = now.advanced(by: settings.joinTimeout - Self.obstaclePatience)
+        let begun = now.advanced(by: settings.joinTimeout - Self.obstacleDelay)
         for meeting in meetings where meeting.deadline <= begun {
             guard case .job(job.id, let position) = meeting.origin else { continue }
             refusals[position] = meeting.lastRefusal
@@ -53,14 +53,14 @@ extension ClusterEngine {
 
     private mutating func take(_ step: JobStep, for job: Job, at now: Instant) {
         switch step {
-        case .obstruct(let obstacles): proposeDuty(.obstructJob(job.id, obstacles), at: now)
+        case .obstruct(let obstacles): proposeInternally(.obstructJob(job.id, obstacles), at: now)
         case .setPhase(let phase):
-            if job.phase != phase { proposeDuty(.advanceJob(job.id, phase: phase), at: now) }
+            if job.phase != phase { proposeInternally(.advanceJob(job.id, phase: phase), at: now) }
         case .meet(let target, let position):
             meet(target, .invite, for: .job(job.id, target: position), at: now)
-        case .assign(let assignments): proposeDuty(.assignSlots(assignments), at: now)
+        case .assign(let assignments): proposeInternally(.assignSlots(assignments), at: now)
         case .end(let status):
-            proposeDuty(.endJob(job.id, status, at: wallMilliseconds(at: now)), at: now)
+            proposeInternally(.endJob(job.id, status, at: wallMilliseconds(at: now)), at: now)
         }
     }
 }

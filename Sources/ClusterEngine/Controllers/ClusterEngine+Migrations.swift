@@ -13,26 +13,26 @@ extension ClusterEngine {
             if case .migration(let plan) = job.kind { (job: job, plan: plan) } else { nil }
         }
         endMigrations(open.filter { state.isDone($0.plan) }, at: now)
-        for (job, plan) in open where !state.isDone(plan) && !calls.hasDuty {
+        for (job, plan) in open where !state.isDone(plan) && !calls.hasEngineChange {
             watchMigration(job, plan, at: now)
         }
     }
 
     /// Scripts move slot by slot, and wait for none of the ends. So the leader ends such jobs
     /// together, as soon as one of them has waited for this long.
-    private static let endPatience = Duration.milliseconds(100)
+    private static let endDelay = Duration.milliseconds(100)
 
     private mutating func endMigrations(_ done: [(job: Job, plan: MigrationPlan)], at now: Instant)
     {
-        guard !done.isEmpty else { return duties.migrationsDoneSince = nil }
-        let since = duties.migrationsDoneSince ?? now
-        duties.migrationsDoneSince = since
-        let end = since.advanced(by: Self.endPatience)
-        if end > now, done.allSatisfy({ $0.plan.slots.count == 1 }) { return lookAgain(by: end) }
-        duties.migrationsDoneSince = nil
+        guard !done.isEmpty else { return controllers.migrationsDoneSince = nil }
+        let since = controllers.migrationsDoneSince ?? now
+        controllers.migrationsDoneSince = since
+        let end = since.advanced(by: Self.endDelay)
+        if end > now, done.allSatisfy({ $0.plan.slots.count == 1 }) { return scheduleTick(by: end) }
+        controllers.migrationsDoneSince = nil
         let time = wallMilliseconds(at: now)
         for (job, plan) in done {
-            proposeDuty(.endJob(job.id, outcome(of: plan), at: time), at: now)
+            proposeInternally(.endJob(job.id, outcome(of: plan), at: time), at: now)
         }
     }
 
@@ -60,16 +60,16 @@ extension ClusterEngine {
         let time = wallMilliseconds(at: now)
         if let move = open.first(where: { state.shards[$0.target] == nil }) {
             let status = Job.Status.failed(.unknownShard(move.target))
-            return proposeDuty(.endJob(job.id, status, at: time), at: now)
+            return proposeInternally(.endJob(job.id, status, at: time), at: now)
         }
         let options = state.options(of: job.id, plan)
         if case .at(let due) = options.cutOver, !options.isPaused, time >= due {
             let change = MigrationOptionsChange(cutOver: .automatic, dueTime: due)
-            return proposeDuty(.steerMigration(job.id, change), at: now)
+            return proposeInternally(.steerMigration(job.id, change), at: now)
         }
         // An entry more for each slot would be in the way of scripts.
         if options.allowsCutOver, job.phase != "moving", time - job.createdAt > 1_000 {
-            proposeDuty(.advanceJob(job.id, phase: "moving"), at: now)
+            proposeInternally(.advanceJob(job.id, phase: "moving"), at: now)
         }
     }
 

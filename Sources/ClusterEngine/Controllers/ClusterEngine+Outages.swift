@@ -7,11 +7,11 @@ extension ClusterEngine {
     mutating func reportOutages(at now: Instant) -> Bool {
         let state = state
         guard state.hasInSyncSets else { return false }
-        duties.outages.forget { state.shards[$0] == nil }
+        controllers.outages.forget { state.shards[$0] == nil }
         var outages: [Outage] = []
         for shard in state.shards {
             let known = state.outage(of: shard)
-            let kind = duties.outages.kind(
+            let kind = controllers.outages.kind(
                 of: shard, observed: observedOutage(of: shard, at: now), known: known?.kind,
                 at: now)
             guard let kind else { continue }
@@ -21,7 +21,7 @@ extension ClusterEngine {
             outages.append(known.flatMap { $0.kind == kind ? $0 : nil } ?? outage)
         }
         guard !outages.elementsEqual(state.outages) else { return false }
-        proposeDuty(.automate(.report(outages)), at: now)
+        proposeInternally(.automate(.report(outages)), at: now)
         return true
     }
 

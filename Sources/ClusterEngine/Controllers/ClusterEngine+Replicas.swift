@@ -7,7 +7,7 @@ extension ClusterEngine {
     /// - Returns: Whether a replica moves.
     mutating func migrateReplica(at now: Instant) -> Bool {
         let barrier = state.settings.replicaMigrationBarrier
-        guard duties.replicas.isLookDue(at: now), state.settings.migratesReplicas,
+        guard controllers.replicas.isCheckDue(at: now), state.settings.migratesReplicas,
             state.pause(of: .failover, at: wallMilliseconds(at: now)) == nil,
             state.shards.contains(where: { $0.replicas.count > barrier })
         else { return false }
@@ -19,17 +19,17 @@ extension ClusterEngine {
                 hasReplica: !shard.replicas.allSatisfy(isLost), ready: readySuccessors(of: shard))
         }
         guard
-            let move = duties.replicas.nextMove(
+            let move = controllers.replicas.nextMove(
                 among: views, keeping: barrier, of: state.nodes, at: now)
         else { return false }
         note(.replicaMigrates(move.node, to: move.target))
-        proposeDuty(.replicate(move.node, move.target, expecting: move.epoch), at: now)
+        proposeInternally(.replicate(move.node, move.target, expecting: move.epoch), at: now)
         return true
     }
 
     private func isSteady(_ shard: Shard, at now: Instant) -> Bool {
         granter.report(of: shard.id)?.isGranted == true && granter.latestEnd(of: shard.id) > now
-            && !duties.failovers.isDeciding(shard.id, since: shard.primarySince)
+            && !controllers.failovers.isDeciding(shard.id, since: shard.primarySince)
             && openFailover(of: shard.id) == nil
     }
 

@@ -17,7 +17,7 @@ extension ClusterEngine {
         let id = nextRequestNumber()
         transfers.begin(to: node, as: id, for: origin, at: now)
         attemptTransfer(id, at: now)
-        lookAgain(by: now.advanced(by: .milliseconds(50)))
+        scheduleTick(by: now.advanced(by: .milliseconds(50)))
     }
 
     mutating func attemptTransfer(_ id: UInt64, at now: Instant) {
@@ -125,7 +125,7 @@ extension ClusterEngine {
         guard let answer else { return }
         switch (answer.origin, answer.result) {
         case (.service(let caller), let result): respond(to: caller, result)
-        case (.duty, _): preconditionFailure("the engine transfers leadership without a request")
+        case (.engine, _): preconditionFailure("the engine transfers leadership without a request")
         case (.peer(let request, let peer), .failure(let error)):
             emit(.reply(id: request, .refused(error)), to: peer.address)
         case (.peer(let request, let peer), .success):

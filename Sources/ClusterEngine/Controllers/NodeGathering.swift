@@ -19,7 +19,7 @@ struct NodeGathering: Sendable {
 
     /// How long a job continues while nobody listens at one of its addresses, or while the name is
     /// unknown. Both are normal for a container that is starting.
-    private static let absencePatience = Duration.seconds(20)
+    private static let absenceTimeout = Duration.seconds(20)
 
     /// Every address is contacted first, even if the state lists a node there: another node may use
     /// it now.
@@ -81,7 +81,7 @@ struct NodeGathering: Sendable {
             if let node = target.node, members[node] == nil { return .joinRefused(.removed) }
             guard let error = target.error else { continue }
             let isMissing =
-                target.missingSince.map { $0.advanced(by: Self.absencePatience) <= now } ?? false
+                target.missingSince.map { $0.advanced(by: Self.absenceTimeout) <= now } ?? false
             if !error.isRetryable || isMissing || isLate { return error }
         }
         return nil

@@ -8,16 +8,16 @@ package import WireCodec
 
 /// Names one standstill of this process. A report that comes after its end says nothing about the
 /// next one, because the data has gone on between them.
-package struct StandstillID: Hashable, Sendable {
+package struct DataPauseID: Hashable, Sendable {
     fileprivate let rawValue: UInt64
 
     package init(rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 /// A member's data stands still, because the leader chooses the next primary of its shard.
-struct Standstill: Sendable {
-    let id: StandstillID
-    let request: SettleRequest
+struct DataPause: Sendable {
+    let id: DataPauseID
+    let request: QuiesceRequest
     /// The last node that asked; nil for this node.
     var asker: PeerIdentity?
     var requestID: UInt64
@@ -36,7 +36,7 @@ extension ClusterEngine {
     mutating func decideFailovers(at now: Instant) {
         guard raft.isLeader, raft.leadsWithFullKnowledge else { return }
         let state = state
-        duties.failovers.forget { state.shards[$0]?.replicas.isEmpty ?? true }
+        controllers.failovers.forget { state.shards[$0]?.replicas.isEmpty ?? true }
         for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
         for shard in state.shards { decideFailover(of: shard, at: now) }
     }
@@ -44,7 +44,7 @@ extension ClusterEngine {
     private mutating func decideFailover(of shard: Shard, at now: Instant) {
         guard !shard.replicas.isEmpty else { return }
         let leaseEnd = granter.latestEnd(of: shard.id)
-        if leaseEnd > now { lookAgain(by: leaseEnd.advanced(by: .milliseconds(1))) }
+        if leaseEnd > now { scheduleTick(by: leaseEnd.advanced(by: .milliseconds(1))) }
         var view = FailoverController.View(
             shard: shard, leaseEnd: leaseEnd, hasEnded: hasEnded(shard.primary),
             job: openFailover(of: shard.id), ready: readySuccessors(of: shard),
@@ -54,7 +54,7 @@ extension ClusterEngine {
         view.isSyncOrdered = state.settings.durability == .sync
         view.nodes = state.nodes
         view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
-        if duties.failovers.isDeciding(shard.id, since: shard.primarySince) { view.state = state }
+        if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) { view.state = state }
         view.missingSince = missingSince(of: shard)
         view.closing = closings[shard.id]
         view.streamEnd = streamEnds[shard.id].flatMap {
@@ -67,8 +67,8 @@ extension ClusterEngine {
             }
             view.trail = trail
         }
-        for step in duties.failovers.nextSteps(for: view, at: now) { take(step, at: now) }
-        if let skip = duties.failovers.skip(in: view, at: now) { record(skip, in: view, at: now) }
+        for step in controllers.failovers.nextSteps(for: view, at: now) { take(step, at: now) }
+        if let skip = controllers.failovers.skip(in: view, at: now) { record(skip, in: view, at: now) }
     }
 
     private mutating func record(
@@ -84,7 +84,7 @@ extension ClusterEngine {
             reason: skip.reason, cause: isTooNew ? .leaseExpired : skip.cause,
             candidates: skip.rejected ?? forecast.candidates,
             at: view.wallClock)
-        if !state.hasRecorded(skipped) { proposeDuty(.automate(.skip(skipped)), at: now) }
+        if !state.hasRecorded(skipped) { proposeInternally(.automate(.skip(skipped)), at: now) }
     }
 
     /// Whether the present primary acknowledges writes by the rule of `sync`. It may have served
@@ -144,7 +144,7 @@ extension ClusterEngine {
     /// The primary of the shard has come back as another process, which asks for the lease.
     mutating func primaryReturned(to shard: Shard, hasProof: Bool, at now: Instant) {
         guard raft.leadsWithFullKnowledge else { return }
-        duties.failovers.returned(to: shard, hasProof: hasProof, at: now)
+        controllers.failovers.returned(to: shard, hasProof: hasProof, at: now)
         decideFailover(of: shard, at: now)
     }
 
@@ -168,13 +168,13 @@ extension ClusterEngine {
 
     private mutating func take(_ step: FailoverStep, at now: Instant) {
         switch step {
-        case .settle(let node, let request):
+        case .quiesce(let node, let request):
             let id = nextRequestNumber()
-            duties.failovers.asked(request.shard, under: id)
+            controllers.failovers.asked(request.shard, under: id)
             if node == identity.node {
-                settleAsked(request, as: id, by: nil, at: now)
+                quiesceRequested(request, as: id, by: nil, at: now)
             } else if let address = state.nodes[node]?.address {
-                emit(.request(id: id, .settle(request)), to: address)
+                emit(.request(id: id, .quiesce(request)), to: address)
             }
         case .resume(let node, let shard):
             if node == identity.node {
@@ -183,11 +183,11 @@ extension ClusterEngine {
                 emit(.request(id: nextRequestNumber(), .resume(shard)), to: address)
             }
         case .inform(let node): inform(node, at: now)
-        case .append(let failover): proposeDuty(.failOver(failover), at: now)
+        case .append(let failover): proposeInternally(.failOver(failover), at: now)
         case .end(let job, let status):
             let isProposed = calls.isEnding(job)
             if !isProposed {
-                proposeDuty(.endJob(job, status, at: wallMilliseconds(at: now)), at: now)
+                proposeInternally(.endJob(job, status, at: wallMilliseconds(at: now)), at: now)
             }
         }
     }
@@ -202,78 +202,78 @@ extension ClusterEngine {
     /// A member's data stands still.
     ///
     /// - Parameter id: Of the request that the member answers.
-    mutating func memberSettled(
-        _ settled: SettledMember, to id: UInt64, of node: NodeID, _ boot: Boot, at now: Instant
+    mutating func memberQuiesced(
+        _ quiesced: QuiescedMember, to id: UInt64, of node: NodeID, _ boot: Boot, at now: Instant
     ) {
         guard raft.isLeader, raft.leadsWithFullKnowledge,
-            duties.failovers.isAnswer(to: id, in: settled.request.shard)
+            controllers.failovers.isAnswer(to: id, in: quiesced.request.shard)
         else { return }
-        let process = NodeProcess(id: node, boot: boot, place: settled.place)
-        duties.failovers.settled(
-            FailoverPlan.Answer(process: process, report: settled.report), of: settled.request,
+        let process = NodeProcess(id: node, boot: boot, place: quiesced.place)
+        controllers.failovers.quiesced(
+            FailoverPlan.Answer(process: process, report: quiesced.report), of: quiesced.request,
             at: now)
-        if let shard = state.shards[settled.request.shard] { decideFailover(of: shard, at: now) }
+        if let shard = state.shards[quiesced.request.shard] { decideFailover(of: shard, at: now) }
     }
 
     // MARK: Members
 
     /// The leader asks how far the data of this node goes, and wants it to stand still.
-    mutating func settleAsked(
-        _ request: SettleRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
+    mutating func quiesceRequested(
+        _ request: QuiesceRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {
         // Until this node has applied the same entries, it does not know its role.
         guard let shard = state.nodes[identity.node].flatMap({ state.shards[$0.shard] }),
             shard.id == request.shard, shard.primarySince == request.primarySince
         else { return }
-        if var current = standstill, current.request == request {
+        if var current = dataPause, current.request == request {
             (current.asker, current.requestID) = (peer, id)
-            standstill = current
-            return answerSettled(at: now)
+            dataPause = current
+            return answerQuiesced(at: now)
         }
-        let standstill = Standstill(
-            id: StandstillID(rawValue: nextRequestNumber()), request: request, asker: peer,
-            requestID: id, until: now.advanced(by: Standstill.length))
+        let dataPause = DataPause(
+            id: DataPauseID(rawValue: nextRequestNumber()), request: request, asker: peer,
+            requestID: id, until: now.advanced(by: DataPause.length))
         // The leader may ask again with another target.
-        if self.standstill == nil { patience.attemptBegan(at: now) }
-        self.standstill = standstill
-        effects.append(.settle(request, as: standstill.id))
-        lookAgain(by: now.advanced(by: Standstill.length))
+        if self.dataPause == nil { clientDeadline.attemptBegan(at: now) }
+        self.dataPause = dataPause
+        actions.append(.quiesce(request, as: dataPause.id))
+        scheduleTick(by: now.advanced(by: DataPause.length))
     }
 
-    /// The data of this node stands still, as the effect ``EngineEffect/settle(_:as:)`` has asked.
-    package mutating func settled(
-        _ id: StandstillID, _ report: StreamReport, at now: Instant
+    /// The data of this node stands still, as the effect ``EngineAction/settle(_:as:)`` has asked.
+    package mutating func quiesced(
+        _ id: DataPauseID, _ report: StreamReport, at now: Instant
     ) {
-        guard standstill?.id == id, !isAdopting else { return }
-        standstill?.report = report
+        guard dataPause?.id == id, !isAdopting else { return }
+        dataPause?.report = report
         // No thread executes anything for clients now, so the lease can be given back.
         if leaseKey != nil, report.isComplete { holder.release() }
-        answerSettled(at: now)
-        settleLater(at: now)
+        answerQuiesced(at: now)
+        markDirty(at: now)
     }
 
-    private mutating func answerSettled(at now: Instant) {
-        guard let standstill, let report = standstill.report else { return }
-        let settled = SettledMember(request: standstill.request, place: place, report: report)
-        if let asker = standstill.asker {
-            emit(.reply(id: standstill.requestID, .settled(settled)), to: asker.address)
+    private mutating func answerQuiesced(at now: Instant) {
+        guard let dataPause, let report = dataPause.report else { return }
+        let quiesced = QuiescedMember(request: dataPause.request, place: place, report: report)
+        if let asker = dataPause.asker {
+            emit(.reply(id: dataPause.requestID, .quiesced(quiesced)), to: asker.address)
         } else {
-            memberSettled(
-                settled, to: standstill.requestID, of: identity.node, boot, at: now)
+            memberQuiesced(
+                quiesced, to: dataPause.requestID, of: identity.node, boot, at: now)
         }
     }
 
     mutating func resumeAsked(_ shard: ShardID, at now: Instant) {
-        if standstill?.request.shard == shard { resumeData(at: now) }
+        if dataPause?.request.shard == shard { resumeData(at: now) }
     }
 
     /// The log has decided who leads the shard.
-    mutating func endDecidedStandstill(at now: Instant) {
-        guard let request = standstill?.request,
+    mutating func endDecidedPause(at now: Instant) {
+        guard let request = dataPause?.request,
             state.shards[request.shard]?.primarySince != request.primarySince
         else { return }
         resumeData(at: now)
-        patience.primaryFound(at: now)
+        clientDeadline.primaryFound(at: now)
     }
 
     /// A primary without a lease gets one with the next round of heartbeats. Clients wait for it no
@@ -283,22 +283,22 @@ extension ClusterEngine {
     /// This node has just become a primary, or will be one when it gets slots.
     mutating func expectLease(at now: Instant) {
         expectsLeaseUntil = now.advanced(by: Self.newLeaseTime)
-        patience.primaryFound(at: now)
+        clientDeadline.primaryFound(at: now)
     }
 
-    mutating func endLateStandstill(at now: Instant) {
-        if let until = standstill?.until, until <= now { resumeData(at: now) }
+    mutating func endLatePause(at now: Instant) {
+        if let until = dataPause?.until, until <= now { resumeData(at: now) }
     }
 
     /// Clients and replication go on, in whatever role this node has now. A new primary has no
     /// lease yet, and one whose handover was given up has none any more.
     mutating func resumeData(at now: Instant) {
-        guard standstill != nil else { return }
-        standstill = nil
-        patience.attemptEnded(at: now)
+        guard dataPause != nil else { return }
+        dataPause = nil
+        clientDeadline.attemptEnded(at: now)
         holder.forgetOldLease(at: now)
         if leaseKey != nil { expectsLeaseUntil = now.advanced(by: Self.newLeaseTime) }
-        effects.append(.resume)
+        actions.append(.resume)
         holder.askSoon()
         nextHousekeeping = now
     }

@@ -55,10 +55,10 @@ struct FailoverAttempt: Identifiable, Sendable {
         else { return nil }
         let end = min(start.fencedAt ?? start.at, view.leaseEnd)
         // A death is detected by its notice, however old the last report is.
-        let lastSign = max(trail.last, view.endedAt.flatMap { $0 <= start.at ? $0 : nil } ?? .zero)
+        let lastHeartbeat = max(trail.last, view.endedAt.flatMap { $0 <= start.at ? $0 : nil } ?? .zero)
         let loss = trail.expectedLoss(behind: position.offset, at: end)
         return FailoverEstimate(
-            silenceMilliseconds: UInt64(max(0, lastSign.duration(to: start.at).wholeMilliseconds)),
+            silenceMilliseconds: UInt64(max(0, lastHeartbeat.duration(to: start.at).wholeMilliseconds)),
             lostBytes: loss.map { min($0, UInt64(WireLimit.peerCounter)) },
             keptUntil: trail.lastTime(within: position.offset).map {
                 start.wallClock - $0.duration(to: start.at).wholeMilliseconds

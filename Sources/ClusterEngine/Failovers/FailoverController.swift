@@ -4,7 +4,7 @@ import WireCodec
 /// A step of the leader on the way to another primary for a shard.
 enum FailoverStep: Equatable, Sendable {
     /// Have the member's data stand still, and hear how far it goes.
-    case settle(NodeID, SettleRequest)
+    case quiesce(NodeID, QuiesceRequest)
     /// The member goes on as before.
     case resume(NodeID, ShardID)
     /// The log has decided. The member goes on when it has heard of that.
@@ -135,8 +135,8 @@ struct FailoverController: Sendable {
     }
 
     /// A member's data stands still.
-    mutating func settled(
-        _ answer: FailoverPlan.Answer, of request: SettleRequest, at now: Instant
+    mutating func quiesced(
+        _ answer: FailoverPlan.Answer, of request: QuiesceRequest, at now: Instant
     ) {
         attempts.update(request.shard) { attempt in
             guard attempt.primarySince == request.primarySince else { return }
@@ -339,8 +339,8 @@ struct FailoverController: Sendable {
         }
         let members = (hasReturned ? [shard.primary] : []) + shard.replicas
         let missing = members.filter { attempt.answers[$0] == nil }
-        let patience = attempt.target == nil ? Self.collectingTime : Self.handoverTime
-        let isOver = since.advanced(by: patience) <= now
+        let timeout = attempt.target == nil ? Self.collectingTime : Self.handoverTime
+        let isOver = since.advanced(by: timeout) <= now
         guard missing.isEmpty || isOver else {
             // The primary may answer, but nobody waits for it.
             return ask(missing + (mayGoOn ? [shard.primary] : []), &attempt, at: now)
@@ -385,9 +385,9 @@ struct FailoverController: Sendable {
         guard attempt.askedAt.advanced(by: Self.retryInterval) <= now else { return [] }
         attempt.askedAt = now
         attempt.asked += members.filter { !attempt.asked.contains($0) }
-        let request = SettleRequest(
+        let request = QuiesceRequest(
             shard: attempt.id, primarySince: attempt.primarySince, target: attempt.target)
-        return members.map { .settle($0, request) }
+        return members.map { .quiesce($0, request) }
     }
 
     // MARK: Ending

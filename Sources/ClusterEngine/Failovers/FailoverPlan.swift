@@ -221,10 +221,10 @@ extension FailoverPlan.Situation {
     fileprivate func end(notBefore known: StreamPosition) -> StreamPosition? {
         if let streamEnd, streamEnd.offset >= known.offset { return streamEnd }
         if Mutant.lossByLastReport.isPlanted { return lastHeard }
-        guard let told = answers[shard.primary], told.report.isComplete, hasAll(told) else {
+        guard let answer = answers[shard.primary], answer.report.isComplete, hasAll(answer) else {
             return nil
         }
-        return told.report.position
+        return answer.report.position
     }
 
     /// The nodes that the shard waits for although some member could lead it.

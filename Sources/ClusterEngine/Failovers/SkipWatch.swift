@@ -6,11 +6,11 @@ struct SkipWatch: Sendable {
         let primarySince: Revision
         let reason: SkippedFailover.Reason
         let since: Instant
-        var toldAt: Instant?
+        var reportedAt: Instant?
     }
 
     /// Failovers take less, and a primary that was cut off for a moment comes back by itself.
-    static let patience = Duration.seconds(3)
+    static let timeout = Duration.seconds(3)
     /// The proposal may get lost.
     private static let retryInterval = Duration.seconds(1)
 
@@ -30,9 +30,9 @@ struct SkipWatch: Sendable {
             $0.primarySince == shard.primarySince && $0.reason == reason ? $0 : nil
         }
         var gap = known ?? Gap(primarySince: shard.primarySince, reason: reason, since: now)
-        let next = gap.toldAt?.advanced(by: Self.retryInterval)
-        let isDue = (next ?? gap.since.advanced(by: Self.patience)) <= now
-        if isDue { gap.toldAt = now }
+        let next = gap.reportedAt?.advanced(by: Self.retryInterval)
+        let isDue = (next ?? gap.since.advanced(by: Self.timeout)) <= now
+        if isDue { gap.reportedAt = now }
         gaps[shard.id] = gap
         return isDue
     }

@@ -30,21 +30,21 @@ extension ClusterEngine {
 
     /// Takes over the leader's state at an index, with the entries that were applied since then. If
     /// this node has not reached the index, the state is kept until it has.
-    mutating func settleDispute(
+    mutating func resolveDispute(
         with whole: ClusterState, at index: LogIndex, at now: Instant
     ) {
         guard index <= applied else { return follower.keepRemedy(whole, at: index) }
         guard let repaired = replay(on: whole, after: index) else { return }
         state = repaired
         shareMembership(at: now)
-        disputeSettled()
+        disputeResolved()
         // The wrong state must not come back from the disk.
         snapshots.distrust()
         saveSnapshot()
     }
 
     /// The state is the leader's.
-    mutating func disputeSettled() {
+    mutating func disputeResolved() {
         follower.endDispute()
         note(.topologyRepaired(revision: state.revision))
     }
@@ -66,9 +66,9 @@ extension ClusterEngine {
     }
 
     /// An entry was applied, so the leader's state may be usable now.
-    mutating func settleDisputeIfDue(at now: Instant) {
+    mutating func resolveDisputeIfDue(at now: Instant) {
         guard let remedy = follower.dispute?.remedy, remedy.index <= applied else { return }
-        settleDispute(with: remedy.state, at: remedy.index, at: now)
+        resolveDispute(with: remedy.state, at: remedy.index, at: now)
     }
 }
 

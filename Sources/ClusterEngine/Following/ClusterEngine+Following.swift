@@ -18,7 +18,7 @@ extension ClusterEngine {
         let isPlanned = follower.want(
             index, from: source, isUrgent: isUrgent, isFed: isFed(at: now),
             committed: raft.commitIndex, at: now, using: &random)
-        if isPlanned { lookAgain(by: follower.notBefore) }
+        if isPlanned { scheduleTick(by: follower.notBefore) }
     }
 
     /// Somebody waits here for what the leader has decided at `index`.
@@ -108,7 +108,7 @@ extension ClusterEngine {
         if follower.dispute == nil || isLater {
             raft.learn(snapshot, at: now)
         } else {
-            settleDispute(with: whole, at: chunk.point.index, at: now)
+            resolveDispute(with: whole, at: chunk.point.index, at: now)
         }
     }
 

@@ -48,7 +48,7 @@ extension ClusterEngine {
 
     func standing(applied shown: LogIndex? = nil, at now: Instant) -> NodeStanding {
         var hint = topologyHint
-        if Mutant.oldHashTold.isPlanted { hint.revision = state.revision }
+        if Mutant.oldHashReported.isPlanted { hint.revision = state.revision }
         let leader = isFed(at: now) ? raft.leader : nil
         return NodeStanding(
             leader: isForcedSoleVoter ? identity.raftID : leader, term: raft.term,
@@ -57,7 +57,7 @@ extension ClusterEngine {
 
     /// A forced node names itself only to its rivals once it knows one: others would follow it.
     mutating func standingAsked(as id: UInt64, by peer: PeerIdentity, at now: Instant) {
-        guard rivals.isEmpty || rivals.contains(where: { $0.process == peer }) else { return }
+        guard secondLeaders.isEmpty || secondLeaders.contains(where: { $0.process == peer }) else { return }
         // The other node would want entries up to the index. It gets none.
         let shown = maySendRaft(to: peer.node, at: now) ? applied : .zero
         emit(.reply(id: id, .standing(standing(applied: shown, at: now))), to: peer.address)
@@ -73,7 +73,7 @@ extension ClusterEngine {
         if isForcedSoleVoter {
             let namesOther = standing.leader != nil && standing.leader != identity.raftID
             poll.answered(by: peer.node, namingOtherLeader: namesOther, at: now)
-            if isLeader { rivalFound(peer, at: now) }
+            if isLeader { secondLeaderFound(peer, at: now) }
             return
         }
         history.noteCommitted(through: standing.applied)
@@ -89,7 +89,7 @@ extension ClusterEngine {
     /// Whether clients of this node wait until the log has decided who the primary of its shard is,
     /// or whose some slots are.
     private var areClientsWaiting: Bool {
-        standstill != nil || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
+        dataPause != nil || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
             || state.openSlots.contains { $0.involves(leaseKey?.shard) }
     }
 

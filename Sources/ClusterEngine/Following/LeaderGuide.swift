@@ -17,7 +17,7 @@ struct LeaderGuide: Sendable {
     private(set) var asked: [NodeAddress] = []
     /// Time since when no leader is known; nil while one is known.
     private var missingSince: Instant?
-    private var isMissingTold = false
+    private var isMissingReported = false
 
     /// Another node names the leader.
     ///
@@ -57,18 +57,18 @@ struct LeaderGuide: Sendable {
     ///
     /// - Returns: True once for each absence, when it has lasted for this long. Shorter gaps are
     ///   normal at each start.
-    mutating func watch(isMissing: Bool, for patience: Duration, at now: Instant) -> Bool {
+    mutating func watch(isMissing: Bool, for timeout: Duration, at now: Instant) -> Bool {
         guard isMissing else {
             missingSince = nil
-            isMissingTold = false
+            isMissingReported = false
             return false
         }
         let since = missingSince ?? now
         missingSince = since
-        guard !isMissingTold, !asked.isEmpty, since.advanced(by: patience) <= now else {
+        guard !isMissingReported, !asked.isEmpty, since.advanced(by: timeout) <= now else {
             return false
         }
-        isMissingTold = true
+        isMissingReported = true
         return true
     }
 }

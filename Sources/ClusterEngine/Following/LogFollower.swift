@@ -38,7 +38,7 @@ struct LogFollower: Sendable {
     private(set) var dispute: Dispute?
 
     /// How long an answer may take before somebody else is asked.
-    private static let patience = Duration.milliseconds(300)
+    private static let timeout = Duration.milliseconds(300)
     /// Nodes that hear of a change together do not ask together.
     private static let jitter = Duration.milliseconds(50)
     /// After so many attempts in vain, `wanted` is assumed to be an error. Other news will follow.
@@ -73,14 +73,14 @@ struct LogFollower: Sendable {
     func isPulling(committed: LogIndex) -> Bool { wanted > committed || dispute != nil }
 
     /// When this is to be looked at again, while something is wanted.
-    var deadline: Instant { request?.at.advanced(by: Self.patience) ?? notBefore }
+    var deadline: Instant { request?.at.advanced(by: Self.timeout) ?? notBefore }
 
     // MARK: Asking
 
     /// Whether a node must be asked now. A request without an answer is given up.
     mutating func isRequestDue(at now: Instant) -> Bool {
         if let request {
-            guard request.at.advanced(by: Self.patience) <= now else { return false }
+            guard request.at.advanced(by: Self.timeout) <= now else { return false }
             failed(at: now)
         }
         return notBefore <= now

@@ -15,7 +15,7 @@ extension ClusterEngine {
         // Until the applied state names this process, it may lack older entries, too. So some slots
         // may be of other shards by now.
         let isNamed = state.processes[identity.node]?.boot == boot
-        guard !isSealed, !isAdopting, !isSilent, !hasLeft, isFit, isNamed, standstill == nil else {
+        guard !isSealed, !isAdopting, !isSilent, !hasLeft, isFit, isNamed, dataPause == nil else {
             return .zero
         }
         return holder.deadline(for: leaseKey)
@@ -26,9 +26,9 @@ extension ClusterEngine {
     /// milliseconds.
     package var waitDeadline: Instant {
         guard state.seal == nil, !isAdopting, !isSilent, !hasLeft else { return .zero }
-        if let standstill { return patience.deadline(standstill.until) }
+        if let dataPause { return clientDeadline.deadline(dataPause.until) }
         return leaseKey != nil && holder.deadline(for: leaseKey) == .zero
-            ? patience.deadline(expectsLeaseUntil) : .zero
+            ? clientDeadline.deadline(expectsLeaseUntil) : .zero
     }
 
     /// The lease that this process can hold; nil if this node is no primary.
@@ -48,7 +48,7 @@ extension ClusterEngine {
     }
 
     mutating func renewLease(at now: Instant) {
-        guard !isLoading, readmission == nil, standstill == nil, let key = leaseKey,
+        guard !isLoading, readmission == nil, dataPause == nil, let key = leaseKey,
             holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
@@ -77,10 +77,10 @@ extension ClusterEngine {
             // The end of the former lease may not have been reported yet.
             watchLease(until: .zero, at: now)
             holder.beganToServe(at: now)
-            patience.primaryFound(at: now)
+            clientDeadline.primaryFound(at: now)
             note(.leaseGained)
         }
-        lookAgain(by: max(holder.nextRequest, now))
+        scheduleTick(by: max(holder.nextRequest, now))
     }
 
     // MARK: Leader
@@ -92,7 +92,7 @@ extension ClusterEngine {
         _ lease: LeaseRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {
         // The answer says whom to ask instead.
-        guard raft.isLeader else { return tellStanding(to: peer, answering: id, at: now) }
+        guard raft.isLeader else { return reportStanding(to: peer, answering: id, at: now) }
         let node = peer?.node ?? identity.node
         guard let key = state.leaseKey(of: node, boot: peer?.boot ?? boot),
             key.shard == lease.shard, state.shards[key.shard]?.epoch == lease.epoch
@@ -104,7 +104,7 @@ extension ClusterEngine {
             return admitHolder(request, at: now)
         }
         guard !granter.isEnding(key),
-            !duties.failovers.isDeciding(key.shard, since: key.primarySince)
+            !controllers.failovers.isDeciding(key.shard, since: key.primarySince)
         else { return keepIfEarly(lease, as: id, by: peer) }
         let isInTime = granter.round.map { raft.isRoundAhead(of: $0) } ?? false
         let mustBegin = granter.add(
@@ -112,7 +112,7 @@ extension ClusterEngine {
         if Mutant.leaseUnconfirmed.isPlanted { return grant(request, at: now) }
         if mustBegin {
             beginLeaseRound()
-        } else if !granter.isPatient {
+        } else if !granter.canWait {
             raft.hurryReads()
         }
     }
@@ -135,7 +135,7 @@ extension ClusterEngine {
         }
     }
 
-    private mutating func tellStanding(
+    private mutating func reportStanding(
         to peer: PeerIdentity?, answering id: UInt64, at now: Instant
     ) {
         guard let peer else { return }
@@ -145,7 +145,7 @@ extension ClusterEngine {
     private mutating func beginLeaseRound() {
         let token = nextReadToken()
         do {
-            try raft.readIndex(token, isPatient: granter.isPatient)
+            try raft.readIndex(token, canWait: granter.canWait)
             granter.began(token)
         } catch {
             granter.cannotBegin()
@@ -164,7 +164,7 @@ extension ClusterEngine {
         let node = request.peer?.node ?? identity.node
         return state.leaseKey(of: node, boot: request.key.boot) == request.key
             && isNamed(request) && !granter.isEnding(request.key)
-            && !duties.failovers.isDeciding(request.key.shard, since: request.key.primarySince)
+            && !controllers.failovers.isDeciding(request.key.shard, since: request.key.primarySince)
     }
 
     /// The round for some requests has ended. If it has confirmed leadership, nobody else can have
@@ -182,7 +182,7 @@ extension ClusterEngine {
     /// The shard has changed since the request. The holder must know that, and ask again.
     private mutating func refuse(_ request: LeaseGranter.Request, at now: Instant) {
         // The answer says which entries the holder lacks. It may have to fetch them itself.
-        if let peer = request.peer { return tellStanding(to: peer, answering: request.id, at: now) }
+        if let peer = request.peer { return reportStanding(to: peer, answering: request.id, at: now) }
         holder.askSoon()
         nextHousekeeping = now
     }

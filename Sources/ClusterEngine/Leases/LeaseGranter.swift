@@ -45,7 +45,7 @@ struct LeaseGranter: Sendable {
     private var queued: [Request] = []
     /// Whether all requests can wait for the next heartbeat. A primary that renews its lease has
     /// time. One that may not serve yet has none.
-    private(set) var isPatient = true
+    private(set) var canWait = true
     /// Requests from processes that the log does not name yet. The command that names them is
     /// proposed.
     private var unnamed: [Request] = []
@@ -122,13 +122,13 @@ struct LeaseGranter: Sendable {
             isGranted: last?.isGranted == true)
         report.trail.note(request.lease.offset, at: now, keeping: length)
         reports[key.shard] = report
-        if !report.isGranted { isPatient = false }
+        if !report.isGranted { canWait = false }
         guard round == nil else {
             if joinsRound { waiting.append(request) } else { queued.append(request) }
             return false
         }
         waiting = [request]
-        isPatient = report.isGranted
+        canWait = report.isGranted
         return true
     }
 
@@ -150,7 +150,7 @@ struct LeaseGranter: Sendable {
             round = nil
             waiting = queued
             queued = []
-            isPatient = waiting.allSatisfy { reports[$0.key.shard]?.isGranted ?? false }
+            canWait = waiting.allSatisfy { reports[$0.key.shard]?.isGranted ?? false }
         }
         return waiting
     }

@@ -19,7 +19,7 @@ extension ClusterEngine {
         }
         guard state.featureLevel > levels.recorded else { return }
         levels.recorded = state.featureLevel
-        effects.append(
+        actions.append(
             .record(
                 StoredIdentity(
                     identity: identity, boot: boot, place: place, level: state.featureLevel)))
@@ -49,7 +49,7 @@ extension ClusterEngine {
         for node in state.nodes where node.id != identity.node {
             emit(.request(id: survey.request, .standing), to: node.address)
         }
-        lookAgain(by: now.advanced(by: LevelWatch.patience))
+        scheduleTick(by: now.advanced(by: LevelWatch.timeout))
         endCompleteSurvey(at: now)
     }
 
@@ -70,7 +70,7 @@ extension ClusterEngine {
     /// Ends a survey whose time is up. It does not wait for the remaining answers.
     mutating func endLateSurvey(at now: Instant) {
         guard let survey = levels.survey,
-            survey.since.advanced(by: LevelWatch.patience) <= now
+            survey.since.advanced(by: LevelWatch.timeout) <= now
         else { return }
         endSurvey(at: now)
     }
@@ -82,7 +82,7 @@ extension ClusterEngine {
             members: state.nodes.map { .init(node: $0.id, level: ended.answers[$0.id]) },
             levels: settings.featureLevels, seen: ended.seen)
         for caller in ended.callers { respond(to: caller, .success(.levels(result))) }
-        if ended.isDuty { considerLevel(result, at: now) }
+        if ended.isEngineChange { considerLevel(result, at: now) }
     }
 
     // MARK: Rising
@@ -92,9 +92,9 @@ extension ClusterEngine {
         guard state.featureLevel < settings.highestLevel, levels.nextSurvey <= now,
             levels.survey == nil
         else { return }
-        let interval = min(LevelWatch.interval, settings.levelPatience / 4)
+        let interval = min(LevelWatch.interval, settings.levelDelay / 4)
         levels.nextSurvey = now.advanced(by: interval)
-        askLevels(at: now) { $0.isDuty = true }
+        askLevels(at: now) { $0.isEngineChange = true }
     }
 
     private mutating func considerLevel(_ survey: LevelSurvey, at now: Instant) {
@@ -106,8 +106,8 @@ extension ClusterEngine {
         }
         let since = levels.knownSince ?? now
         levels.knownSince = since
-        guard since.advanced(by: settings.levelPatience) <= now else { return }
-        proposeDuty(.raiseLevel(level, seen: survey.seen), at: now)
+        guard since.advanced(by: settings.levelDelay) <= now else { return }
+        proposeInternally(.raiseLevel(level, seen: survey.seen), at: now)
     }
 
     // MARK: Joining
@@ -121,7 +121,7 @@ extension ClusterEngine {
 
 extension Introduction {
     /// The introduction with the level that the stream has told.
-    func told(by peer: PeerIdentity) -> Introduction {
+    func withLevel(by peer: PeerIdentity) -> Introduction {
         var introduction = self
         introduction.identity.level = peer.level
         return introduction

@@ -46,7 +46,7 @@ struct LevelWatch: Sendable {
         /// Calls that wait for the result.
         var callers: [CallID] = []
         /// The leader asks for itself.
-        var isDuty = false
+        var isEngineChange = false
         var answers: [NodeID: Int] = [:]
     }
 
@@ -60,7 +60,7 @@ struct LevelWatch: Sendable {
     var knownSince: Instant?
 
     /// How long members may take to answer.
-    static let patience = Duration.seconds(1)
+    static let timeout = Duration.seconds(1)
     /// Pause between the leader's surveys.
     static let interval = Duration.seconds(60)
 

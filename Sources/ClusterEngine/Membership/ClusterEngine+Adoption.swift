@@ -33,14 +33,14 @@ extension ClusterEngine {
         isAdopting = true
         isViewStale = true
         let stored = StoredIdentity(identity: identity, boot: boot ?? self.boot, place: place)
-        effects.append(.adopt(stored))
+        actions.append(.adopt(stored))
     }
 
     /// The new identity is on disk, with an empty log.
     package mutating func adopted(_ stored: StoredIdentity, at now: Instant) {
-        levels.survey?.isDuty = false
+        levels.survey?.isEngineChange = false
         endSurvey(at: now)
-        endInquiries { _ in true }
+        endQueries { _ in true }
         levels = LevelWatch(recorded: stored.level)
         let identity = stored.identity
         let former = self.identity.cluster
@@ -60,7 +60,7 @@ extension ClusterEngine {
                 LogIndex(identity.raftID.rawValue), from: identity.contact, isUrgent: true, at: now)
         }
         nextHousekeeping = now
-        settleLater(at: now)
+        markDirty(at: now)
     }
 
     /// Nothing that the machines know of the old cluster is true in the new one.
@@ -75,15 +75,15 @@ extension ClusterEngine {
         guide = LeaderGuide()
         readmission = nil
         isForced = false
-        rivals = []
+        secondLeaders = []
         poll = LeaderPoll()
-        twins.endSearch()
+        clones.endSearch()
         foundProcesses = OrderedTable()
         isWithoutLeader = true
         joiner = Joiner()
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
-        duties = LeaderDuties(settings: settings)
+        controllers = LeaderControllers(settings: settings)
         streamEnds = [:]
         disk.restart()
         raft = RaftCore(

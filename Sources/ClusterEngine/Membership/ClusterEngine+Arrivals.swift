@@ -62,7 +62,7 @@ extension ClusterEngine {
 
     /// Confirms the admission to each node that has not arrived.
     mutating func attendArrivals(at now: Instant) {
-        for id in duties.arrivals.due(for: state.arrivals, at: now) {
+        for id in controllers.arrivals.due(for: state.arrivals, at: now) {
             guard let node = state.nodes[id] else { continue }
             emit(.reply(id: 0, .joined(acceptance(of: node))), to: node.address)
         }
@@ -73,7 +73,7 @@ extension ClusterEngine {
         with nonce: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
         guard raft.isLeader, state.arrivals[peer.node]?.nonce == nonce else { return }
-        proposeDuty(.withdrawNode(peer.node, nonce: nonce), at: now)
+        proposeInternally(.withdrawNode(peer.node, nonce: nonce), at: now)
     }
 }
 

@@ -66,7 +66,7 @@ extension ClusterEngine {
     mutating func introductionAsked(
         _ introduction: Introduction, request id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
-        let introduction = introduction.told(by: peer)
+        let introduction = introduction.withLevel(by: peer)
         if let error = objection(to: introduction, at: now) {
             return emit(.reply(id: id, .refused(error)), to: peer.address)
         }
@@ -139,7 +139,7 @@ extension ClusterEngine {
                 == .leftJoins
         else { return }
         guard introduction.canAdmit else {
-            return tellMeetings(with: peer.cluster, .joinRefused(.leaderless))
+            return notifyMeetings(with: peer.cluster, .joinRefused(.leaderless))
         }
         seal(into: peer, introduction.others, at: now)
     }
@@ -152,9 +152,9 @@ extension ClusterEngine {
         joiner.prepare([target.address] + others)
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
-        proposeDuty(.seal(seal), at: now)
+        proposeInternally(.seal(seal), at: now)
         // The seal is applied in moments, and the request for admission should follow at once.
-        lookAgain(by: now.advanced(by: .milliseconds(10)))
+        scheduleTick(by: now.advanced(by: .milliseconds(10)))
     }
 
     // MARK: 4) Asking
@@ -179,7 +179,7 @@ extension ClusterEngine {
         _ error: ClusterError, id: UInt64, from peer: PeerIdentity, at now: Instant
     ) {
         if let question = joiner.takeConfirmation(id) {
-            return tellMeetings(with: question.target, error)
+            return notifyMeetings(with: question.target, error)
         }
         guard id == joiner.request, let seal = state.seal, peer.cluster == seal.target else {
             return answered(id, with: .refused(error), at: now)
@@ -224,7 +224,7 @@ extension ClusterEngine {
     mutating func takeBack(_ seal: ClusterSeal, _ reason: ClusterError, at now: Instant) {
         guard !calls.isSealing else { return }
         note(.joinTakenBack(seal.target, reason))
-        proposeDuty(.unseal(nonce: seal.nonce), at: now)
+        proposeInternally(.unseal(nonce: seal.nonce), at: now)
     }
 
     /// The operator cancels this node's join.

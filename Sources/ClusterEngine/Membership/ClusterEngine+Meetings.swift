@@ -16,7 +16,7 @@ extension ClusterEngine {
         guard hasRoomForCalls else { return conclude(meeting, .failure(.overloaded)) }
         meetings.add(meeting)
         introduceSelf(in: meeting, at: now)
-        lookAgain(by: now.advanced(by: .milliseconds(50)))
+        scheduleTick(by: now.advanced(by: .milliseconds(50)))
     }
 
     mutating func retryMeetings(at now: Instant) {
@@ -35,7 +35,7 @@ extension ClusterEngine {
     private mutating func introduceSelf(in meeting: Meeting, at now: Instant) {
         // A new founder first writes itself into its log. This takes a few milliseconds.
         guard state.nodes[identity.node] != nil || addresses.hasMembersOnDisk else {
-            return lookAgain(by: now.advanced(by: .milliseconds(5)))
+            return scheduleTick(by: now.advanced(by: .milliseconds(5)))
         }
         meetings.update(meeting.id) { $0.askedAt = now }
         let target = meeting.target
@@ -92,7 +92,7 @@ extension ClusterEngine {
     ) {
         for meeting in meetings {
             let error = meetings.update(meeting.id) {
-                $0.unreachable(address, failure, patience: settings.refusalPatience, at: now)
+                $0.unreachable(address, failure, timeout: settings.refusalTimeout, at: now)
             }
             if let error = error ?? nil { endMeeting(meeting.id, .failure(error)) }
         }
@@ -108,7 +108,7 @@ extension ClusterEngine {
     }
 
     /// Reports to waiting meetings with that cluster why the join does not succeed.
-    mutating func tellMeetings(with cluster: ClusterID, _ error: ClusterError) {
+    mutating func notifyMeetings(with cluster: ClusterID, _ error: ClusterError) {
         for meeting in meetings where meeting.peer?.identity.cluster == cluster {
             // The other node may have applied an old state, so it is asked once more.
             meetings.update(meeting.id) { $0.lastRefusal = error }
@@ -137,7 +137,7 @@ extension ClusterEngine {
     private mutating func conclude(_ meeting: Meeting, _ result: Result<NodeID, ClusterError>) {
         switch meeting.origin {
         case .service(let caller): respond(to: caller, result.map { .met($0) })
-        case .job(let job, let target): duties.jobs.meetingEnded(of: job, target: target, result)
+        case .job(let job, let target): controllers.jobs.meetingEnded(of: job, target: target, result)
         }
     }
 }

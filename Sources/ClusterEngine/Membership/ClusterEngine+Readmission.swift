@@ -19,7 +19,7 @@ struct Readmission: Sendable {
     /// Recognises the entry that readmits this node.
     let nonce: UInt64
     /// The latest life that others have seen.
-    var lastLife: Boot
+    var lastBoot: Boot
     /// The process that the log named during the last search; nil if there was no search.
     var searchedBoot: Boot?
 }
@@ -29,13 +29,13 @@ extension ClusterEngine {
     mutating func superseded(by later: Boot, at now: Instant) {
         if readmission == nil {
             note(.bootSuperseded(by: later))
-            effects.append(.distrustLog)
+            actions.append(.distrustLog)
             // The other process may be the right one. Search for it first, so that the two do not
             // replace each other for ever.
-            twins.begin(isSilent: false, at: now)
+            clones.begin(isSilent: false, at: now)
         }
-        var readmission = self.readmission ?? Readmission(nonce: random.next(), lastLife: later)
-        readmission.lastLife = max(readmission.lastLife, later)
+        var readmission = self.readmission ?? Readmission(nonce: random.next(), lastBoot: later)
+        readmission.lastBoot = max(readmission.lastBoot, later)
         self.readmission = readmission
         raft.abstain(at: now)
         isViewStale = true
@@ -49,9 +49,9 @@ extension ClusterEngine {
     mutating func missingLog(at now: Instant) {
         note(.logMissing)
         if Mutant.lostLogTrusted.isPlanted { return }
-        effects.append(.distrustLog)
+        actions.append(.distrustLog)
         raft.abstain(at: now)
-        readmission = Readmission(nonce: random.next(), lastLife: boot)
+        readmission = Readmission(nonce: random.next(), lastBoot: boot)
     }
 
     /// A founder without its log knows nobody. It can ask the first node that speaks to it.
@@ -90,19 +90,19 @@ extension ClusterEngine {
     private mutating func repeatSearchIfDue(at now: Instant) {
         guard readmission != nil else { return }
         let named = state.processes[identity.node]?.boot
-        if twins.search != nil {
+        if clones.search != nil {
             readmission?.searchedBoot = named
         } else if let searched = readmission?.searchedBoot, searched != named {
-            twins.begin(isSilent: false, at: now)
+            clones.begin(isSilent: false, at: now)
         }
     }
 
     mutating func requestReadmission(at now: Instant) {
         repeatSearchIfDue(at: now)
-        guard let readmission, twins.search == nil, state.nodes[identity.node] != nil,
-            !calls.hasDuty
+        guard let readmission, clones.search == nil, state.nodes[identity.node] != nil,
+            !calls.hasEngineChange
         else { return }
-        proposeDuty(.readmitNode(identity.node, nonce: readmission.nonce), at: now)
+        proposeInternally(.readmitNode(identity.node, nonce: readmission.nonce), at: now)
     }
 
     /// Adopts the Raft id that the log has given to this node. The node has asked to be readmitted,
@@ -119,6 +119,6 @@ extension ClusterEngine {
                 generation: identity.generation + 1,
                 contact: leader.flatMap { address(of: $0) } ?? anybody()),
             // This boot is later than any that other members know.
-            as: readmission?.lastLife.next(nonce: boot.nonce))
+            as: readmission?.lastBoot.next(nonce: boot.nonce))
     }
 }

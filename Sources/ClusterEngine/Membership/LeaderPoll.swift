@@ -6,7 +6,7 @@ import EmberCluster
 /// leader. Gossip cannot tell that: behind a cut it takes long to find every member dead.
 struct LeaderPoll: Sendable {
     /// Time for a majority to elect a leader, and for a forced node to hear of it.
-    static let patience = Duration.seconds(3)
+    static let timeout = Duration.seconds(3)
     /// A longer silence is a break. The forced node asks several times within it.
     private static let silenceLimit = Duration.milliseconds(1_500)
 
@@ -24,7 +24,7 @@ struct LeaderPoll: Sendable {
 
     func isFree(_ node: NodeID, at now: Instant) -> Bool {
         guard let (first, last) = unbrokenAnswers(of: node, at: now) else { return false }
-        return first.advanced(by: Self.patience) <= last
+        return first.advanced(by: Self.timeout) <= last
     }
 
     private func unbrokenAnswers(

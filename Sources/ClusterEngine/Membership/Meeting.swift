@@ -36,14 +36,14 @@ struct Meeting: Identifiable, Sendable {
     ///
     /// - Returns: The result, if the meeting waits for this address and has waited long enough.
     mutating func unreachable(
-        _ address: NodeAddress, _ failure: ReachFailure, patience: Duration, at now: Instant
+        _ address: NodeAddress, _ failure: ReachFailure, timeout: Duration, at now: Instant
     ) -> ClusterError? {
         guard address.bus == target.bus || address == peer?.identity.address else { return nil }
         let error = ClusterError.notReached(bus: address.bus, failure)
         let since = failing?.bus == address.bus ? failing?.since ?? now : now
         failing = (address.bus, since)
         lastRefusal = error
-        return since.advanced(by: patience * (failure.isDefinite ? 1 : 3)) <= now ? error : nil
+        return since.advanced(by: timeout * (failure.isDefinite ? 1 : 3)) <= now ? error : nil
     }
 
     /// The other side has introduced itself. This does not prove that it is reachable at the

@@ -11,14 +11,14 @@ extension ClusterEngine {
     /// and every node says in which zone it stands.
     mutating func reportSelf(at now: Instant) {
         guard let node = state.nodes[identity.node], state.seal == nil,
-            !calls.hasDuty
+            !calls.hasEngineChange
         else { return }
         if let arrival = state.arrivals[node.id], node.raftID == identity.raftID.rawValue {
-            proposeDuty(.arriveNode(node.id, nonce: arrival.nonce), at: now)
+            proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
         } else if node.address != address, !isTaken(address, from: node.id) {
-            proposeDuty(.updateNode(identity.node, address), at: now)
+            proposeInternally(.updateNode(identity.node, address), at: now)
         } else if !node.hasFixedZone, node.zone != settings.zone {
-            proposeDuty(.labelNode(identity.node, zone: settings.zone), at: now)
+            proposeInternally(.labelNode(identity.node, zone: settings.zone), at: now)
         }
     }
 
@@ -47,7 +47,7 @@ extension ClusterEngine {
                 report.boot >= addresses.newestBoot(of: RaftID(node.raftID)),
                 !isTaken(heard, from: node.id)
             else { continue }
-            proposeDuty(.updateNode(node.id, heard), at: now)
+            proposeInternally(.updateNode(node.id, heard), at: now)
             return true
         }
         return false
@@ -63,7 +63,7 @@ extension ClusterEngine {
         guard !gone.isEmpty else { return false }
         for node in state.nodes where isTaken(node.address, by: node) {
             guard let other = gone[node.address], other != node.id else { continue }
-            proposeDuty(.updateNode(other, .none), at: now)
+            proposeInternally(.updateNode(other, .none), at: now)
             return true
         }
         return false
@@ -95,8 +95,8 @@ extension ClusterEngine {
         }
         let rumored = gossip.report(of: peer.node)?.boot ?? .none
         guard addresses.follow(peer, listedAs: node, rumored: rumored), raft.isLeader,
-            !calls.hasDuty
+            !calls.hasEngineChange
         else { return }
-        proposeDuty(.updateNode(peer.node, peer.address), at: now)
+        proposeInternally(.updateNode(peer.node, peer.address), at: now)
     }
 }

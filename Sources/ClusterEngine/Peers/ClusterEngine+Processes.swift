@@ -47,7 +47,7 @@ extension ClusterEngine {
         }
         granter.keepUnnamed(request)
         let command = ClusterCommand.admitProcess(process, after: named?.boot ?? .none)
-        if !calls.hasDuty(of: command) { proposeDuty(command, at: now) }
+        if !calls.hasEngineChange(of: command) { proposeInternally(command, at: now) }
     }
 
     /// Whether the old process can never serve again.
@@ -88,16 +88,16 @@ extension ClusterEngine {
     ///
     /// Nil while another process may be the node: the others would think that the node has died.
     /// Nil also when this binary does not know the cluster's level.
-    package var obituary: Obituary? {
-        guard twins.search == nil, state.featureLevel <= settings.highestLevel else { return nil }
+    package var deathNotice: DeathNotice? {
+        guard clones.search == nil, state.featureLevel <= settings.highestLevel else { return nil }
         let others = state.nodes.filter { $0.id != identity.node && $0.address != .none }
         let voters = others.filter { raft.configuration.isVoter(RaftID($0.raftID)) }
         let rest = others.filter { !raft.configuration.isVoter(RaftID($0.raftID)) }
-        var packet = gossip.obituary
+        var packet = gossip.deathNotice
         packet.streamEnd = replicatedShard(ledBy: identity.node, boot).map {
             StreamPosition(history: $0.primarySince, offset: 0)
         }
-        return Obituary(packet: packet, receivers: (voters + rest).map(\.address))
+        return DeathNotice(packet: packet, receivers: (voters + rest).map(\.address))
     }
 
     /// A witness tells where the stream of a dead primary has ended. Every node keeps that, because

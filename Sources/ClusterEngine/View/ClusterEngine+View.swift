@@ -42,7 +42,7 @@ extension ClusterEngine {
         // The only voter needs no answer.
         contact == .distantFuture
             ? contact
-            : contact.advanced(by: settings.raft.electionTimeout * 2 + Self.idleLook.upperBound)
+            : contact.advanced(by: settings.raft.electionTimeout * 2 + Self.idleTickInterval.upperBound)
     }
 
     private var role: RaftView.Role {

@@ -17,7 +17,7 @@ package struct OwnCondition: Hashable, Sendable {
     /// This process has applied all that was decided before it began.
     package var knowsPast = false
     /// This node was forced to lead, and that one leads, too, with a log of its own.
-    package var rival: NodeID?
+    package var secondLeader: NodeID?
 
     package init() {}
 }

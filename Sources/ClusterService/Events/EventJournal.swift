@@ -122,10 +122,10 @@ package final class EventJournal: Sendable {
 
 extension ClusterService {
     /// The changes that this node sees, from the first call of ``keepEvents()`` on.
-    package var events: EventJournal { control.board.events }
+    package var events: EventJournal { control.published.events }
 
     package func keepEvents() {
         let control = control
-        control.board.events.begin(with: control.board.view) { control.wallMilliseconds() }
+        control.published.events.begin(with: control.published.view) { control.wallMilliseconds() }
     }
 }

@@ -287,8 +287,8 @@ extension ClusterState {
         if jobs[job.id] != nil { return .job(job.id) }
         if let refusal = refusal(of: job.kind) { return .refused(refusal) }
         // The refusal above has judged the jobs of open slots.
-        let rival = jobs.first { $0.stands(against: job.kind) && openSlot(of: $0.id) == nil }
-        if let other = rival {
+        let secondLeader = jobs.first { $0.stands(against: job.kind) && openSlot(of: $0.id) == nil }
+        if let other = secondLeader {
             if other.kind == job.kind { return .job(other.id) }
             return .refused(
                 other.status.isEnded ? .alreadyFormed(other.id) : .conflictingJob(other.id))

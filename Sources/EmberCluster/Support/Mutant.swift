@@ -11,7 +11,7 @@ public enum Mutant: String, CaseIterable, Sendable {
     case silenceTolerated = "S6-silence-tolerated"
     case confirmationCountedTwice = "S6-confirmation-counted-twice"
     case accusationNotRefuted = "S8-accusation-not-refuted"
-    case suspectNotTold = "S9-suspect-not-told"
+    case suspectNotNotified = "S9-suspect-not-told"
     case remoteDeadBelieved = "S13-remote-dead-believed"
     case lateTickCounts = "1.5-late-tick-counts"
     case lostLogTrusted = "1.5-lost-log-trusted"
@@ -59,7 +59,7 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // Slots.
     case oldKeysServed = "D3-old-keys-served"
-    case oldHashTold = "D3-old-hash-told"
+    case oldHashReported = "D3-old-hash-told"
 
     // Replicas.
     case backlogSentAgain = "D12-backlog-sent-again"
@@ -123,12 +123,12 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // Writes that were promised.
     case promiseBroken = "D6-promise-broken"
-    case oldDutyFollowed = "D6-old-duty-followed"
+    case oldAssignmentFollowed = "D6-old-duty-followed"
 
     // Joining and leases.
     case sealedServesOn = "D4-sealed-serves-on"
     case tombstoneIgnored = "D4-tombstone-ignored"
-    case tombstoneNotTold = "D4-tombstone-not-told"
+    case tombstoneNotSent = "D4-tombstone-not-told"
     case leaseFromReceipt = "D5-lease-from-receipt"
     case lossByLastReport = "D5-loss-by-last-report"
     case leaseUnconfirmed = "D5-lease-unconfirmed"

@@ -50,7 +50,7 @@ struct ClusterCondition {
             ClusterCondition(
                 .leaderKnown, view.raft.leader != nil,
                 leader ?? (view.raft.leader == nil ? noLeader(view) : "a leader is known")),
-            ClusterCondition(.singleLeader, view.condition.rival == nil, rival(view)),
+            ClusterCondition(.singleLeader, view.condition.secondLeader == nil, secondLeader(view)),
             ClusterCondition(
                 .slotsAssigned, missing == 0,
                 missing == 0 ? "every slot has an owner" : unassignedSlots(missing)),
@@ -85,11 +85,11 @@ struct ClusterCondition {
             : "no leader is known"
     }
 
-    private static func rival(_ view: ClusterView) -> String {
-        guard let rival = view.condition.rival else { return "no other leader is known" }
-        let address = view.state.nodes[rival].map { " at \($0.address.respAuthority)" } ?? ""
-        return "node \(rival.short)\(address) leads this cluster, too, with a log of its own; "
-            + ClusterEngine.rivalRemedy
+    private static func secondLeader(_ view: ClusterView) -> String {
+        guard let secondLeader = view.condition.secondLeader else { return "no other leader is known" }
+        let address = view.state.nodes[secondLeader].map { " at \($0.address.respAuthority)" } ?? ""
+        return "node \(secondLeader.short)\(address) leads this cluster, too, with a log of its own; "
+            + ClusterEngine.secondLeaderRemedy
     }
 
     /// Whether every shard would get another primary by itself.

@@ -291,14 +291,14 @@ extension ControlHandlers {
     /// A read that answers from a view. It runs on the server's thread when the view is at hand.
     typealias Read = @Sendable (HTTPRequest, Reading) throws(Problem) -> HTTPResponse
     /// The same for a read that may have to wait for more than its view.
-    typealias PatientRead = @Sendable (HTTPRequest, Reading) throws(Problem) -> Route.Answer
+    typealias WaitingRead = @Sendable (HTTPRequest, Reading) throws(Problem) -> Route.Answer
 
     func reading(_ read: @escaping Read) -> Route.Choosing {
         reading { request, reading throws(Problem) in .ready(try read(request, reading)) }
     }
 
     /// Reads from the view that `?consistency=` asks for. Only a linearizable one has to wait.
-    func reading(_ read: @escaping PatientRead) -> Route.Choosing {
+    func reading(_ read: @escaping WaitingRead) -> Route.Choosing {
         { request throws(Problem) in
             let query = QueryParameters(request.queryItems)
             switch try query.choice("consistency", of: Consistency.self) ?? .local {

@@ -65,7 +65,7 @@ extension ChangePlan.Warning {
                 ? "the source has \(thing); they are left out"
                 : "the source has \(thing), which this cluster does not store: the import fails, "
                     + "unless it may leave them out (partial)"
-        case .looksAtSomeKeys: "the source has many keys; only some were looked at"
+        case .keysAreSampled: "the source has many keys; only some were looked at"
         case .sourceHasModules:
             "the source has modules; if they keep data beside the keys, the import fails unless "
                 + "it may leave that out (partial)"

@@ -55,13 +55,13 @@ struct ReadinessCheck {
         return [
             joined(view), leaderKnown(view), caughtUp(view),
             keysLoaded(
-                isLoading: service.board.effects.isLoading,
+                isLoading: service.published.effects.isLoading,
                 isDamaged: service.persistence?.isDamaged == true),
             threads(service),
             lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),
             notSealed(view), takesWrites(service.writeRefusal),
             disk(view, at: service.now()),
-        ] + HostCondition.Name.allCases.compactMap(service.board.condition).map(ReadinessCheck.init)
+        ] + HostCondition.Name.allCases.compactMap(service.published.condition).map(ReadinessCheck.init)
     }
 
     // MARK: Readiness

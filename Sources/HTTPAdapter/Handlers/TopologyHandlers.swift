@@ -19,7 +19,7 @@ extension ControlHandlers {
 
     /// The hot read, of the view at hand. Whatever goes wrong is told by ``getTopology(_:_:)``.
     func preparedTopology() -> HTTPResponse? {
-        let generation = service.board.viewGeneration
+        let generation = service.published.viewGeneration
         if let response = topology.response(of: generation) { return response }
         return try? topology.response(for: service.view.lastKnown, of: generation)
     }
@@ -34,7 +34,7 @@ final class PreparedTopology: Sendable {
         var members: OrderedTable<MemberReport>
         var health: [MemberHealth]
         var response: HTTPResponse
-        /// ``ViewBoard/viewGeneration`` of the last view that has this response; 0 if unknown.
+        /// ``PublishedState/viewGeneration`` of the last view that has this response; 0 if unknown.
         var generation: UInt64
     }
 

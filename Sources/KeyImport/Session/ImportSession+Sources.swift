@@ -17,12 +17,12 @@ extension ImportSession {
             if sources[number].lostAt == nil,
                 let link = sources[number].streamLink.open(at: time.instant)
             {
-                effects.append(address.map { .open(link, $0) } ?? .openFile(link))
+                actions.append(address.map { .open(link, $0) } ?? .openFile(link))
             }
             if let address, sources[number].stream.isLive,
                 let link = sources[number].valuesLink.open(at: time.instant)
             {
-                effects.append(.open(link, address))
+                actions.append(.open(link, address))
             }
         }
     }
@@ -41,7 +41,7 @@ extension ImportSession {
             sources[number].streamLink.abandon(at: time.instant),
             sources[number].valuesLink.abandon(at: time.instant),
         ]
-        for case let link? in links { effects.append(.close(link)) }
+        for case let link? in links { actions.append(.close(link)) }
         sources[number].stream.disconnect()
         sources[number].mark = nil
         // A source that has restarted holds nobody back, so its stream has another end.
@@ -107,7 +107,7 @@ extension ImportSession {
         if isReading != sources[number].isReading {
             sources[number].isReading = isReading
             sources[number].heardAt = time.instant
-            effects.append(.read(sources[number].streamLink.link, isReading))
+            actions.append(.read(sources[number].streamLink.link, isReading))
         }
     }
 

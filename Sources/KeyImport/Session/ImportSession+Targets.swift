@@ -26,7 +26,7 @@ extension ImportSession {
             if !routes.nodes.contains(where: { $0.id == targets[number].node }),
                 let link = targets[number].link.abandon(at: time.instant)
             {
-                effects.append(.close(link))
+                actions.append(.close(link))
             }
             guard !targets[number].link.isOpen else { continue }
             for answer in targets[number].writer.reset("no connection") { take(answer, of: number) }
@@ -57,7 +57,7 @@ extension ImportSession {
     func openTargetLinks() {
         for number in targets.indices where owners.contains(number) {
             if let link = targets[number].link.open(at: time.instant) {
-                effects.append(.open(link, targets[number].address))
+                actions.append(.open(link, targets[number].address))
             }
         }
     }

@@ -24,7 +24,7 @@ extension ImportSession {
     /// - Parameter start: When the round began.
     package func observe(
         _ reports: [SourceReport], since start: Instant, at now: ImportTime
-    ) -> [ImportEffect] {
+    ) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             // A later round has overtaken this one.
             guard start >= polledAt, var topology else { return }

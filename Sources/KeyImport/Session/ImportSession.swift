@@ -87,7 +87,7 @@ package final class ImportSession {
     private var lastAcknowledgement = Instant.zero
     /// Of the latest input.
     private(set) var time = ImportTime(.zero, unixMilliseconds: 0)
-    var effects: [ImportEffect] = []
+    var actions: [ImportAction] = []
     private(set) var hasEnded = false
     package internal(set) var progress = ImportProgress()
 
@@ -95,7 +95,7 @@ package final class ImportSession {
     /// With fewer keys on their way, operators may cut over.
     private static let followingBacklog = 10_000
     /// A primary that takes no key for so long does not recover by itself.
-    private static let patience = Duration.seconds(60)
+    private static let timeout = Duration.seconds(60)
 
     /// - Parameter topology: Its primaries are known.
     package init(
@@ -126,7 +126,7 @@ package final class ImportSession {
     package func write(until deadline: Instant) { writeDeadline = deadline }
 
     /// To be called several times a second.
-    package func tick(at now: ImportTime) -> [ImportEffect] {
+    package func tick(at now: ImportTime) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             openSourceLinks()
             openTargetLinks()
@@ -140,7 +140,7 @@ package final class ImportSession {
         }
     }
 
-    package func opened(_ link: ImportLink, at now: ImportTime) -> [ImportEffect] {
+    package func opened(_ link: ImportLink, at now: ImportTime) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             guard isCurrent(link) else { return }
             switch link.purpose {
@@ -161,7 +161,7 @@ package final class ImportSession {
 
     package func received(
         _ bytes: [UInt8], on link: ImportLink, at now: ImportTime
-    ) -> [ImportEffect] {
+    ) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             guard isCurrent(link) else { return }
             switch link.purpose {
@@ -178,7 +178,7 @@ package final class ImportSession {
 
     package func closed(
         _ link: ImportLink, _ reason: String, at now: ImportTime
-    ) -> [ImportEffect] {
+    ) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             guard isCurrent(link) else { return }
             switch link.purpose {
@@ -203,7 +203,7 @@ package final class ImportSession {
     // MARK: Steps
 
     /// Takes an input, and then does all that is possible.
-    func step(at now: ImportTime, _ input: () throws(ImportError) -> Void) -> [ImportEffect] {
+    func step(at now: ImportTime, _ input: () throws(ImportError) -> Void) -> [ImportAction] {
         guard !hasEnded else { return [] }
         let isFirst = time.instant == .zero
         time = now
@@ -223,14 +223,14 @@ package final class ImportSession {
         }
         noteProgress()
         checkEnd()
-        defer { effects = [] }
-        return effects
+        defer { actions = [] }
+        return actions
     }
 
     func end(_ end: ImportEnd) {
         guard !hasEnded else { return }
         hasEnded = true
-        effects.append(.end(end))
+        actions.append(.end(end))
     }
 
     private func isCurrent(_ link: ImportLink) -> Bool {
@@ -242,7 +242,7 @@ package final class ImportSession {
     }
 
     func send(_ link: ImportLink, _ bytes: [UInt8]) {
-        if !bytes.isEmpty { effects.append(.send(link, bytes)) }
+        if !bytes.isEmpty { actions.append(.send(link, bytes)) }
     }
 
     private func checkEnd() {
@@ -253,7 +253,7 @@ package final class ImportSession {
         } else if isWritten {
             progress.trouble = nil
         } else if progress.phase == .copying, awaitsTargets,
-            lastTaken.duration(to: time.instant) > Self.patience
+            lastTaken.duration(to: time.instant) > Self.timeout
         {
             return end(.failed(.notTaken(progress.trouble ?? "no answer")))
         }

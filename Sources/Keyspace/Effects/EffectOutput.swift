@@ -41,7 +41,7 @@ final class EffectOutput {
 
     /// Hands the effects of one command over, unless it is part of a unit.
     func endCommand(slot: HashSlot?) {
-        guard depth == 0 else { return settleRequest() }
+        guard depth == 0 else { return copyRequest() }
         if let original {
             self.original = nil
             return append(original)
@@ -63,7 +63,7 @@ final class EffectOutput {
     }
 
     /// Copies the request, because another effect follows or the command ends.
-    private func settleRequest() {
+    private func copyRequest() {
         guard let bytes = request else { return }
         composed.raw(bytes)
         request = nil
@@ -75,7 +75,7 @@ final class EffectOutput {
     private func begin() -> Bool {
         count += 1
         guard original == nil else { return false }
-        settleRequest()
+        copyRequest()
         return true
     }
 

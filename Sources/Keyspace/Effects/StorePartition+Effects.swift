@@ -6,7 +6,7 @@ package enum StoreRole: Hashable, Sendable {
     /// Removes expired keys and keys of older generations, and tells its sink.
     case primary
     /// A primary whose data stands still, because the leader chooses the next one. Refuses writes.
-    case still
+    case quiesced
     /// Hides expired keys and waits for the primary's `DEL`. Changes only by effects.
     case replica
     /// A replica that has a part of its primary's keys only. It refuses all commands.
@@ -94,24 +94,24 @@ extension StorePartition {
 
     /// The request is deterministic, and has done all it says.
     @inline(__always)
-    func tell(_ call: KeyspaceCall) {
+    func propagate(_ call: KeyspaceCall) {
         guard let effects else { return }
         effects.add(call.arguments)
     }
 
     /// The key has this string and this expiry now.
     @inline(__always)
-    func tellString(of entry: Entry) {
+    func propagateString(of entry: Entry) {
         guard let effects else { return }
         effects.add(string: entry.value, of: entry.key, expiry: contents.expiries.when(entry))
     }
 
-    func tellExpiry(of entry: Entry, at time: Int64) {
+    func propagateExpiry(of entry: Entry, at time: Int64) {
         effects?.addExpiry(of: entry.key, at: time)
     }
 
     /// The generation of the slot's keys is the one in its record now.
-    func tellGeneration(at place: Int, isEmptied: Bool) {
+    func propagateGeneration(at place: Int, isEmptied: Bool) {
         effects?.addGeneration(
             keeping.records[place].generation, of: layout.slot(partition: index, place: place),
             isEmptied: isEmptied)
@@ -134,6 +134,6 @@ extension StorePartition {
         let place = layout.place(of: slot)
         if isEmptied { drop(place) }
         keeping.records[place] = SlotKeeping.Record(generation: generation)
-        tellGeneration(at: place, isEmptied: isEmptied)
+        propagateGeneration(at: place, isEmptied: isEmptied)
     }
 }

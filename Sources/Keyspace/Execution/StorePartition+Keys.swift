@@ -42,7 +42,7 @@ extension StorePartition {
         guard let entry = find(call, 1).entry, entry.expires else { return reply.integer(0) }
         removeExpiry(of: entry)
         noteChange(of: entry)
-        tell(call)
+        propagate(call)
         reply.integer(1)
     }
 
@@ -62,7 +62,7 @@ extension StorePartition {
         } else {
             setExpiry(of: entry, to: when)
             noteChange(of: entry)
-            tellExpiry(of: entry, at: when)
+            propagateExpiry(of: entry, at: when)
         }
         reply.integer(1)
     }

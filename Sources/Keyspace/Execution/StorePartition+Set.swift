@@ -67,7 +67,7 @@ extension StorePartition {
     mutating func set(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard call.arguments.count == 3 else { return setWithOptions(call, into: &reply) }
         overwrite(call, at: find(call, 1), with: call.arguments[2])
-        tell(call)
+        propagate(call)
         reply.ok()
     }
 
@@ -108,7 +108,7 @@ extension StorePartition {
         } else if !options.keepsExpiry {
             removeExpiry(of: entry)
         }
-        tellString(of: entry)
+        propagateString(of: entry)
         if !options.returnsOld { reply.ok() }
     }
 
@@ -122,7 +122,7 @@ extension StorePartition {
         let entry = setValue(
             call.arguments[3], of: call.arguments[1], in: call.slot, at: find(call, 1))
         setExpiry(of: entry, to: when)
-        tellString(of: entry)
+        propagateString(of: entry)
         reply.ok()
     }
 

@@ -32,14 +32,14 @@ extension StorePartition {
                 at: find(call, position))
             removeExpiry(of: entry)
         }
-        tell(call)
+        propagate(call)
         reply.ok()
     }
 
     mutating func getset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
         writeValue(at: place, into: &reply)
-        tellString(of: overwrite(call, at: place, with: call.arguments[2]))
+        propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
     }
 
     mutating func getdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -51,7 +51,7 @@ extension StorePartition {
     mutating func setnx(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let place = find(call, 1)
         guard place.entry == nil else { return reply.integer(0) }
-        tellString(of: overwrite(call, at: place, with: call.arguments[2]))
+        propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
         reply.integer(1)
     }
 
@@ -62,7 +62,7 @@ extension StorePartition {
             return reply.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
         }
         let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: place)
-        tell(call)
+        propagate(call)
         reply.integer(entry.valueCount)
     }
 
@@ -109,7 +109,7 @@ extension StorePartition {
         withUnsafeTemporaryAllocation(byteCount: decimalByteLimit, alignment: 1) { digits in
             let count = writeDecimal(sum, to: digits.baseAddress!)
             let text = UnsafeRawBufferPointer(rebasing: digits[..<count])
-            tellString(of: setValue(text, of: call.arguments[1], in: call.slot, at: place))
+            propagateString(of: setValue(text, of: call.arguments[1], in: call.slot, at: place))
         }
         reply.integer(sum)
     }

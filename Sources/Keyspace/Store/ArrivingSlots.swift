@@ -57,7 +57,7 @@ extension StorePartition {
         keeping.records[place] = SlotKeeping.Record(generation: generation)
         // The log may have decided already, against this shard.
         keeping.isAhead = true
-        tellGeneration(at: place, isEmptied: false)
+        propagateGeneration(at: place, isEmptied: false)
         return true
     }
 
@@ -78,7 +78,7 @@ extension StorePartition {
     private mutating func setEmpty(_ place: Int, generation: Revision) {
         if !Mutant.attemptsMix.isPlanted { drop(place) }
         keeping.records[place] = SlotKeeping.Record(generation: generation)
-        tellGeneration(at: place, isEmptied: true)
+        propagateGeneration(at: place, isEmptied: true)
     }
 
     /// Whether `CLUSTER GETKEYSINSLOT` finds no keys of the slot. `redis-cli --cluster fix` takes a

@@ -39,7 +39,7 @@ struct ExpiryQueue: ~Copyable {
             place = count
             count += 1
         }
-        settle(Item(when: when, entry: entry), at: place)
+        sift(Item(when: when, entry: entry), at: place)
     }
 
     /// Does nothing when the entry does not expire.
@@ -48,7 +48,7 @@ struct ExpiryQueue: ~Copyable {
         let place = Int(entry.expiryIndex)
         entry.expiryIndex = Entry.noExpiry
         count -= 1
-        if place < count { settle(items[count], at: place) }
+        if place < count { sift(items[count], at: place) }
         if capacity > Self.initialCapacity, count < capacity / 4 {
             reallocate(capacity: capacity / 2)
         }
@@ -62,7 +62,7 @@ struct ExpiryQueue: ~Copyable {
     }
 
     /// Puts the item where it belongs, starting at a place that is free to use.
-    private func settle(_ item: Item, at start: Int) {
+    private func sift(_ item: Item, at start: Int) {
         guard let items else { preconditionFailure("a queue without memory") }
         var place = start
         while place > 0, item.when < items[(place - 1) / 2].when {

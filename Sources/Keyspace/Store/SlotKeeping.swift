@@ -18,7 +18,7 @@ struct SlotKeeping {
         /// When the keys became outdated.
         var outdatedSince: Instant?
         /// Whether ``StorePartition/takeFound(since:)`` has told of them.
-        var isTold = false
+        var isPropagated = false
     }
 
     /// One for each slot of the partition.
@@ -144,7 +144,7 @@ extension StorePartition {
         guard let slots = owned.slots else { return keeping.serve(place, false) }
         let slot = layout.slot(partition: index, place: place)
         let (generation, isOwned) = (owned.generations[slot], slots.contains(slot))
-        if isSettled(place, generation, isOwned: isOwned) { return }
+        if isUpToDate(place, generation, isOwned: isOwned) { return }
         judge(place, generation, owned, isOwned: isOwned, now)
     }
 
@@ -164,17 +164,17 @@ extension StorePartition {
                 keeping.records[place].generation = nil
             }
             if keeping.records[place].generation != before {
-                tellGeneration(at: place, isEmptied: false)
+                propagateGeneration(at: place, isEmptied: false)
             }
         }
     }
 
     /// Whether the slot is treated in this way already, and has no outdated keys.
-    private func isSettled(_ place: Int, _ generation: Revision, isOwned: Bool) -> Bool {
+    private func isUpToDate(_ place: Int, _ generation: Revision, isOwned: Bool) -> Bool {
         let record = keeping.records[place]
         guard keeping.isServed(place) == isOwned, record.outdatedSince == nil else { return false }
         guard isOwned else { return contents.tables[place].count == 0 }
-        return record.generation == generation && !record.isTold
+        return record.generation == generation && !record.isPropagated
     }
 
     private mutating func judge(
@@ -199,7 +199,7 @@ extension StorePartition {
             keeping.records[place] = SlotKeeping.Record(generation: generation)
             if record.generation != generation {
                 if !Mutant.oldKeysServed.isPlanted { drop(place) }
-                tellGeneration(at: place, isEmptied: true)
+                propagateGeneration(at: place, isEmptied: true)
             }
             return
         }
@@ -230,16 +230,16 @@ extension StorePartition {
         drop(place)
         keeping.records[place].generation = nil
         keeping.records[place].outdatedSince = nil
-        tellGeneration(at: place, isEmptied: true)
+        propagateGeneration(at: place, isEmptied: true)
     }
 
     /// Returns the keys that have been outdated since `limit` or longer, once.
     package mutating func takeFound(since limit: Instant) -> OutdatedKeys {
         var found = OutdatedKeys()
         guard keeping.hasOutdated else { return found }
-        for place in keeping.records.indices where !keeping.records[place].isTold {
+        for place in keeping.records.indices where !keeping.records[place].isPropagated {
             guard let since = keeping.records[place].outdatedSince, since <= limit else { continue }
-            keeping.records[place].isTold = true
+            keeping.records[place].isPropagated = true
             found += OutdatedKeys(slots: 1, keys: Int(contents.tables[place].count))
         }
         return found

@@ -19,7 +19,7 @@ struct SlotTraffic {
     /// Empty until a client has asked for a key: a new node takes little memory.
     private var averages: [Average] = []
     private let slotCount: Int
-    private var looked: Instant?
+    private var sampledAt: Instant?
 
     init(slotCount: Int) { self.slotCount = slotCount }
 
@@ -31,7 +31,7 @@ struct SlotTraffic {
 
     /// The node begins to serve the slot. What it did before says nothing about the traffic now.
     mutating func restart(at place: Int) {
-        if averages.isEmpty { looked = nil } else { averages[place] = Average() }
+        if averages.isEmpty { sampledAt = nil } else { averages[place] = Average() }
     }
 
     /// The same for all slots.
@@ -42,10 +42,10 @@ struct SlotTraffic {
     /// Does nothing if it has looked a moment ago.
     ///
     /// - Parameter total: All bytes of the table at a place. Less than before: it is a new table.
-    mutating func look(at now: Instant, _ total: (Int) -> UInt64) {
-        let elapsed = looked?.duration(to: now)
+    mutating func sample(at now: Instant, _ total: (Int) -> UInt64) {
+        let elapsed = sampledAt?.duration(to: now)
         if let elapsed, elapsed < Self.interval { return }
-        looked = now
+        sampledAt = now
         if averages.isEmpty {
             guard (0..<slotCount).contains(where: { total($0) > 0 }) else { return }
             // The last look found no traffic, so all totals were 0 then.

@@ -77,7 +77,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// To be called every few seconds, for ``SlotLoad/bytesPerSecond``.
     package mutating func watchTraffic(at now: Instant) {
         let tables = contents.tables
-        traffic.look(at: now) { tables[$0].receivedBytes &+ tables[$0].sentBytes }
+        traffic.sample(at: now) { tables[$0].receivedBytes &+ tables[$0].sentBytes }
     }
 
     /// Calls `body` with up to `limit` keys of the slot. O(limit) amortised.

@@ -54,13 +54,13 @@ final class Bus {
     /// - Parameter protection: Nil for a cluster without a secret.
     init(
         loop: any EventLoop, protection: BusProtection? = nil, counters: BusCounters,
-        board: ViewBoard, log: Logger
+        published: PublishedState, log: Logger
     ) {
         self.loop = loop
         self.guard = BusGuard(protection)
         self.counters = counters
         names = HostNames(loop: loop)
-        troubles = BusTroubles(board: board, log: log)
+        troubles = BusTroubles(published: published, log: log)
     }
 
     // MARK: Opening
@@ -183,11 +183,11 @@ final class Bus {
     /// Gives the witness what it sends if this process dies, when that has changed.
     ///
     /// - Parameter obituary: Nil: nothing.
-    func keep(_ obituary: Obituary?, in cluster: ClusterID, with witness: Witness) {
-        let addresses = (obituary?.receivers ?? []).prefix(Witness.receiverLimit).compactMap {
+    func keep(_ deathNotice: DeathNotice?, in cluster: ClusterID, with witness: Witness) {
+        let addresses = (deathNotice?.receivers ?? []).prefix(Witness.receiverLimit).compactMap {
             names.known($0.host).first?.withPort(Int($0.busPort))
         }
-        let letter = Letter(packet: obituary?.packet, addresses: addresses, cluster: cluster)
+        let letter = Letter(packet: deathNotice?.packet, addresses: addresses, cluster: cluster)
         guard letter != lastLetter else { return }
         lastLetter = letter
         guard let packet = letter.packet, let bytes = GossipDatagram.bytes(cluster: cluster, packet)

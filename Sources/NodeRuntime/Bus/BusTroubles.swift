@@ -13,7 +13,7 @@ final class BusTroubles {
     /// Maximum number of remembered peers, because there may be many unknown senders.
     private static let peerLimit = 1_024
 
-    private let board: ViewBoard
+    private let published: PublishedState
     private let log: Logger
     private var loss = Recurrence()
     private var isGossipSocketLost = false
@@ -22,14 +22,14 @@ final class BusTroubles {
     /// Addresses where every stream is closed at once.
     private var rejecting: [String: Recurrence] = [:]
 
-    init(board: ViewBoard, log: Logger) {
-        self.board = board
+    init(published: PublishedState, log: Logger) {
+        self.published = published
         self.log = log
         report(isWell: true, "gossip is sent and heard")
     }
 
     private func report(isWell: Bool, _ message: String) {
-        board.report(HostCondition(.gossipSocket, isWell: isWell, message))
+        published.report(HostCondition(.gossipSocket, isWell: isWell, message))
     }
 
     // MARK: Datagrams

@@ -27,7 +27,7 @@ final class HostNames {
         init(_ description: String) { self.description = description }
     }
 
-    typealias LookUp = @Sendable (String) throws -> [SocketAddress]
+    typealias Resolver = @Sendable (String) throws -> [SocketAddress]
 
     private struct Entry {
         /// The addresses; the first one is used. Their ports are 0.
@@ -36,7 +36,7 @@ final class HostNames {
         var isDoubted = false
         var failure: Unknown?
         /// When the last look-up ended.
-        var settledAt: NIODeadline?
+        var resolvedAt: NIODeadline?
         var underWay: EventLoopFuture<[SocketAddress]>?
     }
 
@@ -47,18 +47,18 @@ final class HostNames {
 
     private let loop: any EventLoop
     private let intervals: Intervals
-    private let lookUp: LookUp
+    private let resolver: Resolver
     private var entries: [String: Entry] = [:]
     private var threads: NIOThreadPool?
     private var isClosed = false
 
     init(
         loop: any EventLoop, intervals: Intervals = Intervals(),
-        lookUp: @escaping LookUp = HostNames.askSystem
+        resolver: @escaping Resolver = HostNames.askSystem
     ) {
         self.loop = loop
         self.intervals = intervals
-        self.lookUp = lookUp
+        self.resolver = resolver
     }
 
     // MARK: Asking
@@ -137,27 +137,27 @@ final class HostNames {
 
     private func isDue(_ entry: Entry) -> Bool {
         guard !isClosed, !entry.isNumeric, entry.underWay == nil else { return false }
-        guard let settledAt = entry.settledAt else { return true }
+        guard let resolvedAt = entry.resolvedAt else { return true }
         let isUrgent = entry.isDoubted || entry.addresses.isEmpty
-        return settledAt + (isUrgent ? intervals.least : intervals.usual) <= .now()
+        return resolvedAt + (isUrgent ? intervals.least : intervals.usual) <= .now()
     }
 
     private func begin(_ host: String) {
         let threads = threads ?? NIOThreadPool(numberOfThreads: Self.threadCount)
         if self.threads == nil { threads.start() }
         self.threads = threads
-        let lookUp = lookUp
-        let answer = threads.runIfActive(eventLoop: loop) { try lookUp(host) }
+        let resolver = resolver
+        let answer = threads.runIfActive(eventLoop: loop) { try resolver(host) }
         entries[host]?.underWay = answer
         let bound = NIOLoopBound(self, eventLoop: loop)
-        answer.whenComplete { bound.value.settle(host, $0) }
+        answer.whenComplete { bound.value.record(host, $0) }
     }
 
-    private func settle(_ host: String, _ answer: Result<[SocketAddress], any Error>) {
+    private func record(_ host: String, _ answer: Result<[SocketAddress], any Error>) {
         guard var entry = entries[host] else { return }
         entry.underWay = nil
         entry.isDoubted = false
-        entry.settledAt = .now()
+        entry.resolvedAt = .now()
         switch answer {
         case .success(var found):
             // The address in use stays first if the name still has it.
@@ -175,7 +175,7 @@ final class HostNames {
     }
 
     /// `getaddrinfo`, which blocks.
-    static let askSystem: LookUp = { host in
+    static let askSystem: Resolver = { host in
         var hints = addrinfo()
         hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
         var first: UnsafeMutablePointer<addrinfo>?

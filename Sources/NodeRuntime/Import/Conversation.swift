@@ -14,23 +14,23 @@ struct Conversation: Sendable {
     private let address: ImportAddress
     private let channel: any Channel
     /// How long each answer may take.
-    private let patience: Duration
+    private let timeout: Duration
 
     static func open(
         _ address: ImportAddress, _ credentials: SourceCredentials? = nil,
-        patience: Duration = .seconds(10), on loop: any EventLoop
+        timeout: Duration = .seconds(10), on loop: any EventLoop
     ) async throws(ImportError) -> Conversation {
         let conversation: Conversation
         do {
             let channel = try await ClientBootstrap(group: loop).connectTimeout(
-                TimeAmount(patience)
+                TimeAmount(timeout)
             )
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     try channel.pipeline.syncOperations.addHandler(Handler())
                 }
             }.connect(host: address.host, port: Int(address.port)).get()
-            conversation = Conversation(address: address, channel: channel, patience: patience)
+            conversation = Conversation(address: address, channel: channel, timeout: timeout)
         } catch {
             throw .notReached(address, importReason(of: error))
         }
@@ -65,8 +65,8 @@ struct Conversation: Sendable {
     func replies(to requests: [[UInt8]]) async throws(ImportError) -> [Reply] {
         guard !requests.isEmpty else { return [] }
         let promise = channel.eventLoop.makePromise(of: [Reply].self)
-        let late = channel.eventLoop.scheduleTask(in: TimeAmount(patience)) {
-            let time = patience.wholeMilliseconds
+        let late = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) {
+            let time = timeout.wholeMilliseconds
             promise.fail(ImportError.notReached(address, "no answer within \(time) ms"))
         }
         defer { late.cancel() }

@@ -35,7 +35,7 @@ final class ImportLoop {
     private var file: ImportFile?
     private var timer: RepeatedTask?
     private var deadline = Instant.zero
-    private var waiting: [ImportEffect] = []
+    private var waiting: [ImportAction] = []
     private var isCarryingOut = false
     private var isHalted = false
 
@@ -126,16 +126,16 @@ final class ImportLoop {
 
     /// A connection may report something while it is being written to. What follows from that comes
     /// behind the effects that are under way.
-    private func carryOut(_ effects: [ImportEffect]) {
-        waiting += effects
+    private func carryOut(_ actions: [ImportAction]) {
+        waiting += actions
         guard !isCarryingOut else { return }
         isCarryingOut = true
         defer { (waiting, isCarryingOut) = ([], false) }
         var next = 0
         while next < waiting.count {
-            let effect = waiting[next]
+            let action = waiting[next]
             next += 1
-            switch effect {
+            switch action {
             case .open(let link, let address): open(link, address)
             case .openFile(let link): read(link)
             case .send(let link, let bytes): connections[link]?.send(bytes)

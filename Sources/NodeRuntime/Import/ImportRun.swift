@@ -23,12 +23,12 @@ struct ImportRun: Sendable {
     /// Copies that break one after the other, before the job gives up.
     private static let attemptLimit = 5
     /// A source that has stopped to answer may be restarting.
-    private static let patience = Duration.seconds(600)
+    private static let timeout = Duration.seconds(600)
     /// Attempts to empty the cluster, at least a second apart.
     private static let emptyingLimit = 60
     private static let cutOverAdvice =
         "the copy began anew before the cut-over, which you have to ask for again"
-    static let lookInterval = Duration.milliseconds(100)
+    static let checkInterval = Duration.milliseconds(100)
 
     func run() async {
         log.info(
@@ -51,7 +51,7 @@ struct ImportRun: Sendable {
 
     /// No key arrives after the end of the job.
     private func fence(on loop: any EventLoop) async {
-        if hasNoEnd { await doors(on: loop).fence() }
+        if hasNoEnd { await primaries(on: loop).fence() }
     }
 
     private func fail(_ error: ImportError) async {
@@ -98,8 +98,8 @@ struct ImportRun: Sendable {
                 history: topology.history))
     }
 
-    func doors(on loop: any EventLoop) -> ClusterDoors {
-        ClusterDoors(loop: loop) { [service] in ImportRoutes(service.view.state) }
+    func primaries(on loop: any EventLoop) -> ClusterPrimaries {
+        ClusterPrimaries(loop: loop) { [service] in ImportRoutes(service.view.state) }
     }
 
     /// Copies until one copy is complete or the job has ended.
@@ -120,7 +120,7 @@ struct ImportRun: Sendable {
                 guard let breakage = try await attempt.takeOver(advice) else { return }
                 topology = await attempt.topology
                 reason = .interrupted(breakage)
-                isSteady = attempt.hasFollowed(for: Self.patience)
+                isSteady = attempt.hasFollowed(for: Self.timeout)
             } catch {
                 guard !isFirst, error.mayPass else { throw error }
                 reason = error
@@ -136,7 +136,7 @@ struct ImportRun: Sendable {
             }
             let since = silentSince ?? NodeClock.now()
             silentSince = since
-            guard since.duration(to: NodeClock.now()) < Self.patience else { throw reason }
+            guard since.duration(to: NodeClock.now()) < Self.timeout else { throw reason }
             guard failures < Self.attemptLimit else {
                 throw .interrupted(
                     "\(reason); if this happens again and again, raise the source's "
@@ -156,7 +156,7 @@ struct ImportRun: Sendable {
     ) async throws(ImportError) -> Bool {
         if isFirst, !order.merges {
             await fence(on: loop)
-            let count = try await doors(on: loop).keyCount()
+            let count = try await primaries(on: loop).keyCount()
             guard count == 0 else { throw .notEmpty(count) }
         }
         var primaries: [SourceReport] = []
@@ -172,7 +172,7 @@ struct ImportRun: Sendable {
         }
         guard await confirm(.copying) else { return false }
         if isFirst { return true }
-        return try await empty(doors(on: loop), for: primaries)
+        return try await empty(primaries(on: loop), for: primaries)
     }
 
     /// Removes the keys of the last copy. Waits for primaries that are restarting.
@@ -180,15 +180,15 @@ struct ImportRun: Sendable {
     /// - Returns: Whether the job goes on. If it has ended, clients may write to the cluster.
     /// - Throws: ``ImportError/emptied`` if the cluster has keys that the source has lost.
     private func empty(
-        _ doors: ClusterDoors, for sources: [SourceReport]
+        _ primaries: ClusterPrimaries, for sources: [SourceReport]
     ) async throws(ImportError) -> Bool {
         var failure = ImportError.emptied
         let age = (service.wallMilliseconds() - (state?.createdAt ?? 0)) / 1_000
         for _ in 0..<Self.emptyingLimit where isRunning {
             do throws(ImportError) {
-                let count = try await doors.keyCount()
+                let count = try await primaries.keyCount()
                 if sources.haveLostKeys(of: count, age: age) { throw .emptied }
-                return try await doors.empty(for: self)
+                return try await primaries.empty(for: self)
             } catch {
                 if error == .emptied { throw error }
                 failure = error
@@ -210,7 +210,7 @@ struct ImportRun: Sendable {
         return present.node != order.node || present.boot != order.boot
     }
 
-    func pause(_ time: Duration = lookInterval) async { try? await Task.sleep(for: time) }
+    func pause(_ time: Duration = checkInterval) async { try? await Task.sleep(for: time) }
 
     /// Repeats this until the log has the end. It may have no leader for a while.
     ///

@@ -6,7 +6,7 @@ import NIOPosix
 extension ImportRunner {
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         let conversation = try await Conversation.open(
-            delivery.address, delivery.credentials, patience: delivery.patience,
+            delivery.address, delivery.credentials, timeout: delivery.timeout,
             on: MultiThreadedEventLoopGroup.singleton.next())
         guard delivery.database != 0 else { return conversation }
         do throws(ImportError) {

@@ -82,7 +82,7 @@ final class SourceClient: Sendable {
         {
             return report
         }
-        let new = try await Conversation.open(address, credentials, patience: timeout, on: loop)
+        let new = try await Conversation.open(address, credentials, timeout: timeout, on: loop)
         return try await report(of: address, on: new)
     }
 

@@ -43,8 +43,8 @@ extension ReplicationService {
         // The loop takes tasks in their order, so those of the control side wait for the keys.
         loop.execute { [self] in
             do throws(KeyLogError) {
-                let keeper = try load(from: disk, as: writer, flushing, settings, acceptsLoss)
-                keys.loaded(by: keeper)
+                let keyDisk = try load(from: disk, as: writer, flushing, settings, acceptsLoss)
+                keys.loaded(by: keyDisk)
                 effects.load(false)
             } catch {
                 if isLoadingEnded.load(ordering: .relaxed) { return }
@@ -59,7 +59,7 @@ extension ReplicationService {
     private func load<Storage: Disk & Sendable>(
         from disk: Storage, as writer: JournalWriter, _ flushing: PersistenceStatus.Flushing,
         _ settings: KeyLogSettings, _ acceptsLoss: Bool
-    ) throws(KeyLogError) -> any StoreKeeper {
+    ) throws(KeyLogError) -> any KeyDisk {
         let start = NodeClock.now()
         let recovering = ReplicatedStore(keyspace: keyspace, log: backlog)
         let recovered = try recovering.recover(
@@ -68,7 +68,7 @@ extension ReplicationService {
         store.value = recovering
         let time = start.duration(to: NodeClock.now())
         report(recovered, in: time)
-        let ports = KeyKeeper<Storage>.Ports(
+        let ports = KeyLogThread<Storage>.Ports(
             keyByteCount: { [keyspace] in keyspace.copyByteCount },
             isReplica: { [weak self] in self?.isReplica.load(ordering: .relaxed) ?? false },
             send: { [weak self] in self?.send(.disk($0)) },
@@ -80,12 +80,12 @@ extension ReplicationService {
                 // Nothing that waits for this write may ever be acknowledged.
                 _exit(EX_SOFTWARE)
             })
-        let keeper = KeyKeeper(
+        let keyDisk = KeyLogThread(
             recovered, in: time, on: disk, backlog, flushing, settings, effects, ports: ports,
             log: log)
-        self.keeper.withLock { $0 = keeper }
-        keeper.start()
-        return keeper
+        self.keyDisk.withLock { $0 = keyDisk }
+        keyDisk.start()
+        return keyDisk
     }
 
     private func reload<Storage: Disk>(
@@ -128,8 +128,8 @@ extension ReplicationService {
 /// The keys on the disk, also while they are being read. Nothing is written before that has ended.
 private final class KeysOnDisk: KeyPersistence {
     private final class Loaded: Sendable {
-        let keeper: any KeyPersistence
-        init(_ keeper: any KeyPersistence) { self.keeper = keeper }
+        let keyDisk: any KeyPersistence
+        init(_ keyDisk: any KeyPersistence) { self.keyDisk = keyDisk }
     }
 
     private let flushing: PersistenceStatus.Flushing
@@ -138,23 +138,23 @@ private final class KeysOnDisk: KeyPersistence {
 
     init(_ flushing: PersistenceStatus.Flushing) { self.flushing = flushing }
 
-    func loaded(by keeper: any StoreKeeper) { _ = loaded.storeIfNil(Loaded(keeper)) }
+    func loaded(by keyDisk: any KeyDisk) { _ = loaded.storeIfNil(Loaded(keyDisk)) }
 
-    func commit() -> Bool { loaded.load()?.keeper.commit() ?? true }
-    var isDamaged: Bool { loaded.load()?.keeper.isDamaged ?? false }
-    var status: PersistenceStatus { loaded.load()?.keeper.status ?? PersistenceStatus(flushing) }
+    func commit() -> Bool { loaded.load()?.keyDisk.commit() ?? true }
+    var isDamaged: Bool { loaded.load()?.keyDisk.isDamaged ?? false }
+    var status: PersistenceStatus { loaded.load()?.keyDisk.status ?? PersistenceStatus(flushing) }
 
     func listSetAside() async throws(ClusterError) -> [SetAsideData] {
-        try await loadedKeeper().listSetAside()
+        try await loadedKeyDisk().listSetAside()
     }
 
     func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
-        try await loadedKeeper().removeSetAside(id)
+        try await loadedKeyDisk().removeSetAside(id)
     }
 
-    private func loadedKeeper() throws(ClusterError) -> any KeyPersistence {
+    private func loadedKeyDisk() throws(ClusterError) -> any KeyPersistence {
         guard let loaded = loaded.load() else { throw .notReady("the keys are being read") }
-        return loaded.keeper
+        return loaded.keyDisk
     }
 }
 

@@ -18,7 +18,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
         let control: DataControl
         let claim: (SlotSet) -> Void
         let status: (ReplicationStatus?) -> Void
-        let migrations: (MigrationFigures) -> Void
+        let migrations: (MigrationMetrics) -> Void
         /// Puts a task into the queue of this thread.
         let enqueue: @Sendable (DataTask) -> Void
     }
@@ -31,14 +31,14 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     private let log: Logger
     private var connections: [DataLink: DataConnection] = [:]
     private var timer: NIOScheduledCallback?
-    private var migrations = MigrationFigures()
+    private var migrations = MigrationMetrics()
 
     /// - Parameter keeper: Nil when the keys are in memory only.
     init(
         _ replicator: Replicator<Partitions, GuardedBacklog>, effects: EffectProgress,
-        keeper: (any StoreKeeper)?, on loop: any EventLoop, outputs: Outputs, log: Logger
+        keyDisk: (any KeyDisk)?, on loop: any EventLoop, outputs: Outputs, log: Logger
     ) {
-        disk = keeper
+        disk = keyDisk
         self.loop = loop
         self.outputs = outputs
         self.log = log
@@ -144,7 +144,7 @@ extension DataLoop: DataPorts {
                 metadata: ["reason": "\(reason)"])
         case .stepped:
             let mover = driver.mover
-            let metrics = MigrationFigures(mover.totals, backlogByteCount: mover.backlogByteCount)
+            let metrics = MigrationMetrics(mover.totals, backlogByteCount: mover.backlogByteCount)
             if metrics != migrations { outputs.migrations(metrics) }
             migrations = metrics
         }

@@ -23,7 +23,7 @@ package protocol DataSide: Sendable {
     func accept(_ stream: InboundDataStream)
     /// When the write or flush began that clients wait for; nil if there is none.
     var writingSince: Instant? { get }
-    /// See ``DutyDoors/foundKeys``.
+    /// See ``AssignmentPorts/foundKeys``.
     var foundKeys: FoundKeys? { get }
 }
 
@@ -59,11 +59,11 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     /// The keys of a former process; nil if the disk was not read.
     let store: NIOLoopBoundBox<ReplicatedStore<Partitions, GuardedBacklog>?>
     /// Nil when the keys are in memory only.
-    let keeper = Mutex<(any StoreKeeper)?>(nil)
+    let keyDisk = Mutex<(any KeyDisk)?>(nil)
     /// Whether a primary may wait for this node's disk.
     let isReplica = Atomic<Bool>(false)
     private let published = Mutex<ReplicationStatus?>(nil)
-    private let migrated = Mutex(MigrationFigures())
+    private let migrated = Mutex(MigrationMetrics())
     private let waitCount = Atomic<UInt64>(0)
     private let found = Mutex<FoundKeys?>(nil)
     /// The keys of a former process are not needed any more.
@@ -111,7 +111,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
                 continuation.resume()
             }
         }
-        let lost = await keeper.withLock { $0 }?.stop()
+        let lost = await keyDisk.withLock { $0 }?.stop()
         isStopped.withLock { $0 = true }
         try? await group.shutdownGracefully()
         return lost ?? 0
@@ -125,8 +125,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
             // The loop has read the keys by now, unless it was told to stop.
             guard !isLoadingEnded.load(ordering: .relaxed) else { return }
             let store = store.value ?? ReplicatedStore(keyspace: keyspace, log: backlog)
-            let keeper = keeper.withLock { $0 }
-            store.disk = keeper
+            let keyDisk = keyDisk.withLock { $0 }
+            store.disk = keyDisk
             found.withLock { $0 = FoundKeys(store) }
             let outputs = DataLoop<Partitions>.Outputs(
                 control: control, claim: claim,
@@ -134,7 +134,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
                 migrations: { [weak self] metrics in self?.migrated.withLock { $0 = metrics } },
                 enqueue: { [weak self] in self?.send($0) })
             core.value = DataLoop(
-                Replicator(store, node: node, boot: boot), effects: effects, keeper: keeper,
+                Replicator(store, node: node, boot: boot), effects: effects, keyDisk: keyDisk,
                 on: loop, outputs: outputs, log: log)
         }
     }
@@ -145,8 +145,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     }
 
     package func send(_ task: DataTask) {
-        if case .follow(let duty, _) = task {
-            isReplica.store(!duty.replication.isPrimary, ordering: .relaxed)
+        if case .follow(let assignment, _) = task {
+            isReplica.store(!assignment.replication.isPrimary, ordering: .relaxed)
         }
         onLoop { $0?.driver.handle(task, at: NodeClock.now()) }
     }
@@ -165,10 +165,10 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
 
     package var foundKeys: FoundKeys? { found.withLock { $0 } }
 
-    package var writingSince: Instant? { keeper.withLock { $0 }?.writingSince }
+    package var writingSince: Instant? { keyDisk.withLock { $0 }?.writingSince }
 
     /// Counters of the migrations from this node.
-    package var migrationFigures: MigrationFigures { migrated.withLock { $0 } }
+    package var migrationMetrics: MigrationMetrics { migrated.withLock { $0 } }
 
     // MARK: ShardReplicas
 

@@ -6,13 +6,13 @@ import ShardReplication
 extension Replicator {
     /// Without the backlog. Nil until the log has given this node a duty.
     func status(at now: Instant) -> ReplicationStatus? {
-        guard let duty else { return nil }
-        var status = ReplicationStatus(shard: duty.shard, offset: store.offset)
-        status.historyID = store.lineage?.current.replicationID
-        status.formerID = store.lineage?.former.last?.history.replicationID
-        status.formerEnd = store.lineage?.former.last?.end ?? 0
+        guard let assignment else { return nil }
+        var status = ReplicationStatus(shard: assignment.shard, offset: store.offset)
+        status.historyID = store.histories?.current.replicationID
+        status.formerID = store.histories?.former.last?.history.replicationID
+        status.formerEnd = store.histories?.former.last?.end ?? 0
         status.replicas = replicas.compactMap { replica($0, at: now) }
-        if case .replica(let node) = duty.role { status.primary = primary(node, at: now) }
+        if case .replica(let node) = assignment.role { status.primary = primary(node, at: now) }
         status.ended = ended.map {
             .init(node: $0.node, reason: "\($0.end)", age: $0.time.duration(to: now))
         }

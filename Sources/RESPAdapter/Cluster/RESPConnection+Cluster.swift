@@ -14,9 +14,9 @@ extension RESPConnection {
     /// Executes a subcommand of `CLUSTER`.
     func executeCluster(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         if id == .clusterInfo {
-            return server.clusterInfo.text(server.board).withUnsafeBytes { reply.verbatim($0) }
+            return server.clusterInfo.text(server.published).withUnsafeBytes { reply.verbatim($0) }
         }
-        let view = server.board.view.lastKnown
+        let view = server.published.view.lastKnown
         switch id.server {
         case .clusterNodes: writeTopology(.nodes, into: &reply)
         case .clusterSlots: writeTopology(.slots, into: &reply)
@@ -35,7 +35,7 @@ extension RESPConnection {
     }
 
     private func writeTopology(_ kind: TopologyReplies.Kind, into reply: inout ReplyWriter) {
-        server.topology.write(kind, of: server.board.view.lastKnown, into: &reply)
+        server.topology.write(kind, of: server.published.view.lastKnown, into: &reply)
     }
 
     private func clusterMyShardID(_ view: ClusterView, into reply: inout ReplyWriter) {

@@ -145,7 +145,7 @@ extension RESPConnection {
 
     private func forget(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         guard let id = nodeID(frame[2], into: &reply) else { return }
-        guard id != server.board.view.selfID else {
+        guard id != server.published.view.selfID else {
             return reply.error("ERR I tried hard but I can't forget myself...")
         }
         answerLater(reply: .ok) { service throws(ClusterError) in
@@ -196,7 +196,7 @@ extension RESPConnection {
         guard epoch >= 0 else {
             return reply.error(text: "ERR Invalid config epoch specified: \(epoch)")
         }
-        guard server.board.view.state.nodes.count <= 1 else {
+        guard server.published.view.state.nodes.count <= 1 else {
             return reply.error(
                 """
                 ERR The user can assign a config epoch only when the node does not know any other \

@@ -11,21 +11,21 @@ import Keyspace
 import RESPCodec
 
 extension RESPConnection {
-    private var author: String { "resp:\(card.address)" }
+    private var author: String { "resp:\(info.address)" }
 
     /// The shard whose primary this node is.
     private var ledShard: ShardID? {
-        let view = server.board.view
+        let view = server.published.view
         return view.state.role(of: view.selfID) == .primary ? view.selfNode?.shard : nil
     }
 
     /// Empty for a shard that is gone.
     private func primary(of shard: ShardID) -> String {
-        server.board.view.lastKnown.state.shards[shard].map { "\($0.primary)" } ?? ""
+        server.published.view.lastKnown.state.shards[shard].map { "\($0.primary)" } ?? ""
     }
 
     private func moveReports() -> [MoveReport] {
-        let view = server.board.view.lastKnown
+        let view = server.published.view.lastKnown
         return view.selfNode.map { view.moveReports(of: $0.shard) } ?? []
     }
 
@@ -34,7 +34,7 @@ extension RESPConnection {
     /// `CLUSTER MIGRATESLOTS SLOTSRANGE start end [start end ...] NODE id [SLOTSRANGE ...]`: slots
     /// of this node go to other ones. OK means that the job has begun.
     func migrateSlots(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let state = server.board.view.state
+        let state = server.published.view.state
         guard let source = ledShard else { return reply.error("ERR This node is not a master") }
         var moves: [SlotMove] = []
         var next = 2
@@ -138,7 +138,7 @@ extension RESPConnection {
     private func importSlots(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         let id = CommandID(.clusterMigration)
         guard let slots = slots(id, frame, 3..<frame.count, into: &reply) else { return }
-        let view = server.board.view
+        let view = server.published.view
         guard let shard = ledShard else { return reply.error("ERR This node is not a master") }
         if let own = view.state.slots.slots(of: shard).intersection(slots).ranges.first {
             return reply.error(text: "ERR This node has slot \(own.start) already")

@@ -18,12 +18,12 @@ extension RESPConnection {
         } else if frame.count != 2 {
             return reply.error("ERR syntax error")
         }
-        let view = server.board.view
+        let view = server.published.view
         guard let node = view.selfNode, view.state.role(of: node.id) == .replica else {
             return reply.error("ERR You should send CLUSTER FAILOVER to a replica")
         }
         let order = FailoverOrder(shard: node.shard, successor: node.id, mode: mode)
-        let client = "resp:\(card.address)"
+        let client = "resp:\(info.address)"
         answerLater(reply: .ok) { service throws(ClusterError) in
             _ = try await service.startFailover(order, createdBy: client, idempotencyKey: nil)
         }
@@ -31,7 +31,7 @@ extension RESPConnection {
 
     /// `CLUSTER REPLICATE node-id`: this node becomes a replica. Tools compare the refusals.
     func replicate(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let view = server.board.view
+        let view = server.published.view
         guard let primary = nodeID(frame[2], into: &reply) else { return }
         guard view.state.nodes[primary] != nil else { return unknownNode(frame[2], into: &reply) }
         guard primary != view.selfID else { return reply.error("ERR Can't replicate myself") }

@@ -12,7 +12,7 @@ import RESPCodec
 
 extension RESPConnection {
     func setSlot(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let view = server.board.view
+        let view = server.published.view
         guard view.state.role(of: view.selfID) != .replica else {
             return reply.error("ERR Please use SETSLOT only with masters.")
         }
@@ -21,7 +21,7 @@ extension RESPConnection {
             return reply.error(
                 "ERR Invalid CLUSTER SETSLOT action or number of arguments. Try CLUSTER HELP")
         }
-        let author = "resp:\(card.address)"
+        let author = "resp:\(info.address)"
         answerLater(reply: .ok) { service throws(ClusterError) in
             try await service.setSlot(slot, action, createdBy: author)
         }

@@ -4,7 +4,7 @@ import EmberCluster
 import Keyspace
 import RESPCodec
 
-private let metrics: [(name: StaticString, figure: SlotStatistics.Figure)] = [
+private let metrics: [(name: StaticString, metric: SlotStatistics.Metric)] = [
     ("key-count", .keyCount), ("memory-bytes", .memoryBytes),
     ("network-bytes-in", .receivedBytes), ("network-bytes-out", .sentBytes),
 ]
@@ -13,7 +13,7 @@ extension RESPConnection {
     /// `CLUSTER SLOT-STATS SLOTSRANGE start end | ORDERBY metric [LIMIT count] [ASC | DESC]`, for
     /// slots that this node serves. The metrics are those of Redis, without processor time.
     func writeSlotStatistics(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let view = server.board.view.lastKnown
+        let view = server.published.view.lastKnown
         let own = view.selfNode.map { view.state.slots.slots(of: $0.shard) } ?? SlotSet()
         if equalsIgnoringCase(frame[2], "slotsrange"), frame.count == 5 {
             let id = CommandID(.clusterSlotStats)
@@ -46,7 +46,7 @@ extension RESPConnection {
                 return reply.error("ERR syntax error")
             }
         }
-        let list = statistics(of: own).ordered(by: metric.figure, ascending: isAscending)
+        let list = statistics(of: own).ordered(by: metric.metric, ascending: isAscending)
         write(Array(list.prefix(limit)), into: &reply)
     }
 
@@ -62,7 +62,7 @@ extension RESPConnection {
             reply.map(metrics.count)
             for metric in metrics {
                 reply.bulk(metric.name)
-                reply.integer(Int(entry.load[metric.figure]))
+                reply.integer(Int(entry.load[metric.metric]))
             }
         }
     }

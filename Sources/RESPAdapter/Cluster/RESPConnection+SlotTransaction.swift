@@ -31,7 +31,7 @@ extension RESPConnection {
             }
         }
         guard reply.count == mark else { return }
-        let (service, ordered, author) = (server.service, changes, "resp:\(card.address)")
+        let (service, ordered, author) = (server.service, changes, "resp:\(info.address)")
         answerLater { () async throws(ClusterError) -> LateReply in
             let results = await service.changeSlotsHere(ordered, createdBy: author)
             return .several(results.map { $0.map(Self.reply) })

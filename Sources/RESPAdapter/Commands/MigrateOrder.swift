@@ -64,7 +64,7 @@ struct MigrateOrder: Sendable {
         delivery = KeyDelivery(
             to: ImportAddress(host: text(frame[1]), port: port), credentials: credentials,
             database: database,
-            patience: .milliseconds(timeout > 0 ? min(timeout, Self.timeoutMax) : 1_000))
+            timeout: .milliseconds(timeout > 0 ? min(timeout, Self.timeoutMax) : 1_000))
         self.keys = keys.isEmpty ? [[]] : keys
     }
 }

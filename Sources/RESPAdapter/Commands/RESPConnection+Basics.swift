@@ -30,7 +30,7 @@ extension RESPConnection {
         state.pointee.replyMode = .on
         state.pointee.readsCopies = false
         setVersion(.two, reply: &reply)
-        card.details.withLock { $0.name = "" }
+        info.details.withLock { $0.name = "" }
         reply.simple("RESET")
     }
 
@@ -55,7 +55,7 @@ extension RESPConnection {
 
     /// `ROLE`: what this node is in its shard.
     func role(into reply: inout ReplyWriter) {
-        ReplicationPicture(server.board.view, server.service.replicas.status)
+        ReplicationPicture(server.published.view, server.service.replicas.status)
             .writeRole(into: &reply)
     }
 
@@ -64,7 +64,7 @@ extension RESPConnection {
     /// `HELLO [protover [AUTH username password] [SETNAME clientname]]`
     func hello(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         guard let (version, name) = helloOptions(frame, into: &reply) else { return }
-        if let name { card.details.withLock { $0.name = name } }
+        if let name { info.details.withLock { $0.name = name } }
         setVersion(version ?? state.pointee.version, reply: &reply)
         writeGreeting(into: &reply)
     }
@@ -108,11 +108,11 @@ extension RESPConnection {
     private func setVersion(_ version: RESPVersion, reply: inout ReplyWriter) {
         state.pointee.version = version
         reply.version = version
-        card.details.withLock { $0.version = version.rawValue }
+        info.details.withLock { $0.version = version.rawValue }
     }
 
     private func writeGreeting(into reply: inout ReplyWriter) {
-        let view = server.board.view
+        let view = server.published.view
         reply.map(7)
         reply.bulk("server")
         reply.bulk("redis")
@@ -121,7 +121,7 @@ extension RESPConnection {
         reply.bulk("proto")
         reply.integer(state.pointee.version.rawValue)
         reply.bulk("id")
-        reply.integer(Int64(card.id))
+        reply.integer(Int64(info.id))
         reply.bulk("mode")
         reply.bulk("cluster")
         reply.bulk("role")

@@ -9,13 +9,13 @@ extension RESPConnection {
     /// Executes a subcommand of `CLIENT`.
     func executeClient(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         switch id.server {
-        case .clientID: reply.integer(Int64(card.id))
+        case .clientID: reply.integer(Int64(info.id))
         case .clientGetName: clientGetName(into: &reply)
         case .clientSetName: clientSetName(frame, into: &reply)
         case .clientSetInfo: clientSetInfo(frame, into: &reply)
         case .clientInfo:
-            card.touch(id, at: NodeClock.now())
-            reply.verbatim(card.line(at: NodeClock.now()) + "\n")
+            info.touch(id, at: NodeClock.now())
+            reply.verbatim(info.line(at: NodeClock.now()) + "\n")
         case .clientList: clientList(frame, into: &reply)
         case .clientNoEvict: clientSwitch(frame, into: &reply)
         case .clientHelp: writeHelp(of: "CLIENT", clientHelp, into: &reply)
@@ -48,13 +48,13 @@ extension RESPConnection {
     }
 
     private func clientGetName(into reply: inout ReplyWriter) {
-        let name = card.details.withLock { $0.name }
+        let name = info.details.withLock { $0.name }
         if name.isEmpty { reply.null() } else { reply.bulk(text: name) }
     }
 
     private func clientSetName(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         guard let name = clientText(frame[2], into: &reply) else { return }
-        card.details.withLock { $0.name = name }
+        info.details.withLock { $0.name = name }
         reply.ok()
     }
 
@@ -66,7 +66,7 @@ extension RESPConnection {
         }
         guard let value = clientText(frame[3], as: isName ? "lib-name" : "lib-ver", into: &reply)
         else { return }
-        card.details.withLock { details in
+        info.details.withLock { details in
             if isName { details.libraryName = value } else { details.libraryVersion = value }
         }
         reply.ok()
@@ -75,13 +75,13 @@ extension RESPConnection {
     /// `CLIENT LIST [TYPE type] [ID id ...]`
     private func clientList(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         let now = NodeClock.now()
-        card.touch(CommandID(.clientList), at: now)
-        var cards = server.registry.cards
+        info.touch(CommandID(.clientList), at: now)
+        var clients = server.registry.clients
         if frame.count == 4, equalsIgnoringCase(frame[2], "type") {
             let isNormal = equalsIgnoringCase(frame[3], "normal")
             guard isNormal || ["master", "replica", "slave", "pubsub"].contains(text(frame[3]))
             else { return reply.error(text: "ERR Unknown client type '\(text(frame[3]))'") }
-            if !isNormal { cards = [] }
+            if !isNormal { clients = [] }
         } else if frame.count > 3, equalsIgnoringCase(frame[2], "id") {
             var ids: Set<UInt64> = []
             for position in 3..<frame.count {
@@ -90,11 +90,11 @@ extension RESPConnection {
                 }
                 ids.insert(id)
             }
-            cards = cards.filter { ids.contains($0.id) }
+            clients = clients.filter { ids.contains($0.id) }
         } else if frame.count != 2 {
             return reply.error("ERR syntax error")
         }
-        reply.verbatim(cards.map { $0.line(at: now) + "\n" }.joined())
+        reply.verbatim(clients.map { $0.line(at: now) + "\n" }.joined())
     }
 
     /// `CLIENT KILL NAME name`, as of Valkey 9. It spares the caller. The reply leaves when the
@@ -104,8 +104,8 @@ extension RESPConnection {
             return reply.error("ERR this version offers only CLIENT KILL NAME name")
         }
         let name = String(decoding: frame[3], as: UTF8.self)
-        let channels = server.registry.cards.filter { other in
-            other !== card && other.details.withLock { $0.name == name }
+        let channels = server.registry.clients.filter { other in
+            other !== info && other.details.withLock { $0.name == name }
         }.map(\.channel)
         for channel in channels { channel.close(promise: nil) }
         answerLater { () async throws(ClusterError) -> LateReply in

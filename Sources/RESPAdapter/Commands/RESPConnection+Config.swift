@@ -33,18 +33,18 @@ extension RESPConnection {
     /// Parameters of Redis that tools and clients ask for, and what they are here. Ordered by name.
     private var parameters: [(name: StaticString, value: String)] {
         let settings = server.settings
-        let shared = server.board.view.state.settings
+        let shared = server.published.view.state.settings
         return [
             ("appendfsync", server.persistence?.status.flushing.rawValue ?? "no"),
             ("appendonly", server.persistence == nil ? "no" : "yes"),
             ("bind", settings.host),
             ("client-query-buffer-limit", "\(settings.heldInputLimit)"),
-            (readsWhenDownName, server.board.allowsReadsWhenDown ? "yes" : "no"),
+            (readsWhenDownName, server.published.allowsReadsWhenDown ? "yes" : "no"),
             (replicaMigrationName, shared.migratesReplicas ? "yes" : "no"),
             ("cluster-enabled", "yes"),
             (migrationBarrierName, "\(shared.replicaMigrationBarrier)"),
             ("cluster-node-timeout", "\(settings.nodeTimeoutMilliseconds)"),
-            (fullCoverageName, server.board.requiresFullCoverage ? "yes" : "no"),
+            (fullCoverageName, server.published.requiresFullCoverage ? "yes" : "no"),
             ("databases", "1"),
             ("maxclients", "\(settings.connectionLimit)"),
             ("maxmemory", "\(settings.memoryLimit ?? 0)"),
@@ -105,7 +105,7 @@ extension RESPConnection {
                         text: "ERR CONFIG SET failed (possibly related to argument "
                             + "'\(known.name)') - argument must be 'yes' or 'no'")
                 }
-                changes.append { [board = server.board] in change(board, value == "yes") }
+                changes.append { [published = server.published] in change(published, value == "yes") }
                 continue
             }
             guard value == known.value.lowercased() else {
@@ -133,7 +133,7 @@ private let migrationBarrierName: StaticString = "cluster-migration-barrier"
 private let sharedNames = [replicaMigrationName, migrationBarrierName]
 
 /// The parameters that can change while the node runs.
-private let switches: [(name: StaticString, change: @Sendable (ViewBoard, Bool) -> Void)] = [
+private let switches: [(name: StaticString, change: @Sendable (PublishedState, Bool) -> Void)] = [
     (readsWhenDownName, { $0.allowReadsWhenDown($1) }),
     (fullCoverageName, { $0.requireFullCoverage($1) }),
 ]

@@ -77,15 +77,15 @@ extension RESPConnection {
             }
         guard isKnown else { return }
         // Instead of the error that the table has written.
-        lane.state.pointee.reply.truncate(to: mark)
-        lane.state.pointee.reply.raw(answer.bytes)
+        thread.state.pointee.reply.truncate(to: mark)
+        thread.state.pointee.reply.raw(answer.bytes)
     }
 
     /// No command of the table, but something that has an answer of its own.
     private func executeUnknown(_ frame: CommandFrame, since mark: Int) {
         if equalsIgnoringCase(frame[0], "auth") {
-            lane.state.pointee.reply.truncate(to: mark)
-            refusePassword(into: &lane.state.pointee.reply)
+            thread.state.pointee.reply.truncate(to: mark)
+            refusePassword(into: &thread.state.pointee.reply)
         } else if equalsIgnoringCase(frame[0], "post") || equalsIgnoringCase(frame[0], "host:") {
             closeHTTP()
         }
@@ -97,12 +97,12 @@ extension RESPConnection {
         state.pointee.phase = .closing
         // A load balancer may send HTTP checks to this port every second, so log lines are limited.
         let count = server.httpRequests.withLock {
-            $0.happened(at: lane.state.pointee.gate.lookedAt)
+            $0.happened(at: thread.state.pointee.gate.refreshedAt)
         }
         guard let count else { return }
         server.logger.warning(
             "connection closed: it speaks HTTP, perhaps on behalf of a web page",
-            metadata: ["client": "\(card.address)", "times": "\(count)"])
+            metadata: ["client": "\(info.address)", "times": "\(count)"])
     }
 }
 

@@ -59,13 +59,13 @@ extension RESPConnection {
     /// `SYNC`: a length, then the file. Nothing follows it, so the connection closes.
     private func sendFile(or reply: inout ReplyWriter) {
         // The file would overtake replies that may have to wait for replicas or for the disk.
-        guard state.pointee.heldReplies == 0, !lane.state.pointee.dependsOnKeys else {
+        guard state.pointee.heldReplies == 0, !thread.state.pointee.dependsOnKeys else {
             return reply.error("ERR SYNC and PSYNC are invalid with pending output")
         }
         guard let channel = state.pointee.context?.channel else { return }
         let files = server.service.keyFiles
         let reader = FileReader(
-            channel: channel, name: card.address, patience: server.settings.stallLimit,
+            channel: channel, name: info.address, timeout: server.settings.stallLimit,
             log: server.logger)
         socket.share()
         answerLater { () async throws(ClusterError) -> LateReply in
@@ -95,7 +95,7 @@ private struct FileReader: Sendable {
     let channel: any Channel
     let name: String
     /// How long the client may take for one part.
-    let patience: Duration
+    let timeout: Duration
     let log: Logger
 
     /// Ends early if the client has gone, or does not read any more.
@@ -114,10 +114,10 @@ private struct FileReader: Sendable {
     }
 
     private func write(_ part: ByteBuffer) async throws {
-        let timer = channel.eventLoop.scheduleTask(in: TimeAmount(patience)) {
+        let timer = channel.eventLoop.scheduleTask(in: TimeAmount(timeout)) {
             log.warning(
                 "connection closed: the client does not read the copy of the keys that it wants",
-                metadata: ["client": "\(name)", "waited_ms": "\(patience.wholeMilliseconds)"])
+                metadata: ["client": "\(name)", "waited_ms": "\(timeout.wholeMilliseconds)"])
             channel.close(promise: nil)
         }
         defer { timer.cancel() }

@@ -42,16 +42,16 @@ extension RESPConnection {
         case .persistence:
             info.section("Persistence")
             // Clients wait for this.
-            info.field("loading", server.board.effects.isLoading ? 1 : 0)
+            info.field("loading", server.published.effects.isLoading ? 1 : 0)
             writeKeyFiles(to: &info)
             writePersistence(server.persistence?.status, to: &info)
         case .stats: writeStats(to: &info)
         case .replication:
             info.section("Replication")
-            ReplicationPicture(server.board.view.lastKnown, server.service.replicas.status)
+            ReplicationPicture(server.published.view.lastKnown, server.service.replicas.status)
                 .writeInfo(to: &info)
         case .cpu:
-            let (user, system) = ProcessFigures.cpuMicroseconds
+            let (user, system) = ProcessMetrics.cpuMicroseconds
             info.section("CPU")
             info.field("used_cpu_sys", microseconds: system)
             info.field("used_cpu_user", microseconds: user)
@@ -72,8 +72,8 @@ extension RESPConnection {
         info.field("ember_version", text: server.settings.version)
         info.field("arch_bits", Int.bitWidth)
         info.field("multiplexing_api", "epoll")
-        info.field("process_id", ProcessFigures.processID)
-        info.lines(server.identityInfo.text(server.board))
+        info.field("process_id", ProcessMetrics.processID)
+        info.lines(server.identityInfo.text(server.published))
         info.field("tcp_port", server.port.load(ordering: .relaxed))
         info.field("server_time_usec", NodeClock.wallMicroseconds())
         info.field("uptime_in_seconds", uptime)

@@ -30,7 +30,7 @@ extension RESPConnection {
     }
 
     fileprivate func contains(_ key: [UInt8], in slot: HashSlot) -> Bool {
-        lane.state.pointee.refresh(server, at: 0)
+        thread.state.pointee.refresh(server, at: 0)
         return keyspace.contains(key, in: slot, now: wallMilliseconds)
     }
 
@@ -39,7 +39,7 @@ extension RESPConnection {
     fileprivate func pack(
         _ key: [UInt8], in slot: HashSlot
     ) throws(ImportError) -> KeyParcel? {
-        lane.state.pointee.refresh(server, at: 0)
+        thread.state.pointee.refresh(server, at: 0)
         guard gate.admitsRemoval(from: slot) else {
             throw .interrupted("this node does not serve the slot any more")
         }
@@ -48,7 +48,7 @@ extension RESPConnection {
 
     /// Removes a key that has arrived, if this node still serves its slot.
     fileprivate func remove(_ parcel: KeyParcel, in slot: HashSlot) -> KeyParcel.Removal {
-        lane.state.pointee.refresh(server, at: 0)
+        thread.state.pointee.refresh(server, at: 0)
         guard gate.admitsRemoval(from: slot) else { return .refused }
         defer { server.persistence?.commit() }
         return keyspace.remove(parcel, in: slot, now: wallMilliseconds)
@@ -114,8 +114,8 @@ struct KeyShipment: Sendable {
         _ key: [UInt8], to target: any KeyTarget
     ) async throws(ImportError) -> String? {
         // Another `MIGRATE` may have the slot.
-        while !(await service.board.hold(slot)) { try? await Task.sleep(for: .milliseconds(1)) }
-        defer { service.board.release(slot) }
+        while !(await service.published.hold(slot)) { try? await Task.sleep(for: .milliseconds(1)) }
+        defer { service.published.release(slot) }
         let parcel = try here { (node) throws(ImportError) in try node.pack(key, in: slot) }
         guard let parcel else { return nil }
         try await target.send(KeyDelivery.request(for: parcel, replaces: order.replaces))

@@ -11,7 +11,7 @@ extension RESPConnection {
     /// `WAIT numreplicas timeout`: how many replicas have what was written before. A timeout of 0
     /// means an hour.
     func wait(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let view = server.board.view
+        let view = server.published.view
         guard view.state.role(of: view.selfID) != .replica else {
             return reply.error(
                 """

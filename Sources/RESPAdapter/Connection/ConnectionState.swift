@@ -5,7 +5,7 @@ import NIOCore
 import RESPCodec
 
 /// The memory of one connection between two reads. Reached through a pointer, as
-/// ``EventLoopLane/State``.
+/// ``IOThread/State``.
 struct ConnectionState: ~Copyable {
     /// Where the connection is with its requests.
     ///

@@ -14,7 +14,7 @@ import Synchronization
 
 extension RESPConnection {
     /// How often a client that does not read is looked at.
-    private static let lookInterval = Duration.seconds(1)
+    private static let checkInterval = Duration.seconds(1)
     /// A request up to this size is always read.
     private static let smallRequestLimit = 256 << 10
 
@@ -54,7 +54,7 @@ extension RESPConnection {
             server.incompleteBytes.load(ordering: .relaxed) - own
                 > server.settings.totalHeldInputLimit
         else { return }
-        lane.state.pointee.reply.error(
+        thread.state.pointee.reply.error(
             "ERR large requests of other clients use up --client-buffers-mb; try again")
         write(context)
         countIncomplete(0)
@@ -73,7 +73,7 @@ extension RESPConnection {
     private func watch(_ context: ChannelHandlerContext) {
         guard state.pointee.stall == nil else { return }
         state.pointee.stall = currentStall(context)
-        lookLater(context)
+        checkLater(context)
     }
 
     private func currentStall(_ context: ChannelHandlerContext) -> ConnectionState.Stall {
@@ -82,16 +82,16 @@ extension RESPConnection {
             since: NodeClock.now())
     }
 
-    private func lookLater(_ context: ChannelHandlerContext) {
-        let interval = min(Self.lookInterval, server.settings.stallLimit / 4)
+    private func checkLater(_ context: ChannelHandlerContext) {
+        let interval = min(Self.checkInterval, server.settings.stallLimit / 4)
         let delay = TimeAmount.nanoseconds(interval.wholeNanoseconds)
-        context.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.look() }
+        context.eventLoop.assumeIsolated().scheduleTask(in: delay) { self.checkBlockedClient() }
     }
 
     /// Reads the socket again if other clients have made room. Closes the connection if the client
     /// has not got further for too long and its memory is needed. A client whose replies are held
     /// here has nothing to read.
-    private func look() {
+    private func checkBlockedClient() {
         guard let context = state.pointee.context, state.pointee.isOutputFull,
             let last = state.pointee.stall
         else {
@@ -99,7 +99,7 @@ extension RESPConnection {
             return
         }
         let wasPaused = state.pointee.isReadingPaused
-        if state.pointee.phase != .closing { settle(context) }
+        if state.pointee.phase != .closing { finishBatch(context) }
         let isPaused = state.pointee.isReadingPaused
         let current = currentStall(context)
         if current.unreadBytes != last.unreadBytes || current.heldBytes != last.heldBytes
@@ -111,7 +111,7 @@ extension RESPConnection {
         {
             return cutOff(context, unread: current.unreadBytes)
         }
-        lookLater(context)
+        checkLater(context)
     }
 
     private func unreadBytes(_ context: ChannelHandlerContext) -> Int {
@@ -122,7 +122,7 @@ extension RESPConnection {
         server.logger.warning(
             "connection closed: the client sends requests and does not read the replies",
             metadata: [
-                "client": "\(card.address)", "name": "\(card.details.withLock { $0.name })",
+                "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
                 "unread_bytes": .stringConvertible(unread),
                 "held_request_bytes": .stringConvertible(state.pointee.heldBytes),
             ])

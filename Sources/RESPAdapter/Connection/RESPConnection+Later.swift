@@ -36,7 +36,7 @@ extension RESPConnection {
         let eventLoop = context.eventLoop
         let channel = context.channel
         let connection = NIOLoopBound(self, eventLoop: eventLoop)
-        return Task(executorPreference: lane.executor) {
+        return Task(executorPreference: thread.executor) {
             let result: Result<LateReply, ClusterError>
             do throws(ClusterError) {
                 result = .success(try await work())
@@ -54,7 +54,7 @@ extension RESPConnection {
         precondition(
             state.pointee.phase == .waiting, "a late reply in phase \(state.pointee.phase)")
         state.pointee.phase = .serving
-        lane.state.pointee.reply.version = state.pointee.version
+        thread.state.pointee.reply.version = state.pointee.version
         compose(result)
         keepOrDropReply(since: 0)
         if case .success(.end) = result { state.pointee.phase = .closing }
@@ -64,21 +64,21 @@ extension RESPConnection {
 
     private func compose(_ result: Result<LateReply, ClusterError>) {
         switch result {
-        case .success(.ok): lane.state.pointee.reply.ok()
+        case .success(.ok): thread.state.pointee.reply.ok()
         case .success(.written):
-            lane.state.pointee.refresh(server, at: 0)
-            lane.state.pointee.dependsOnKeys = true
-            lane.state.pointee.tellsOfWrite = true
-            lane.state.pointee.reply.ok()
-        case .success(.integer(let value)): lane.state.pointee.reply.integer(value)
-        case .success(.text(let text)): lane.state.pointee.reply.simple(text: text)
+            thread.state.pointee.refresh(server, at: 0)
+            thread.state.pointee.dependsOnKeys = true
+            thread.state.pointee.acknowledgesWrite = true
+            thread.state.pointee.reply.ok()
+        case .success(.integer(let value)): thread.state.pointee.reply.integer(value)
+        case .success(.text(let text)): thread.state.pointee.reply.simple(text: text)
         case .success(.several(let results)):
-            lane.state.pointee.reply.array(results.count)
+            thread.state.pointee.reply.array(results.count)
             for result in results { compose(result) }
-        case .success(.error(let line)): lane.state.pointee.reply.error(text: line)
+        case .success(.error(let line)): thread.state.pointee.reply.error(text: line)
         case .success(.end): break
         case .failure(let error):
-            lane.state.pointee.reply.error(text: RESPErrorTable.line(for: error))
+            thread.state.pointee.reply.error(text: RESPErrorTable.line(for: error))
         }
     }
 }

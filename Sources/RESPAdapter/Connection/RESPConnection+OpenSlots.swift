@@ -14,7 +14,7 @@ extension RESPConnection {
     func endAsking() { if !state.pointee.isInTransaction { state.pointee.isAsking = false } }
 
     func executeInOpenSlot(_ id: CommandID, _ frame: CommandFrame, by route: OpenRoute) {
-        let shared = lane.state
+        let shared = thread.state
         let call = KeyspaceCall(id, frame, slot: route.id, now: wallMilliseconds)
         let (gate, mark) = (gate, shared.pointee.reply.count)
         let admission = gate.execute(
@@ -22,13 +22,13 @@ extension RESPConnection {
         guard admission != .postponed else { return postpone() }
         if route.role != .replica { shared.pointee.dependsOnKeys = true }
         if id.isWrite { noteWrite(shared.pointee.reply.bytes, since: mark) }
-        if id.mayTakeLong { shared.pointee.gate.nextLook = 0 }
+        if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
     }
 
     /// `ASK` says that a key is not here. It waits like a read, because a failover may bring the
     /// key back.
     func dependOnOpenSlots() {
-        if gate.routing.hasOpenSlots, gate.mayRead { lane.state.pointee.dependsOnKeys = true }
+        if gate.routing.hasOpenSlots, gate.mayRead { thread.state.pointee.dependsOnKeys = true }
     }
 
     /// `MIGRATE` at a primary of an open slot. Keys go from the source to the target only.
@@ -49,7 +49,7 @@ extension RESPConnection {
             }
             var transfer = KeyTransfer(
                 of: order.keys, in: route.id, opening: route.opening,
-                timeout: order.delivery.patience)
+                timeout: order.delivery.timeout)
             (transfer.copies, transfer.replaces) = (order.copies, order.replaces)
             return switch await service.replicas.transfer(transfer) {
             case .done: .ok

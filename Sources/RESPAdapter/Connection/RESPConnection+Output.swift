@@ -24,18 +24,18 @@ extension RESPConnection {
     /// Hands what is composed to NIO, or holds it.
     @inline(__always)
     func write(_ context: ChannelHandlerContext) {
-        let count = lane.state.pointee.reply.count
+        let count = thread.state.pointee.reply.count
         guard count > 0 else { return }
         server.statistics.outputBytes.wrappingAdd(
             UInt64(truncatingIfNeeded: count), ordering: .relaxed)
-        let output = lane.takeOutput(context.channel.allocator)
-        guard server.board.effects.safeOffset == EffectProgress.unlimited,
+        let output = thread.takeOutput(context.channel.allocator)
+        guard server.published.effects.safeOffset == EffectProgress.unlimited,
             state.pointee.heldReplies == 0
         else { return writeOrHold(output, context) }
-        if lane.state.pointee.dependsOnKeys {
+        if thread.state.pointee.dependsOnKeys {
             noteLease()
-            if lane.state.pointee.tellsOfWrite { state.pointee.acknowledgesWrite = true }
-            lane.state.pointee.dependsOnKeys = false
+            if thread.state.pointee.acknowledgesWrite { state.pointee.acknowledgesWrite = true }
+            thread.state.pointee.dependsOnKeys = false
         }
         socket.write(output)
     }
@@ -43,7 +43,7 @@ extension RESPConnection {
     @inline(__always)
     private func noteLease() {
         if state.pointee.replyLease == nil {
-            state.pointee.replyLease = lane.state.pointee.replyLease
+            state.pointee.replyLease = thread.state.pointee.replyLease
         }
     }
 
@@ -61,7 +61,7 @@ extension RESPConnection {
         state.pointee.acknowledgesWrite = false
         if let lease = state.pointee.replyLease {
             state.pointee.replyLease = nil
-            guard lane.mayRelease(lease) else {
+            guard thread.mayRelease(lease) else {
                 closeWithoutReply(context)
                 return false
             }
@@ -74,21 +74,21 @@ extension RESPConnection {
     /// slow.
     @inline(never)
     private func writeOrHold(_ output: ByteBuffer, _ context: ChannelHandlerContext) {
-        defer { lane.state.pointee.dependsOnKeys = false }
-        guard lane.state.pointee.dependsOnKeys || state.pointee.heldReplies > 0 else {
+        defer { thread.state.pointee.dependsOnKeys = false }
+        guard thread.state.pointee.dependsOnKeys || state.pointee.heldReplies > 0 else {
             return socket.write(output)
         }
         countHeldReply(1, bytes: output.readableBytes)
-        lane.hold(output, of: self)
+        thread.hold(output, of: self)
         // The end of the turn looks which replies may leave.
-        lane.flushLater(self, on: context.eventLoop)
+        thread.flushLater(self, on: context.eventLoop)
     }
 
     private func countHeldReply(_ count: Int, bytes: Int) {
         state.pointee.heldReplies += count
         state.pointee.heldReplyBytes += bytes
         server.heldBytes.wrappingAdd(bytes, ordering: .relaxed)
-        server.board.effects.noteWaiting(count)
+        server.published.effects.noteWaiting(count)
         precondition(
             state.pointee.heldReplies >= 0 && state.pointee.heldReplyBytes >= 0,
             "\(state.pointee.heldReplies) held replies of \(state.pointee.heldReplyBytes) bytes")
@@ -101,7 +101,7 @@ extension RESPConnection {
         noteLease()
         if isOfWrite { state.pointee.acknowledgesWrite = true }
         socket.write(output)
-        lane.flushLater(self, on: context.eventLoop)
+        thread.flushLater(self, on: context.eventLoop)
     }
 
     /// The replies must not leave, and the client must not take the silence for a refusal.
@@ -115,22 +115,22 @@ extension RESPConnection {
         state.pointee.phase = .closing
         server.logger.notice(
             "connection closed without a reply: the lease ended, or the write is not kept",
-            metadata: ["client": "\(card.address)"])
+            metadata: ["client": "\(info.address)"])
         context.close(promise: nil)
     }
 
     /// Draws the consequences of a batch whose replies are flushed.
     @inline(__always)
-    func settle(_ context: ChannelHandlerContext) {
+    func finishBatch(_ context: ChannelHandlerContext) {
         let isWritable = canWrite(context)
         if isWritable, !state.pointee.isReadingPaused, state.pointee.phase == .serving {
             return countUnread(0)
         }
-        settleUnusually(context, isWritable: isWritable)
+        finishUnusualBatch(context, isWritable: isWritable)
     }
 
     @inline(never)
-    private func settleUnusually(_ context: ChannelHandlerContext, isWritable: Bool) {
+    private func finishUnusualBatch(_ context: ChannelHandlerContext, isWritable: Bool) {
         if state.pointee.phase == .closing {
             // The last held reply calls this again.
             return state.pointee.heldReplies == 0 ? closeWhenWritten(context) : ()
@@ -174,7 +174,7 @@ extension RESPConnection {
         server.logger.warning(
             "connection closed: more replies wait for the client than one may have",
             metadata: [
-                "client": "\(card.address)", "name": "\(card.details.withLock { $0.name })",
+                "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
                 "waiting_bytes": .stringConvertible(waiting),
                 "limit_bytes": .stringConvertible(limit),
             ])

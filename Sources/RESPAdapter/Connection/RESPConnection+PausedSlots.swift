@@ -10,7 +10,7 @@ import RESPCodec
 extension RESPConnection {
     /// Whether the command would read or change keys of a paused slot.
     func mustWaitForSlots(_ id: CommandID, _ frame: CommandFrame) -> Bool {
-        let gate = lane.state.pointee.gate
+        let gate = thread.state.pointee.gate
         guard gate.routing.hasPausedSlots || !gate.routing.claimed.isEmpty, gate.mayRead else {
             return false
         }

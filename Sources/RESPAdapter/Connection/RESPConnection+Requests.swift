@@ -18,7 +18,7 @@ extension RESPConnection {
         _ input: UnsafeRawBufferPointer, until end: Instant
     ) -> (consumed: Int, pause: ConnectionState.Pause) {
         let connection = state
-        let shared = lane.state
+        let shared = thread.state
         let outputLimit = server.settings.outputPauseBytes
         shared.pointee.reply.version = connection.pointee.version
         var consumed = 0
@@ -51,9 +51,9 @@ extension RESPConnection {
                     break reading
                 }
                 let progress = consumed &+ shared.pointee.reply.count
-                if progress >= shared.pointee.gate.nextLook {
+                if progress >= shared.pointee.gate.nextRefresh {
                     shared.pointee.refresh(server, at: progress)
-                    if shared.pointee.gate.lookedAt >= end, consumed < input.count {
+                    if shared.pointee.gate.refreshedAt >= end, consumed < input.count {
                         pause = .turnOver
                         break reading
                     }
@@ -67,14 +67,14 @@ extension RESPConnection {
             }
         }
         server.statistics.add(commands: commands, errors: errors)
-        card.touch(connection.pointee.lastCommand, at: shared.pointee.gate.lookedAt)
+        info.touch(connection.pointee.lastCommand, at: shared.pointee.gate.refreshedAt)
         return (consumed, pause)
     }
 
     /// Writes the reply to one request, or arranges for it to be written later.
     @inline(__always)
     private func execute(_ frame: CommandFrame, _ mark: Int) {
-        let shared = lane.state
+        let shared = thread.state
         guard let id = shared.pointee.commands.resolve(frame, into: &shared.pointee.reply) else {
             return executeUnlisted(frame, since: mark)
         }
@@ -103,7 +103,7 @@ extension RESPConnection {
 
     @inline(__always)
     private func executeKeyed(_ id: CommandID, _ frame: CommandFrame) {
-        let shared = lane.state
+        let shared = thread.state
         guard case .slot(let slot) = shared.pointee.commands.routing(of: frame, for: id) else {
             return shared.pointee.reply.error(
                 "CROSSSLOT Keys in request don't hash to the same slot")
@@ -114,14 +114,14 @@ extension RESPConnection {
         }
         executeInKeyspace(id, frame, slot)
         // `APPEND` sometimes copies the whole value, even for a few new bytes.
-        if id.mayTakeLong { shared.pointee.gate.nextLook = 0 }
+        if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
     }
 
     /// Commands for slots that this node does not serve. A replica answers reads after `READONLY`.
     /// These replies wait for no effects, because the replica has executed them.
     @inline(never)
     private func executeElsewhere(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
-        let shared = lane.state
+        let shared = thread.state
         if shared.pointee.gate.isPaused(slot) { return postpone() }
         if let route = shared.pointee.gate.openRoute(slot, readsCopy: readsCopies && !id.isWrite) {
             return mustThrottle(id) ? throttle() : executeInOpenSlot(id, frame, by: route)
@@ -140,7 +140,7 @@ extension RESPConnection {
 
     @inline(__always)
     private func executeInKeyspace(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
-        let shared = lane.state
+        let shared = thread.state
         let call = KeyspaceCall(
             id, frame, slot: slot, now: shared.pointee.wallMilliseconds)
         // A short `RESTORE` can have a large value.
@@ -153,7 +153,7 @@ extension RESPConnection {
         shared.pointee.dependsOnKeys = true
         let mark = shared.pointee.reply.count
         server.keyspace.execute(call, into: &shared.pointee.reply)
-        if id.isKeyspaceWrite, !shared.pointee.tellsOfWrite {
+        if id.isKeyspaceWrite, !shared.pointee.acknowledgesWrite {
             noteWrite(shared.pointee.reply.bytes, since: mark)
         }
     }
@@ -164,7 +164,7 @@ extension RESPConnection {
         switch gate.room(for: id, frame) {
         case .enough: return true
         case .afterRewrite: postpone()
-        case .exhausted: gate.refuseWrite(into: &lane.state.pointee.reply)
+        case .exhausted: gate.refuseWrite(into: &thread.state.pointee.reply)
         }
         return false
     }
@@ -173,14 +173,14 @@ extension RESPConnection {
     @inline(never)
     func noteWrite(_ reply: UnsafeRawBufferPointer, since mark: Int) {
         if reply.count > mark, reply[mark] != UInt8(ascii: "-") {
-            lane.state.pointee.tellsOfWrite = true
+            thread.state.pointee.acknowledgesWrite = true
         }
     }
 
     /// Everything without keys of its own.
     @inline(never)
     private func executeOther(_ id: CommandID, _ frame: CommandFrame) {
-        let shared = lane.state
+        let shared = thread.state
         if mustWaitForSlots(id, frame) { return postpone() }
         if mustThrottle(id) { return throttle() }
         if id.isExecutedByKeyspace {
@@ -196,44 +196,44 @@ extension RESPConnection {
             let depended = shared.pointee.dependsOnKeys
             executeInKeyspace(id, frame, HashSlot(0)!)
             if !isAdmitted { shared.pointee.dependsOnKeys = depended }
-            shared.pointee.gate.nextLook = 0
+            shared.pointee.gate.nextRefresh = 0
         } else {
             executeHere(id, frame, into: &shared.pointee.reply)
             // `INFO` and others look at all partitions or members.
-            if id != .ping { shared.pointee.gate.nextLook = 0 }
+            if id != .ping { shared.pointee.gate.nextRefresh = 0 }
         }
     }
 
     @inline(never)
     private func replaceOverflow(since mark: Int) {
-        lane.state.pointee.reply.replaceOverflow(
+        thread.state.pointee.reply.replaceOverflow(
             since: mark, isOfWrite: state.pointee.lastCommand.isWrite)
-        lane.state.pointee.gate.nextLook = 0
+        thread.state.pointee.gate.nextRefresh = 0
     }
 
     @inline(never)
     private func refuse(_ error: ProtocolError) {
-        lane.state.pointee.reply.error(text: error.text)
+        thread.state.pointee.reply.error(text: error.text)
         state.pointee.phase = .closing
         server.logger.debug(
-            "protocol error", metadata: ["client": "\(card.address)", "error": "\(error.text)"])
+            "protocol error", metadata: ["client": "\(info.address)", "error": "\(error.text)"])
     }
 
     /// Carries out `CLIENT REPLY` on what was composed since `mark`.
     @inline(never)
     func keepOrDropReply(since mark: Int) {
         // A reply that is dropped has taken its time, too.
-        lane.state.pointee.gate.nextLook &-= lane.state.pointee.reply.count &- mark
+        thread.state.pointee.gate.nextRefresh &-= thread.state.pointee.reply.count &- mark
         switch state.pointee.replyMode {
         case .on: break
-        case .off: lane.state.pointee.reply.truncate(to: mark)
+        case .off: thread.state.pointee.reply.truncate(to: mark)
         case .skipNext:
-            lane.state.pointee.reply.truncate(to: mark)
+            thread.state.pointee.reply.truncate(to: mark)
             state.pointee.replyMode = .skipThis
         case .skipThis:
             // A command that answers later is the one whose reply is left out.
             guard state.pointee.phase != .waiting else { break }
-            lane.state.pointee.reply.truncate(to: mark)
+            thread.state.pointee.reply.truncate(to: mark)
             state.pointee.replyMode = .on
         }
     }

@@ -26,16 +26,16 @@ final class RESPConnection: ChannelInboundHandler {
     private static let turnNanoseconds: Int64 = 1_000_000
 
     let server: ServerContext
-    let card: ConnectionCard
-    let lane: EventLoopLane
+    let info: ClientInfo
+    let thread: IOThread
     let socket: SocketOutput
     let state: UnsafeMutablePointer<ConnectionState>
 
-    init(_ server: ServerContext, card: ConnectionCard, lane: EventLoopLane) {
+    init(_ server: ServerContext, info: ClientInfo, thread: IOThread) {
         self.server = server
-        self.card = card
-        self.lane = lane
-        socket = SocketOutput(card.channel)
+        self.info = info
+        self.thread = thread
+        socket = SocketOutput(info.channel)
         state = .allocate(capacity: 1)
         state.initialize(to: ConnectionState(limits: server.settings.requestLimits))
     }
@@ -55,7 +55,7 @@ final class RESPConnection: ChannelInboundHandler {
         state.pointee.context = nil
         state.pointee.wait?.cancel()
         endSession()
-        server.registry.remove(card)
+        server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.
         state.pointee.backlog = ByteBuffer()
         countHeldInput(0)
@@ -83,14 +83,14 @@ final class RESPConnection: ChannelInboundHandler {
     }
 
     func channelReadComplete(context: ChannelHandlerContext) {
-        lane.flushLater(self, on: context.eventLoop)
+        thread.flushLater(self, on: context.eventLoop)
     }
 
     /// The loop has executed everything that was ready.
     func endTurn() {
         guard let context = state.pointee.context else { return }
         flush(context)
-        settle(context)
+        finishBatch(context)
     }
 
     func channelWritabilityChanged(context: ChannelHandlerContext) {
@@ -99,7 +99,7 @@ final class RESPConnection: ChannelInboundHandler {
         state.pointee.isOutputFull = false
         serveBacklog(context)
         flush(context)
-        settle(context)
+        finishBatch(context)
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
@@ -112,7 +112,7 @@ final class RESPConnection: ChannelInboundHandler {
         state.pointee.closesWhenServed = true
         if state.pointee.phase == .serving, !isInputClosed || !state.pointee.isBehind {
             state.pointee.phase = .closing
-            settle(context)
+            finishBatch(context)
         }
         if isInputClosed { endWaits(context) }
     }
@@ -121,7 +121,7 @@ final class RESPConnection: ChannelInboundHandler {
         // A reset by the peer, mostly: nothing that an operator could act on.
         server.logger.debug(
             "connection failed",
-            metadata: ["client": "\(card.address)", "error": "\(systemReason(of: error))"])
+            metadata: ["client": "\(info.address)", "error": "\(systemReason(of: error))"])
         context.close(promise: nil)
     }
 
@@ -143,7 +143,7 @@ final class RESPConnection: ChannelInboundHandler {
         let isHeld = state.pointee.isOutputFull || state.pointee.phase != .serving
         countHeldInput(isHeld ? input.readableBytes : 0)
         limitIncomplete(isHeld ? 0 : input.readableBytes, context)
-        state.pointee.stall?.since = lane.state.pointee.gate.lookedAt
+        state.pointee.stall?.since = thread.state.pointee.gate.refreshedAt
     }
 
     /// Executes what has waited, and writes the replies at once.
@@ -151,7 +151,7 @@ final class RESPConnection: ChannelInboundHandler {
         serveBacklog(context)
         endIfServed()
         flush(context)
-        settle(context)
+        finishBatch(context)
     }
 
     /// Writes the replies. If the client takes them at once, its further requests still wait until
@@ -179,12 +179,12 @@ final class RESPConnection: ChannelInboundHandler {
     private func serve(_ input: inout ByteBuffer, _ context: ChannelHandlerContext) {
         // Otherwise this client would get the replies of another one.
         precondition(
-            lane.state.pointee.reply.isEmpty,
-            "\(lane.state.pointee.reply.count) bytes of another connection are left")
-        lane.state.pointee.refresh(server, at: 0)
+            thread.state.pointee.reply.isEmpty,
+            "\(thread.state.pointee.reply.count) bytes of another connection are left")
+        thread.state.pointee.refresh(server, at: 0)
         state.pointee.isBusy = true
         state.pointee.isBehind = false
-        let start = lane.state.pointee.gate.lookedAt.nanoseconds
+        let start = thread.state.pointee.gate.refreshedAt.nanoseconds
         let end = Instant(nanoseconds: start &+ Self.turnNanoseconds)
         while true {
             let (consumed, pause) = input.withUnsafeReadableBytes { serveBatch($0, until: end) }
@@ -200,21 +200,21 @@ final class RESPConnection: ChannelInboundHandler {
                 _ = isOutputTooLarge(context)
                 break
             }
-            lane.state.pointee.refresh(server, at: 0)
-            if lane.state.pointee.gate.lookedAt >= end, input.readableBytes > 0 {
+            thread.state.pointee.refresh(server, at: 0)
+            if thread.state.pointee.gate.refreshedAt >= end, input.readableBytes > 0 {
                 giveWay()
                 break
             }
         }
         // The slow requests of many clients in one turn do not make this thread a stuck one.
-        if lane.state.pointee.gate.lookedAt >= end { lane.look() }
+        if thread.state.pointee.gate.refreshedAt >= end { thread.checkBlockedClient() }
         state.pointee.isBusy = false
         endIfServed()
     }
 
     /// Whether commands that need keys wait for the shard's primary to be decided. Reads from a
     /// replica do not need one.
-    var mustWait: Bool { lane.state.pointee.gate.mustWait && !state.pointee.readsCopies }
+    var mustWait: Bool { thread.state.pointee.gate.mustWait && !state.pointee.readsCopies }
 
     /// Has the present request wait until this node has a lease, or knows who has it. The requests
     /// behind it wait too, so that replies keep their order.
@@ -222,12 +222,12 @@ final class RESPConnection: ChannelInboundHandler {
     func postpone() {
         state.pointee.phase = .yielding
         state.pointee.isPostponed = true
-        lane.resumeWhenServing(self)
+        thread.resumeWhenServing(self)
     }
 
     /// Whether the command writes while the links of this node have too much to send.
     func mustThrottle(_ id: CommandID) -> Bool {
-        guard lane.state.pointee.gate.isThrottled else { return false }
+        guard thread.state.pointee.gate.isThrottled else { return false }
         return id.server == .exec
             ? state.pointee.session?.transaction?.hasWrites == true : id.isWrite
     }
@@ -237,14 +237,14 @@ final class RESPConnection: ChannelInboundHandler {
     func throttle() {
         state.pointee.phase = .yielding
         state.pointee.isPostponed = true
-        lane.resumeWhenUnthrottled(self)
+        thread.resumeWhenUnthrottled(self)
     }
 
     /// The rest of the input waits until other connections have had their turn.
     @inline(never)
     private func giveWay() {
         state.pointee.phase = .yielding
-        lane.resumeLater(self)
+        thread.resumeLater(self)
     }
 
     /// The rest of the backlog is not a complete request.

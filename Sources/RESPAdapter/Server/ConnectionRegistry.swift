@@ -4,7 +4,7 @@ import NIOCore
 import Synchronization
 
 /// The public facts about one connection, for `CLIENT LIST`, and the way to close it.
-final class ConnectionCard: Sendable {
+final class ClientInfo: Sendable {
     struct Details: Sendable {
         var name = ""
         var libraryName = ""
@@ -72,7 +72,7 @@ final class ConnectionCard: Sendable {
 /// The open connections of one server. Owner: the mutex.
 final class ConnectionRegistry: Sendable {
     private struct State {
-        var cards: [UInt64: ConnectionCard] = [:]
+        var clients: [UInt64: ClientInfo] = [:]
         var lastID: UInt64 = 0
         var isStopping = false
         var whenEmpty: [CheckedContinuation<Void, Never>] = []
@@ -83,30 +83,30 @@ final class ConnectionRegistry: Sendable {
 
     init(limit: Int) { self.limit = limit }
 
-    var count: Int { state.withLock { $0.cards.count } }
+    var count: Int { state.withLock { $0.clients.count } }
 
     /// In order of their ids.
-    var cards: [ConnectionCard] {
-        state.withLock { Array($0.cards.values) }.sorted { $0.id < $1.id }
+    var clients: [ClientInfo] {
+        state.withLock { Array($0.clients.values) }.sorted { $0.id < $1.id }
     }
 
     /// Nil when the server is full or stopping.
-    func admit(_ channel: any Channel, at now: Instant) -> ConnectionCard? {
+    func admit(_ channel: any Channel, at now: Instant) -> ClientInfo? {
         state.withLock { state in
-            guard state.cards.count < limit, !state.isStopping else { return nil }
+            guard state.clients.count < limit, !state.isStopping else { return nil }
             state.lastID += 1
-            let card = ConnectionCard(id: state.lastID, channel: channel, at: now)
-            state.cards[card.id] = card
-            return card
+            let info = ClientInfo(id: state.lastID, channel: channel, at: now)
+            state.clients[info.id] = info
+            return info
         }
     }
 
     /// The connection is closed.
-    func remove(_ card: ConnectionCard) {
+    func remove(_ info: ClientInfo) {
         let waiting = state.withLock { state in
-            let known = state.cards.removeValue(forKey: card.id)
-            precondition(known === card, "connection \(card.id) is removed, but was not admitted")
-            guard state.cards.isEmpty else { return [CheckedContinuation<Void, Never>]() }
+            let known = state.clients.removeValue(forKey: info.id)
+            precondition(known === info, "connection \(info.id) is removed, but was not admitted")
+            guard state.clients.isEmpty else { return [CheckedContinuation<Void, Never>]() }
             defer { state.whenEmpty = [] }
             return state.whenEmpty
         }
@@ -114,17 +114,17 @@ final class ConnectionRegistry: Sendable {
     }
 
     /// Admits nobody from now on; the connections that are left.
-    func stopAdmitting() -> [ConnectionCard] {
+    func stopAdmitting() -> [ClientInfo] {
         state.withLock { $0.isStopping = true }
-        return cards
+        return clients
     }
 
     /// Returns when no connection is left.
     func waitUntilEmpty() async {
         await withCheckedContinuation { continuation in
             let isEmpty = state.withLock { state in
-                if !state.cards.isEmpty { state.whenEmpty.append(continuation) }
-                return state.cards.isEmpty
+                if !state.clients.isEmpty { state.whenEmpty.append(continuation) }
+                return state.clients.isEmpty
             }
             if isEmpty { continuation.resume() }
         }

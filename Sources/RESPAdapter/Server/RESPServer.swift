@@ -49,18 +49,18 @@ package final class RESPServer: Sendable {
         let context = ServerContext(
             settings, service: service, keyspace: keyspace, logger: logger)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)
-        let lanes = group.makeIterator().map { EventLoopLane(context, on: $0) }
-        for lane in lanes {
-            lane.followTopology()
-            lane.expireKeys()
+        let threads = group.makeIterator().map { IOThread(context, on: $0) }
+        for thread in threads {
+            thread.followTopology()
+            thread.expireKeys()
         }
         do {
-            let listener = try await bootstrap(context, group, lanes)
+            let listener = try await bootstrap(context, group, threads)
                 .bind(host: settings.host, port: Int(settings.port)).get()
             return RESPServer(
-                context, group: group, executors: lanes.map(\.executor), listener: listener)
+                context, group: group, executors: threads.map(\.executor), listener: listener)
         } catch {
-            context.board.readers.removeAll()
+            context.published.readers.removeAll()
             try? await group.shutdownGracefully()
             let place = NodeAddress.authority(settings.host, settings.port)
             throw RESPServerError(
@@ -82,7 +82,7 @@ package final class RESPServer: Sendable {
         let start = NodeClock.now()
         while NodeClock.now() < end {
             let now = NodeClock.now()
-            let isQuiet = context.registry.cards.allSatisfy { $0.idleTime(at: now) >= silence }
+            let isQuiet = context.registry.clients.allSatisfy { $0.idleTime(at: now) >= silence }
             if isQuiet, start.duration(to: now) >= silence { return }
             try? await Task.sleep(for: .milliseconds(20))
         }
@@ -99,24 +99,24 @@ package final class RESPServer: Sendable {
         guard isFirst else { return }
         upkeep.cancel()
         try? await listener.close().get()
-        let cards = context.registry.stopAdmitting()
-        for card in cards {
-            card.channel.pipeline.fireUserInboundEventTriggered(ServerStopping())
+        let clients = context.registry.stopAdmitting()
+        for info in clients {
+            info.channel.pipeline.fireUserInboundEventTriggered(ServerStopping())
         }
         let deadline = group.next().scheduleTask(in: .nanoseconds(grace.wholeNanoseconds)) {
-            for card in cards { card.channel.close(promise: nil) }
+            for info in clients { info.channel.close(promise: nil) }
         }
         await context.registry.waitUntilEmpty()
         deadline.cancel()
         for executor in executors { executor.close() }
-        context.board.readers.removeAll()
+        context.published.readers.removeAll()
         try? await group.shutdownGracefully()
     }
 
     // MARK: Steps
 
     private static func bootstrap(
-        _ context: ServerContext, _ group: MultiThreadedEventLoopGroup, _ lanes: [EventLoopLane]
+        _ context: ServerContext, _ group: MultiThreadedEventLoopGroup, _ threads: [IOThread]
     ) -> ServerBootstrap {
         let pause = context.settings.outputPauseBytes
         return ServerBootstrap(group: group)
@@ -136,20 +136,20 @@ package final class RESPServer: Sendable {
             )
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    let lane = lanes.first { $0.eventLoop === channel.eventLoop }!
-                    try accept(channel, context, lane)
+                    let thread = threads.first { $0.eventLoop === channel.eventLoop }!
+                    try accept(channel, context, thread)
                 }
             }
     }
 
     private static func accept(
-        _ channel: any Channel, _ context: ServerContext, _ lane: EventLoopLane
+        _ channel: any Channel, _ context: ServerContext, _ thread: IOThread
     ) throws {
         let statistics = context.statistics
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
-        if let card = context.registry.admit(channel, at: NodeClock.now()) {
+        if let info = context.registry.admit(channel, at: NodeClock.now()) {
             try channel.pipeline.syncOperations.addHandler(
-                RESPConnection(context, card: card, lane: lane))
+                RESPConnection(context, info: info, thread: thread))
         } else {
             statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)
             try channel.pipeline.syncOperations.addHandler(RefusedConnection())

@@ -9,7 +9,7 @@ import Synchronization
 final class ServerContext: Sendable {
     let settings: RESPServerSettings
     let service: ClusterService
-    let board: ViewBoard
+    let published: PublishedState
     let keyspace: NodeKeyspace
     /// Nil when the keys are in memory only.
     let persistence: (any KeyPersistence)?
@@ -17,8 +17,8 @@ final class ServerContext: Sendable {
     let registry: ConnectionRegistry
     let statistics = ServerStatistics()
     let topology = TopologyReplies()
-    let clusterInfo = PreparedText { view, board in
-        Array(clusterInfoText(view, isOK: board.isOK(view)).utf8)
+    let clusterInfo = PreparedText { view, published in
+        Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
     }
     let identityInfo = PreparedText { view, _ in RESPAdapter.identityInfo(view) }
     /// Bytes that wait in memory for clients: requests of those that do not read their replies, and
@@ -42,7 +42,7 @@ final class ServerContext: Sendable {
         self.service = service
         self.keyspace = keyspace
         self.logger = logger
-        board = service.board
+        published = service.published
         persistence = service.persistence
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }
@@ -52,7 +52,7 @@ final class ServerContext: Sendable {
         let now = NodeClock.now()
         return resident.withLock { known in
             if known.bytes == 0 || known.at.advanced(by: .milliseconds(100)) <= now {
-                known = (ProcessFigures.residentBytes, now)
+                known = (ProcessMetrics.residentBytes, now)
             }
             return known.bytes
         }

@@ -55,7 +55,7 @@ final class StoreUpkeep: @unchecked Sendable {
     /// Loads the topology here too, for a node without client commands.
     private func followTopology() {
         let now = NodeClock.now()
-        server.keyspace.follow(server.board.routing.owned, at: now)
+        server.keyspace.follow(server.published.routing.owned, at: now)
         // Keys that have migrated are dropped before that, and nobody need hear of them.
         let found = server.keyspace.takeFoundOutdated(since: now.advanced(by: .seconds(-5)))
         guard found.keys > 0 else { return }
@@ -77,7 +77,7 @@ final class StoreUpkeep: @unchecked Sendable {
         guard isFull != self.isFull else { return }
         let isFirst = self.isFull == nil
         self.isFull = isFull
-        server.board.report(
+        server.published.report(
             HostCondition(
                 .memory, isWell: !isFull,
                 isFull

@@ -41,12 +41,12 @@ extension RESPConnection {
     func executeInTransaction(_ id: CommandID, _ frame: CommandFrame) {
         if mustWaitForSlots(id, frame) { return postpone() }
         if id.server == .exec, mustThrottle(id) { return throttle() }
-        let shared = lane.state
+        let shared = thread.state
         switch id.server {
         case .multi, .exec, .discard, .watch, .quit, .reset:
             executeHere(id, frame, into: &shared.pointee.reply)
             // Short requests that may execute many commands, or release many keys.
-            shared.pointee.gate.nextLook = 0
+            shared.pointee.gate.nextRefresh = 0
         default:
             if mustWait, id.isKeyed || id.touchesAllKeys { return postpone() }
             let room = isTotalUsedUp ? 0 : server.settings.heldInputLimit
@@ -59,10 +59,10 @@ extension RESPConnection {
     private func executeTransaction(into reply: inout ReplyWriter) {
         if mustWait, session.transaction?.needsKeys == true { return postpone() }
         if session.transaction?.room(at: gate) == .afterRewrite { return postpone() }
-        if !session.readsCopy(self) { lane.state.pointee.dependsOnKeys = true }
+        if !session.readsCopy(self) { thread.state.pointee.dependsOnKeys = true }
         let hasWrites = session.transaction?.hasWrites == true
         let mark = reply.count
-        let deadline = gate.lookedAt.advanced(by: server.settings.transactionTimeLimit)
+        let deadline = gate.refreshedAt.advanced(by: server.settings.transactionTimeLimit)
         session.execute(self, isOverdue: { NodeClock.now() >= deadline }, into: &reply)
         if hasWrites { noteWrite(reply.bytes, since: mark) }
     }
@@ -71,8 +71,8 @@ extension RESPConnection {
     /// on.
     func abortTransaction(_ frame: CommandFrame, since mark: Int) {
         if CommandTable.standard.command(named: frame[0])?.server == .exec {
-            lane.state.pointee.reply.truncate(to: mark)
-            session.refuseExec(self, into: &lane.state.pointee.reply)
+            thread.state.pointee.reply.truncate(to: mark)
+            session.refuseExec(self, into: &thread.state.pointee.reply)
         } else {
             state.pointee.session?.abort()
         }
@@ -90,17 +90,17 @@ extension RESPConnection {
     private func noteTransaction() {
         let transaction = state.pointee.session?.transaction
         state.pointee.isInTransaction = transaction != nil
-        card.transactionLength.store(transaction?.count ?? -1, ordering: .relaxed)
+        info.transactionLength.store(transaction?.count ?? -1, ordering: .relaxed)
         let size = state.pointee.session?.byteCount ?? 0
         server.heldBytes.wrappingAdd(size - state.pointee.transactionBytes, ordering: .relaxed)
         state.pointee.transactionBytes = size
     }
 }
 
-extension RESPConnection: CommandLane {
-    var gate: ServingGate { lane.state.pointee.gate }
+extension RESPConnection: CommandThread {
+    var gate: ServingGate { thread.state.pointee.gate }
     var keyspace: NodeKeyspace { server.keyspace }
-    var wallMilliseconds: Int64 { lane.state.pointee.wallMilliseconds }
+    var wallMilliseconds: Int64 { thread.state.pointee.wallMilliseconds }
     var isAsking: Bool { state.pointee.isAsking }
     var readsCopies: Bool { state.pointee.readsCopies }
 

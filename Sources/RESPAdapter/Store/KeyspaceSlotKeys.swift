@@ -7,12 +7,12 @@ import Keyspace
 /// The control plane's view of the embedded store.
 package struct KeyspaceSlotKeys: SlotKeys {
     private let keyspace: NodeKeyspace
-    private let board: ViewBoard
+    private let published: PublishedState
 
     /// - Parameter board: Defines which keys are served.
-    package init(_ keyspace: NodeKeyspace, following board: ViewBoard) {
+    package init(_ keyspace: NodeKeyspace, following published: PublishedState) {
         self.keyspace = keyspace
-        self.board = board
+        self.published = published
     }
 
     package func load(of slot: HashSlot) -> SlotLoad { keyspace.load(of: slot) }
@@ -22,7 +22,7 @@ package struct KeyspaceSlotKeys: SlotKeys {
     }
 
     package var totalKeyCount: Int {
-        keyspace.follow(board.routing.owned, at: NodeClock.now())
+        keyspace.follow(published.routing.owned, at: NodeClock.now())
         return keyspace.totalKeyCount()
     }
 }

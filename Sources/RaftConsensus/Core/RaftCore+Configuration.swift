@@ -19,7 +19,7 @@ extension RaftCore {
         voters: [RaftID], learners: [RaftID]
     ) throws(RaftRefusal) -> LogPosition? {
         let leadership = try requireProposing()
-        mayHaveEffects = true
+        mayHaveActions = true
         let latest = configurations.latest
         guard committed >= leadership.firstIndex || Mutant.changeWithoutBarrier.isPlanted else {
             throw .noCommitInTerm

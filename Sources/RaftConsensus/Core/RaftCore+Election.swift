@@ -26,7 +26,7 @@ extension RaftCore {
     /// which it was. Its caller sees to it that it hears and says nothing under this id.
     public mutating func abstain(at now: Instant) {
         isAbstaining = true
-        mayHaveEffects = true
+        mayHaveActions = true
         follow(nil, in: term, at: now)
     }
 
@@ -47,7 +47,7 @@ extension RaftCore {
     /// silent for long enough. They begin one after the other, so that no vote is split.
     public mutating func leaderEnded(at now: Instant) {
         guard case .follower(let leader?) = role else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         leaderContact = nil
         follow(nil, in: term, at: now)
         let before = configuration.members.count {

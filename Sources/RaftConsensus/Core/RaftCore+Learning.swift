@@ -23,7 +23,7 @@ extension RaftCore {
             previousIndex: previous.index, previousTerm: previous.term, entries: entries,
             commit: .zero, round: 0)
         guard previous.term <= newest, agrees(with: request) else { return false }
-        mayHaveEffects = true
+        mayHaveActions = true
         // An entry must not be in the log before its term is (storage contract, 2).
         if newest > term { follow(nil, in: newest, at: now) }
         guard isWellFormed(request) else { return false }
@@ -35,7 +35,7 @@ extension RaftCore {
     /// Takes a snapshot of the state machine, unless this log covers it already.
     public mutating func learn(_ snapshot: SnapshotToInstall, at now: Instant) {
         guard !isLeader else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         if isHeld(snapshot.point) {
             committed = max(committed, snapshot.point.index)
             return

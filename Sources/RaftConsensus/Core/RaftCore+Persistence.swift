@@ -12,20 +12,20 @@
 extension RaftCore {
     /// Hands out everything the inputs since the last call have led to. Call it after every input,
     /// or after several that arrived together.
-    public mutating func takeEffects() -> RaftEffects<Command> {
-        guard mayHaveEffects else { return RaftEffects() }
-        mayHaveEffects = false
+    public mutating func takeActions() -> RaftActions<Command> {
+        guard mayHaveActions else { return RaftActions() }
+        mayHaveActions = false
         if isLeader { pump() }
         issueWrite()
         handOutCommitted()
-        defer { outbox = RaftEffects() }
+        defer { outbox = RaftActions() }
         return outbox
     }
 
     /// The write `token` and all before it are durable.
     public mutating func persisted(_ token: WriteToken, at now: Instant) {
         precondition(token <= lastToken, "write \(token.rawValue) of \(lastToken.rawValue)")
-        mayHaveEffects = true
+        mayHaveActions = true
         let hasAsked = isHardStateDurable
         while let write = issuedWrites.first, write.token <= token {
             issuedWrites.removeFirst()
@@ -47,7 +47,7 @@ extension RaftCore {
     public mutating func storage(isFull: Bool, at now: Instant) {
         guard isFull != isStorageFull else { return }
         isStorageFull = isFull
-        mayHaveEffects = true
+        mayHaveActions = true
         handOverIfUnfit(at: now)
     }
 
@@ -61,7 +61,7 @@ extension RaftCore {
     public mutating func storage(isHanging: Bool, at now: Instant) {
         guard isHanging != isStorageHanging else { return }
         isStorageHanging = isHanging
-        mayHaveEffects = true
+        mayHaveActions = true
         handOverIfUnfit(at: now)
     }
 

@@ -46,7 +46,7 @@ extension RaftCore {
         _ command: Command, byteCount: Int
     ) throws(RaftRefusal) -> LogPosition {
         let leadership = try requireProposing()
-        mayHaveEffects = true
+        mayHaveActions = true
         let total = leadership.uncommittedByteCount + byteCount
         // One command larger than the limit must get through when nothing else waits.
         if leadership.uncommittedByteCount > 0, total > settings.uncommittedByteLimit {

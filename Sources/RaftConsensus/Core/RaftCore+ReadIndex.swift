@@ -9,22 +9,22 @@ extension RaftCore {
     /// Asks up to which index a read must see. The answer comes as a ``ReadOutcome``, after a round
     /// trip to a quorum; a new leader first commits an entry of its term.
     ///
-    /// - Parameter isPatient: Whether to wait for the next heartbeat, at most
+    /// - Parameter canWait: Whether to wait for the next heartbeat, at most
     ///   ``RaftSettings/heartbeatInterval`` from now, rather than to cost a round of its own.
     public mutating func readIndex(
-        _ token: ReadToken, isPatient: Bool = false
+        _ token: ReadToken, canWait: Bool = false
     ) throws(RaftRefusal) {
         _ = try requireLeadership()
         leadership?.newReads.append(token)
-        if isPatient, !isSoleVoter { return }
-        mayHaveEffects = true
+        if canWait, !isSoleVoter { return }
+        mayHaveActions = true
         leadership?.isReadRoundDue = true
     }
 
     /// Reads that wait for the next heartbeat wait no longer: others wait for their round to end.
     public mutating func hurryReads() {
         guard leadership?.newReads.isEmpty == false else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         leadership?.isReadRoundDue = true
     }
 

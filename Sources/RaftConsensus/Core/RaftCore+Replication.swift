@@ -165,7 +165,7 @@ extension RaftCore {
     /// The transport lost its connection to `peer`: what was under way is presumed lost.
     public mutating func reportUnreachable(_ peer: RaftID) {
         guard let position = leadership?.position(of: peer) else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         leadership?.peers[position].unreachable()
     }
 

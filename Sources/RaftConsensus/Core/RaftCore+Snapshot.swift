@@ -12,7 +12,7 @@ extension RaftCore {
         precondition(point.index <= applied, "snapshot at \(point.index), applied \(applied)")
         precondition(lastDropped <= point.index, "\(lastDropped) dropped, beyond \(point.index)")
         guard point.index >= snapshot.index else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         snapshot = point
         configurations.compact(to: point)
         log.compact(through: lastDropped)
@@ -38,7 +38,7 @@ extension RaftCore {
         let isExpected = transfer.index == chunk.point.index && transfer.offset == chunk.offset
         // A first piece starts over: the snapshot that was being sent may be gone.
         guard isExpected || chunk.offset == 0 else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         transfer.index = chunk.point.index
         transfer.offset = chunk.offset
         leadership?.peers[position].continueSnapshot(transfer)

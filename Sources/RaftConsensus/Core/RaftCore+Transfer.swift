@@ -11,7 +11,7 @@ extension RaftCore {
     ) throws(RaftRefusal) {
         let leadership = try requireLeadership()
         if target == id { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         guard configuration.isVoter(target) else { throw .notAVoter(target) }
         if let transfer = leadership.transfer, transfer.target != target {
             throw .transferring(to: transfer.target)

@@ -3,7 +3,7 @@
 /// One member's side of Raft (Ongaro and Ousterhout 2014; "thesis": Ongaro 2014), as a value.
 ///
 /// Inputs are messages, ticks, proposals and reports of finished disk writes; they return at once.
-/// Their effects are drained with ``takeEffects()``, after one input or after many:
+/// Their effects are drained with ``takeActions()``, after one input or after many:
 /// proposals and reads that arrive between two drains share their messages, write and heartbeat
 /// round. The core reads no clock, sends nothing, and has no randomness but what it is seeded with.
 ///
@@ -67,10 +67,10 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
     var pendingWrite = PendingWrite<Command>()
     var issuedWrites: [IssuedWrite] = []
     var lastToken = WriteToken(0)
-    var outbox = RaftEffects<Command>()
+    var outbox = RaftActions<Command>()
 
-    /// Whether ``takeEffects()`` may have anything to say: an input has come since the last call.
-    public internal(set) var mayHaveEffects = true
+    /// Whether ``takeActions()`` may have anything to say: an input has come since the last call.
+    public internal(set) var mayHaveActions = true
 
     /// Starts, or starts again, from what the disk holds.
     ///
@@ -141,7 +141,7 @@ extension RaftCore {
     /// Time has passed. Ticks before the next deadline do nothing.
     public mutating func tick(at now: Instant) {
         guard now >= nextDeadline else { return }
-        mayHaveEffects = true
+        mayHaveActions = true
         if isLeader { return tickLeader(at: now) }
         electionTimeout = settings.drawElectionTimeout(using: &timeouts)
         let lateness = electionDeadline.duration(to: now)
@@ -158,7 +158,7 @@ extension RaftCore {
     public mutating func receive(
         _ message: RaftMessage<Command>, from peer: RaftID, at now: Instant
     ) {
-        if !isRoutine(message, from: peer) { mayHaveEffects = true }
+        if !isRoutine(message, from: peer) { mayHaveActions = true }
         noteStall(at: now)
         switch message.body {
         case .preVote(let request):

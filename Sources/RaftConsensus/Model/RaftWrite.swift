@@ -44,7 +44,7 @@ public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
 }
 
 /// A complete snapshot that came from the leader. The state machine takes it over when
-/// ``RaftEffects/installedSnapshot`` says so, which is after its flush.
+/// ``RaftActions/installedSnapshot`` says so, which is after its flush.
 public struct SnapshotToInstall: Hashable, Sendable {
     public let point: SnapshotPoint
     public let bytes: [UInt8]

@@ -68,7 +68,7 @@ extension World {
     /// All primaries, but a minority of the voters only. The Raft group must be able to decide.
     fileprivate var primariesToKill: [SimNode] {
         let ids = Set(reference?.state.shards.map(\.primary) ?? [])
-        let voters = leader?.process?.glance.raftConfiguration.voters ?? []
+        let voters = leader?.process?.summary.raftConfiguration.voters ?? []
         var lostVoters = 0
         return nodes.filter { node in
             guard let identity = node.identity, ids.contains(identity.node) else { return false }
@@ -80,7 +80,7 @@ extension World {
 
     fileprivate var servingCount: Int {
         nodes.count { node in
-            node.process.map { $0.board.leaseDeadline > node.clock.now(at: time) } ?? false
+            node.process.map { $0.published.leaseDeadline > node.clock.now(at: time) } ?? false
         }
     }
 }

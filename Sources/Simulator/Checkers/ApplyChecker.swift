@@ -26,26 +26,26 @@ final class ApplyChecker: Checker {
     func ended(_ node: SimNode, in world: World) { progress[node.index] = nil }
 
     func stepped(_ node: SimNode, in world: World) {
-        guard let glance = node.process?.glance else { return }
-        let generation = glance.identity.generation
+        guard let summary = node.process?.summary else { return }
+        let generation = summary.identity.generation
         var last =
             progress[node.index]
-            ?? Progress(generation: generation, applied: glance.applied, commit: .zero)
+            ?? Progress(generation: generation, applied: summary.applied, commit: .zero)
         if last.generation != generation {
             last = Progress(generation: generation, applied: .zero, commit: .zero)
         }
-        if glance.applied < last.applied || glance.commitIndex < last.commit {
+        if summary.applied < last.applied || summary.commitIndex < last.commit {
             world.fail(
                 "I7",
                 "n\(node.index) went back from applied \(last.applied), commit \(last.commit) to "
-                    + "\(glance.applied), \(glance.commitIndex)")
+                    + "\(summary.applied), \(summary.commitIndex)")
         }
-        if glance.applied > last.applied {
+        if summary.applied > last.applied {
             checkEntries(of: node, after: last.applied, in: world)
             checkState(of: node, in: world)
         }
         progress[node.index] = Progress(
-            generation: generation, applied: glance.applied, commit: glance.commitIndex)
+            generation: generation, applied: summary.applied, commit: summary.commitIndex)
     }
 
     private func checkEntries(of node: SimNode, after previous: LogIndex, in world: World) {

@@ -22,11 +22,11 @@ package protocol Checker: AnyObject {
     /// A message could not be read, so its stream ends.
     func refused(_ error: WireError, by node: SimNode, in world: World)
     /// The node's process has died, and its witness tells this receiver.
-    func told(
-        _ obituary: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
+    func deathReported(
+        _ deathNotice: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
         in world: World)
     /// The engine wants something done; it is not done yet.
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World)
+    func decided(_ action: EngineAction, by node: SimNode, in world: World)
     /// An input and its effects are dealt with.
     func stepped(_ node: SimNode, in world: World)
     /// An input of the data thread and its effects are dealt with.
@@ -79,11 +79,11 @@ extension Checker {
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {}
     package func refused(_ error: WireError, by node: SimNode, in world: World) {}
-    package func told(
-        _ obituary: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
+    package func deathReported(
+        _ deathNotice: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
         in world: World
     ) {}
-    package func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {}
+    package func decided(_ action: EngineAction, by node: SimNode, in world: World) {}
     package func stepped(_ node: SimNode, in world: World) {}
     package func dataStepped(_ node: SimNode, in world: World) {}
     package func admitted(isWrite: Bool, by node: SimNode, in world: World) {}
@@ -116,12 +116,12 @@ package func standardCheckers() -> [any Checker] {
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
-        StandstillChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
+        DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(),
     ]
 }
 
-extension EngineEffect {
+extension EngineAction {
     /// The entry that has changed a node's state. After a restart of everything, all nodes may find
     /// an entry in their logs that none of them has applied before.
     var change: (command: ClusterCommand, index: LogIndex)? {

@@ -16,14 +16,14 @@ final class CopyChecker: Checker {
     }
 
     func moved(_ node: SimNode, in world: World) {
-        guard let replicator = node.process?.replicator, let lineage = replicator.store.lineage,
-            world.persistence != nil || replicator.duty?.role != .primary(isFollowed: false)
+        guard let replicator = node.process?.replicator, let histories = replicator.store.histories,
+            world.persistence != nil || replicator.assignment?.role != .primary(isFollowed: false)
         else { return }
         // Later histories share the stream up to the fork with this one.
         let offset = replicator.store.offset
         // What damage has left of a base is at no place of the stream.
         guard offset > 0 else { return }
-        let history = lineage.former.first { $0.end >= offset }?.history ?? lineage.current
+        let history = histories.former.first { $0.end >= offset }?.history ?? histories.current
         let place = StreamPlace(history: history, offset: offset)
         var digest = SlotDigest()
         for slot in History.watchedSlots {

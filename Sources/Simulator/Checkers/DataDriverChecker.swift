@@ -39,14 +39,14 @@ final class DataDriverChecker: Checker {
 
     func admitted(isWrite: Bool, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0, let process = node.process else { return }
-        if process.replicator.duty?.isPrimary != true {
+        if process.replicator.assignment?.isPrimary != true {
             world.fail("D13", "n\(node.index) admits a command before its data has the role")
         }
         if process.replicator.isPaused {
             world.fail("D13", "n\(node.index) admits a command while its data is stopped")
         }
         // A long command has passed the gate earlier.
-        guard isWrite, process.gate.lookedAt == node.clock.now(at: world.time) else { return }
+        guard isWrite, process.gate.refreshedAt == node.clock.now(at: world.time) else { return }
         let end = process.replicator.store.offset
         for link in process.replicator.replicas where isAwaited(link.member, by: process) {
             guard end - link.sent > world.plan.backlogByteLimit else { continue }
@@ -75,9 +75,9 @@ final class DataDriverChecker: Checker {
     }
 
     /// The leader's board still shows the state before the entry.
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .log(.applied(.failOver(let failover), .changed, _)) = effect,
-            node.process?.engine.isLeader == true, let state = node.process?.board.view.state,
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .log(.applied(.failOver(let failover), .changed, _)) = action,
+            node.process?.engine.isLeader == true, let state = node.process?.published.view.state,
             let shard = state.shards[failover.shard], shard.primarySince == failover.primarySince,
             failover.account.candidates.first?.verdict == .fit,
             !shard.isInSync(anyOf: [failover.successor.id]),
@@ -94,7 +94,7 @@ final class DataDriverChecker: Checker {
     }
 
     func waited(_ count: Int, through offset: UInt64, at node: SimNode, in world: World) {
-        guard let history = node.process?.replicator.store.lineage?.current else { return }
+        guard let history = node.process?.replicator.store.histories?.current else { return }
         let known = reached[history]?.values.count { $0 >= offset } ?? 0
         guard count > known else { return }
         world.fail(

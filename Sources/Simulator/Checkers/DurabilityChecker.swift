@@ -8,8 +8,8 @@ import RaftConsensus
 import WireCodec
 
 final class DurabilityChecker: Checker {
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .message(.raft(let sender, let receiver, let message), _) = effect,
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .message(.raft(let sender, let receiver, let message), _) = action,
             let process = node.process, sender == process.engine.identity.raftID
         else { return }
         let durable = process.store.durable
@@ -43,7 +43,7 @@ final class DurabilityChecker: Checker {
     }
 
     func stepped(_ node: SimNode, in world: World) {
-        guard let process = node.process, process.glance.applied > process.store.durable.lastIndex
+        guard let process = node.process, process.summary.applied > process.store.durable.lastIndex
         else { return }
         world.fail(
             "C9",

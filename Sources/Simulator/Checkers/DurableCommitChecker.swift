@@ -27,24 +27,24 @@ final class DurableCommitChecker: Checker {
     private var checked: [ClusterID: Checked] = [:]
     private var holdings: [Int: Holding] = [:]
     /// Each node as its last step left it.
-    private var glances: [Int: EngineGlance] = [:]
+    private var summaries: [Int: EngineSummary] = [:]
 
-    func ended(_ node: SimNode, in world: World) { glances[node.index] = nil }
+    func ended(_ node: SimNode, in world: World) { summaries[node.index] = nil }
 
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process else { return }
-        let before = glances.updateValue(process.glance, forKey: node.index)
+        let before = summaries.updateValue(process.summary, forKey: node.index)
         // A leader knew at its election which entries were committed. Others had committed them, by
         // the members of that time.
-        guard process.glance.isLeader, let before, before.isLeader,
-            before.term == process.glance.term,
-            before.commitIndex < process.glance.commitIndex
+        guard process.summary.isLeader, let before, before.isLeader,
+            before.term == process.summary.term,
+            before.commitIndex < process.summary.commitIndex
         else { return }
         // One step may commit by the old members, and name the new ones after that.
-        let configuration = process.glance.raftConfiguration
-        let cluster = process.glance.identity.cluster
-        let commit = process.glance.commitIndex
-        let term = process.glance.term
+        let configuration = process.summary.raftConfiguration
+        let cluster = process.summary.identity.cluster
+        let commit = process.summary.commitIndex
+        let term = process.summary.term
         let last = checked[cluster] ?? Checked()
         let isDue =
             term > last.term || commit.rawValue >= last.index.rawValue + Self.interval

@@ -36,10 +36,10 @@ final class ExactlyOnceChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process else { return }
-        let index = process.glance.applied
+        let index = process.summary.applied
         let before = applied[node.index]
         guard before?.index != index else { return }
-        let cluster = process.glance.identity.cluster
+        let cluster = process.summary.identity.cluster
         applied[node.index] = Applied(cluster: cluster, index: index)
         collect(from: process, in: cluster, through: index)
         // Entries that were applied in an earlier life are not looked at again.
@@ -53,8 +53,8 @@ final class ExactlyOnceChecker: Checker {
         }
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .answer(let id, .success(.applied(_, let revision))) = effect,
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .answer(let id, .success(.applied(_, let revision))) = action,
             let process = node.process,
             let call = process.answers.first(where: { $0.id == id })?.call
         else { return }
@@ -115,7 +115,7 @@ extension EngineCall {
         switch self {
         case .propose(let command): command
         case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport,
-            .findImport, .inquire:
+            .findImport, .query:
             nil
         }
     }

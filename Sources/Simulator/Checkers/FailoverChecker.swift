@@ -20,15 +20,15 @@ final class FailoverChecker: Checker {
 
     func ended(_ node: SimNode, in world: World) { epochs[node.index] = nil }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0 else { return }
         // Only the first node that applies an entry has the state of that time. Others catch up.
-        if case .log(.applied(.admitProcess(let process, let last), .changed, let index)) = effect,
+        if case .log(.applied(.admitProcess(let process, let last), .changed, let index)) = action,
             judged.insert(index.rawValue).inserted, last != .none
         {
             judge(process.id, of: node, in: world)
         }
-        guard case .log(.applied(.failOver(let failover), .changed, let index)) = effect,
+        guard case .log(.applied(.failOver(let failover), .changed, let index)) = action,
             judged.insert(index.rawValue).inserted, failover.account.mode != .unsafe,
             hasMost(failover, in: world),
             isRunning(failover.successor, in: world),
@@ -60,9 +60,9 @@ final class FailoverChecker: Checker {
         else { return }
         for member in shard.inSync where member.node != id {
             let process = world.nodes.lazy.compactMap(\.process).first {
-                $0.board.view.selfID == member.node && $0.board.view.boot == member.boot
+                $0.published.view.selfID == member.node && $0.published.view.boot == member.boot
             }
-            if process?.replicator.store.lineage != nil {
+            if process?.replicator.store.histories != nil {
                 world.fail("F3", "\(id.short) comes back to a shard that \(member.node.short) has")
             }
         }
@@ -88,14 +88,14 @@ final class FailoverChecker: Checker {
     /// and the shard is decided anew.
     private func isRunning(_ process: NodeProcess, in world: World) -> Bool {
         world.nodes.contains {
-            $0.process?.board.view.selfID == process.id
-                && $0.process?.board.view.boot == process.boot
+            $0.process?.published.view.selfID == process.id
+                && $0.process?.published.view.boot == process.boot
         }
     }
 
     /// By what the process has told, when its data stood still.
     private func isWhole(_ id: NodeID, _ failover: Failover, in world: World) -> Bool {
-        let process = world.nodes.lazy.compactMap(\.process).first { $0.board.view.selfID == id }
+        let process = world.nodes.lazy.compactMap(\.process).first { $0.published.view.selfID == id }
         guard let process, let report = process.reported, report.isComplete,
             let position = report.position
         else { return false }
@@ -105,7 +105,7 @@ final class FailoverChecker: Checker {
     }
 
     func stepped(_ node: SimNode, in world: World) {
-        guard world.plan.replicaCount > 0, let state = node.process?.board.view.state,
+        guard world.plan.replicaCount > 0, let state = node.process?.published.view.state,
             epochs[node.index]?.revision != state.revision
         else { return }
         let before = epochs[node.index]?.epochs ?? [:]

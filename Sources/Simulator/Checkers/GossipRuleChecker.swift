@@ -7,7 +7,7 @@ import GossipProtocol
 import WireCodec
 
 final class GossipRuleChecker: Checker {
-    private struct Life: Hashable {
+    private struct Run: Hashable {
         let node: NodeID
         let boot: Boot
     }
@@ -15,7 +15,7 @@ final class GossipRuleChecker: Checker {
     private struct Step {
         let at: Instant
         let stalls: UInt64
-        let life: Int
+        let bootCount: Int
         /// Set for a while after the node was stopped.
         var wokeAt: Instant?
     }
@@ -23,9 +23,9 @@ final class GossipRuleChecker: Checker {
     /// Each node's beliefs about the others, where they are not *alive*.
     private var beliefs: [Int: [NodeID: MemberHealth]] = [:]
     /// The highest incarnation that each process has claimed for itself.
-    private var announced: [Life: Incarnation] = [:]
+    private var announced: [Run: Incarnation] = [:]
     /// The deaths that each node has been told of by a rumor, and the last sending time of each.
-    private var toldDead: [Int: [Life: Int64]] = [:]
+    private var reportedDead: [Int: [Run: Int64]] = [:]
     /// The last step of each node.
     private var lastSteps: [Int: Step] = [:]
     private var stallsBefore: [Int: UInt64] = [:]
@@ -36,7 +36,7 @@ final class GossipRuleChecker: Checker {
     func ended(_ node: SimNode, in world: World) {
         beliefs[node.index] = nil
         // Rumors that are still under way reach its next process.
-        toldDead[node.index] = toldDead[node.index]?.filter { $1 > world.time - 1_000_000_000 }
+        reportedDead[node.index] = reportedDead[node.index]?.filter { $1 > world.time - 1_000_000_000 }
         trouble[node.index] = world.time
     }
 
@@ -51,17 +51,17 @@ final class GossipRuleChecker: Checker {
         checkAwakening(of: node, in: world)
     }
 
-    func told(
-        _ obituary: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
+    func deathReported(
+        _ deathNotice: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
         in world: World
     ) {
-        checkRumors(obituary.rumors, from: node, in: world)
+        checkRumors(deathNotice.rumors, from: node, in: world)
         guard let receiver = world.index(of: receiver) else { return }
-        noteDeaths(in: obituary.rumors, to: receiver, at: world.time)
+        noteDeaths(in: deathNotice.rumors, to: receiver, at: world.time)
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        switch effect {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        switch action {
         case .datagram(let packet, let address):
             checkRumors(packet.rumors, from: node, in: world)
             guard let receiver = world.index(of: address) else { return }
@@ -87,18 +87,18 @@ final class GossipRuleChecker: Checker {
     private func checkAwakening(of node: SimNode, in world: World) {
         // While a new process looks for a twin, gossip does not run.
         guard let process = node.process, !process.engine.isSilent,
-            case let glance = process.glance, glance.nodeCount > 1
+            case let summary = process.summary, summary.nodeCount > 1
         else {
             lastSteps[node.index] = nil
             return
         }
         let now = node.clock.now(at: world.time)
-        let stalls = glance.stalls
+        let stalls = summary.stalls
         let last = lastSteps[node.index]
-        let isSameLife = last?.life == node.life
+        let isSameBoot = last?.bootCount == node.bootCount
         lastSteps[node.index] = Step(
-            at: now, stalls: stalls, life: node.life, wokeAt: isSameLife ? last?.wokeAt : nil)
-        guard let last, isSameLife else { return }
+            at: now, stalls: stalls, bootCount: node.bootCount, wokeAt: isSameBoot ? last?.wokeAt : nil)
+        guard let last, isSameBoot else { return }
         if let wokeAt = last.wokeAt {
             guard wokeAt.advanced(by: .milliseconds(300)) < now else { return }
             lastSteps[node.index]?.wokeAt = nil
@@ -113,12 +113,12 @@ final class GossipRuleChecker: Checker {
 
     /// Only the subject raises its incarnation (SWIM, 4.2).
     private func checkRumors(_ rumors: [GossipRumor], from node: SimNode, in world: World) {
-        let own = node.process?.glance.identity.node
+        let own = node.process?.summary.identity.node
         for rumor in rumors {
-            let life = Life(node: rumor.subject, boot: rumor.boot)
-            let known = announced[life] ?? .zero
+            let bootCount = Run(node: rumor.subject, boot: rumor.boot)
+            let known = announced[bootCount] ?? .zero
             if rumor.subject == own {
-                announced[life] = max(known, rumor.incarnation)
+                announced[bootCount] = max(known, rumor.incarnation)
             } else if rumor.incarnation > known {
                 world.fail(
                     "S8",
@@ -136,8 +136,8 @@ final class GossipRuleChecker: Checker {
             let belief = beliefs[node.index]?[target], belief == .suspect || belief == .dead,
             node.process?.engine.gossipReport(of: target)?.health == belief
         else { return }
-        let isTold = packet.rumors.contains { $0.subject == target && $0.health != .alive }
-        if !isTold {
+        let isReported = packet.rumors.contains { $0.subject == target && $0.health != .alive }
+        if !isReported {
             world.fail(
                 "S9",
                 "\(world.describe(node)) holds n\(receiver) for \(belief) and does not tell it")
@@ -146,8 +146,8 @@ final class GossipRuleChecker: Checker {
 
     private func noteDeaths(in rumors: [GossipRumor], to receiver: Int, at time: Int64) {
         for rumor in rumors where rumor.health == .dead {
-            let life = Life(node: rumor.subject, boot: rumor.boot)
-            toldDead[receiver, default: [:]][life] = time
+            let bootCount = Run(node: rumor.subject, boot: rumor.boot)
+            reportedDead[receiver, default: [:]][bootCount] = time
         }
     }
 
@@ -160,28 +160,28 @@ final class GossipRuleChecker: Checker {
         guard new == .dead, let report = node.process?.engine.gossipReport(of: subject),
             report.health == .dead
         else { return }
-        let life = Life(node: subject, boot: report.boot)
-        checkOrigin(of: life, from: old, at: node, in: world)
-        checkTruth(of: life, at: node, in: world)
+        let bootCount = Run(node: subject, boot: report.boot)
+        checkOrigin(of: bootCount, from: old, at: node, in: world)
+        checkTruth(of: bootCount, at: node, in: world)
     }
 
     /// S13: nobody is dead before it was suspected here, or a rumor has said that its time to
     /// refute ran out elsewhere. The full state of a peer is no such rumor.
     private func checkOrigin(
-        of life: Life, from old: MemberHealth, at node: SimNode, in world: World
+        of bootCount: Run, from old: MemberHealth, at node: SimNode, in world: World
     ) {
-        guard old == .alive, toldDead[node.index]?[life] == nil else { return }
+        guard old == .alive, reportedDead[node.index]?[bootCount] == nil else { return }
         world.fail(
             "S13",
-            "\(world.describe(node)) holds \(life.node.short) for dead, which nobody has said in a "
+            "\(world.describe(node)) holds \(bootCount.node.short) for dead, which nobody has said in a "
                 + "rumor")
     }
 
     /// S7: who was well for a long time, in a network that was, is not dead, however unwell the
     /// node is that says so.
-    private func checkTruth(of life: Life, at node: SimNode, in world: World) {
+    private func checkTruth(of bootCount: Run, at node: SimNode, in world: World) {
         guard
-            let subject = world.nodes.first(where: { $0.process?.engine.identity.node == life.node }
+            let subject = world.nodes.first(where: { $0.process?.engine.identity.node == bootCount.node }
             )
         else { return }
         let troubled = max(networkTrouble, trouble[subject.index] ?? 0)

@@ -73,7 +73,7 @@ final class HistoryChecker: Checker {
         struct Place: Hashable {
             let key: Int
             let node: Int
-            let life: Int
+            let bootCount: Int
             let generation: Revision
         }
         var groups: [Place: [RecordedOperation<Register.Operation, Register.Outcome>]] = [:]
@@ -87,7 +87,7 @@ final class HistoryChecker: Checker {
                 continue
             }
             let place = Place(
-                key: key, node: operation.node, life: operation.life,
+                key: key, node: operation.node, bootCount: operation.bootCount,
                 generation: operation.generation)
             if groups[place] == nil { order.append(place) }
             groups[place, default: []].append(record)

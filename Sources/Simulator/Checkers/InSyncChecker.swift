@@ -22,14 +22,14 @@ final class InSyncChecker: Checker {
     private var successions: [Place: Set<Revision>] = [:]
 
     func moved(_ node: SimNode, in world: World) {
-        guard let process = node.process, let lineage = process.replicator.store.lineage else {
+        guard let process = node.process, let histories = process.replicator.store.histories else {
             return
         }
         let replicator = process.replicator
         complete.insert(
             Copy(
                 place: Place(
-                    cluster: process.engine.identity.cluster, shard: lineage.current.shard),
+                    cluster: process.engine.identity.cluster, shard: histories.current.shard),
                 member: InSyncMember(node: replicator.node, boot: replicator.boot)))
     }
 
@@ -37,9 +37,9 @@ final class InSyncChecker: Checker {
         if world.plan.replicaCount > 0 { moved(node, in: world) }
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
-            case .log(.applied(let change, .changed, let index)) = effect,
+            case .log(.applied(let change, .changed, let index)) = action,
             let cluster = node.process?.engine.identity.cluster
         else { return }
         switch change {

@@ -38,9 +38,9 @@ final class KeptWriteChecker: Checker {
 
     // MARK: The log
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
-            let (command, index) = effect.change,
+            let (command, index) = action.change,
             let state = node.process?.engine.state, seenEntries.insert(index).inserted
         else { return }
         switch command {
@@ -68,10 +68,10 @@ final class KeptWriteChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0, let replicator = node.process?.replicator,
-            case .primary? = replicator.duty?.role,
-            let lineage = replicator.store.lineage
+            case .primary? = replicator.assignment?.role,
+            let histories = replicator.store.histories
         else { return }
-        let current = Origin(shard: lineage.current.shard, since: lineage.current.since)
+        let current = Origin(shard: histories.current.shard, since: histories.current.since)
         guard !judged.contains(current) else { return }
         // A primary can die before it is judged. What its choice has lost shows only now.
         let skipped = guards.keys.filter {
@@ -80,12 +80,12 @@ final class KeptWriteChecker: Checker {
         judged.formUnion(skipped + [current])
         let former = writes.keys.filter { $0.shard == current.shard && $0.since < current.since }
         for origin in former.sorted(by: { $0.since < $1.since }) {
-            let end = lineage.former.last { $0.history.since == origin.since }?.end ?? 0
+            let end = histories.former.last { $0.history.since == origin.since }?.end ?? 0
             let lost = writes[origin]?.first { $0.offset > end }
             writes[origin]?.removeAll { $0.offset > end }
-            guard let lost, let holder = keeper(of: lost, before: current, in: world),
+            guard let lost, let holder = requiredHolder(of: lost, before: current, in: world),
                 skipped.allSatisfy({
-                    $0.since <= origin.since || keeper(of: lost, before: $0, in: world) != nil
+                    $0.since <= origin.since || requiredHolder(of: lost, before: $0, in: world) != nil
                 })
             else { continue }
             world.fail(
@@ -97,7 +97,7 @@ final class KeptWriteChecker: Checker {
     }
 
     /// A node that had to have the write when the primary was chosen, and has not lost it since.
-    private func keeper(of write: Write, before origin: Origin, in world: World) -> SimNode? {
+    private func requiredHolder(of write: Write, before origin: Origin, in world: World) -> SimNode? {
         guard let members = guards[origin], world.hasPromises || members.count == 1
         else { return nil }
         return world.nodes.first { node in

@@ -81,20 +81,20 @@ final class KeyChecker: Checker {
         in world: World
     ) {
         guard let process = node.process else { return }
-        guard let duty = process.replicator.duty, let place = process.replicator.store.place else {
+        guard let assignment = process.replicator.assignment, let place = process.replicator.store.place else {
             early.insert(process.replicator.boot)
             return
         }
         let origin = Origin(shard: place.history.shard, since: place.history.since)
         if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
-        if case .primary = duty.role { compareAge(of: origin, since: begin, node, in: world) }
+        if case .primary = assignment.role { compareAge(of: origin, since: begin, node, in: world) }
         guard let steps = KeyStep.steps(of: commands, reply) else {
             return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
         }
         // All keys are of one slot.
         let slot = steps.compactMap(\.key).first.map { keySlot($0) }
         let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
-        if case .primary = duty.role, let slot {
+        if case .primary = assignment.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
         }
         let contents = check(steps, of: arrival, in: origin, at: place.offset, node, in: world)
@@ -175,7 +175,7 @@ final class KeyChecker: Checker {
         var base = record?.fork.map {
             (origin: Origin(shard: origin.shard, since: $0.history), end: $0.offset)
         }
-        if let former = process.replicator.store.lineage?.former.last {
+        if let former = process.replicator.store.histories?.former.last {
             let known = Origin(shard: former.history.shard, since: former.history.since)
             if record == nil {
                 // A primary without replicas has come back with the keys of its disk.
@@ -236,9 +236,9 @@ final class KeyChecker: Checker {
 
     // MARK: The log
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard world.plan.replicaCount > 0,
-            let (command, index) = effect.change,
+            let (command, index) = action.change,
             seenEntries.insert(index.rawValue).inserted
         else { return }
         switch command {

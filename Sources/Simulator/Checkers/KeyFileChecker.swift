@@ -15,11 +15,11 @@ import WireCodec
 final class KeyFileChecker: Checker {
     /// The complete data of a node.
     private struct Held {
-        let lineage: Lineage
+        let histories: HistoryChain
         let offset: UInt64
 
         func contains(_ place: StreamPlace) -> Bool {
-            place.offset <= min(offset, lineage.commonEnd(with: place.history) ?? 0)
+            place.offset <= min(offset, histories.commonEnd(with: place.history) ?? 0)
         }
     }
 
@@ -53,8 +53,8 @@ final class KeyFileChecker: Checker {
 
     func reported(_ report: StreamReport, by node: SimNode, in world: World) {
         guard world.persistence != nil, report.position == nil,
-            let shard = node.process?.replicator.duty?.shard, report != .empty || isPaused(node),
-            let found = files(of: node).held, found.lineage.current.shard == shard
+            let shard = node.process?.replicator.assignment?.shard, report != .empty || isPaused(node),
+            let found = files(of: node).held, found.histories.current.shard == shard
         else { return }
         world.fail(
             "D15", "n\(node.index) reports no data, and its files have \(found.offset) bytes")
@@ -70,11 +70,11 @@ final class KeyFileChecker: Checker {
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
         guard let store = node.process?.replicator.store, world.persistence != nil else { return }
-        held[node.index] = store.lineage.map { Held(lineage: $0, offset: store.offset) }
+        held[node.index] = store.histories.map { Held(histories: $0, offset: store.offset) }
         if store.isDamaged { damaged.insert(node.index) } else { damaged.remove(node.index) }
         guard let before = beforeDamage.removeValue(forKey: node.index), store.cutBefore != .max
         else { return }
-        let place = StreamPlace(history: before.lineage.current, offset: before.offset)
+        let place = StreamPlace(history: before.histories.current, offset: before.offset)
         guard held[node.index]?.contains(place) != true else { return }
         world.fail("D15", "n\(node.index) has lost flushed records, and has not noticed")
     }
@@ -82,29 +82,29 @@ final class KeyFileChecker: Checker {
     // MARK: Copies
 
     func dataStepped(_ node: SimNode, in world: World) {
-        guard let process = node.process, let keeper = process.keeper else { return }
+        guard let process = node.process, let keyDisk = process.keyDisk else { return }
         steps += 1
-        if steps % world.plan.invariantInterval == 0 { keeper.checkInvariants() }
+        if steps % world.plan.invariantInterval == 0 { keyDisk.checkInvariants() }
         let store = process.replicator.store
-        if process.replicator.duty?.isPrimary == true, damaged.contains(node.index) {
+        if process.replicator.assignment?.isPrimary == true, damaged.contains(node.index) {
             world.fail("D15", "n\(node.index) leads with damaged files")
         }
         if !store.isDamaged { damaged.remove(node.index) }
-        guard let lineage = store.lineage else { return checkFallback(of: node, in: world) }
-        let now = Held(lineage: lineage, offset: store.offset)
+        guard let histories = store.histories else { return checkFallback(of: node, in: world) }
+        let now = Held(histories: histories, offset: store.offset)
         defer { held[node.index] = now }
-        guard let before = held[node.index], before.lineage.current != lineage.current,
-            before.lineage.current.shard == lineage.current.shard
+        guard let before = held[node.index], before.histories.current != histories.current,
+            before.histories.current.shard == histories.current.shard
         else { return }
         judge(before, replacedBy: now, at: node, in: world)
     }
 
     /// The memory is emptied for a copy. The leader may ask at any moment.
     private func checkFallback(of node: SimNode, in world: World) {
-        guard let replicator = node.process?.replicator, let shard = replicator.duty?.shard,
-            held[node.index]?.lineage.current.shard == shard,
+        guard let replicator = node.process?.replicator, let shard = replicator.assignment?.shard,
+            held[node.index]?.histories.current.shard == shard,
             replicator.store.completeData(of: shard) == nil,
-            files(of: node).held?.lineage.current.shard == shard
+            files(of: node).held?.histories.current.shard == shard
         else { return }
         world.fail("D15", "n\(node.index) does not stand for its complete files during a copy")
     }
@@ -114,7 +114,7 @@ final class KeyFileChecker: Checker {
         where setAside[node.index]?[files.id] == nil {
             setAside[node.index, default: [:]][files.id] = world.time
         }
-        for history in before.lineage.former.map(\.history) + [before.lineage.current] {
+        for history in before.histories.former.map(\.history) + [before.histories.current] {
             let place = { (offset: UInt64) in StreamPlace(history: history, offset: offset) }
             guard let write = writes[history]?.last(where: { before.contains(place($0.offset)) }),
                 !now.contains(place(write.offset)),
@@ -134,17 +134,17 @@ final class KeyFileChecker: Checker {
     /// What a new process would recover, without the keys themselves.
     private func files(of node: SimNode) -> Files {
         let volume = SimVolume()
-        var (files, lineage, offset) = (Files(), Lineage?.none, 0 as UInt64)
+        var (files, histories, offset) = (Files(), HistoryChain?.none, 0 as UInt64)
         _ = try? KeyLog.recover(on: node.volume.keys.snapshot(on: volume), acceptsLoss: true) {
             kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }
             let place = try JournalPlace(body)
-            (lineage, offset) = (place.lineage, place.offset)
+            (histories, offset) = (place.histories, place.offset)
             if place.setAsideNumber != nil { files.setsAside = true }
         }
         withExtendedLifetime(volume) {}
-        files.held = lineage.map { Held(lineage: $0, offset: offset) }
+        files.held = histories.map { Held(histories: $0, offset: offset) }
         return files
     }
 }

@@ -22,8 +22,8 @@ final class LeaseChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process else { return }
-        let board = process.board
-        let (deadline, generation) = (board.leaseDeadline, board.routingGeneration)
+        let published = process.published
+        let (deadline, generation) = (published.leaseDeadline, published.routingGeneration)
         if var grant = grants[node.index], grant.generation == generation {
             let wasHeld = node.clock.now(at: world.time) < grant.until
             guard deadline != grant.until else { return }
@@ -32,8 +32,8 @@ final class LeaseChecker: Checker {
             if !wasHeld { compare(node, in: world) }
             return
         }
-        let state = board.view.state
-        guard let own = state.nodes[process.glance.identity.node], state.seal == nil else {
+        let state = published.view.state
+        guard let own = state.nodes[process.summary.identity.node], state.seal == nil else {
             grants[node.index] = nil
             return
         }
@@ -49,12 +49,12 @@ final class LeaseChecker: Checker {
 
     func released(since revision: Revision, by node: SimNode, in world: World) {
         guard let process = node.process else { return }
-        let state = process.board.view.state
-        let shard = state.nodes[process.glance.identity.node].flatMap { state.shards[$0.shard] }
-        let isHeld = node.clock.now(at: world.time) < process.board.leaseDeadline
+        let state = process.published.view.state
+        let shard = state.nodes[process.summary.identity.node].flatMap { state.shards[$0.shard] }
+        let isHeld = node.clock.now(at: world.time) < process.published.leaseDeadline
         let lease = isHeld ? "with a lease" : "without a lease"
         // The next primary has the effects of a handover's last replies.
-        let mayLeave = isHeld || process.board.effects.handedOverOffset > 0
+        let mayLeave = isHeld || process.published.effects.handedOverOffset > 0
         if !mayLeave || shard?.configEpoch != revision || state.seal != nil {
             world.fail("D6", "n\(node.index) lets a reply of \(revision) go, \(lease)")
         }
@@ -64,7 +64,7 @@ final class LeaseChecker: Checker {
     func released(under lease: ReplyLease, by node: SimNode, in world: World) {
         let now = node.clock.now(at: world.time)
         guard let process = node.process, now >= lease.until,
-            now >= process.board.leaseDeadline
+            now >= process.published.leaseDeadline
         else { return }
         world.fail("D5", "n\(node.index) lets a reply go after its lease")
     }
@@ -72,10 +72,10 @@ final class LeaseChecker: Checker {
     /// A thread may serve a slot with an older topology than the control plane's. Nobody else may
     /// have the slot by then.
     func served(_ slot: HashSlot, by node: SimNode, in world: World) {
-        let cluster = node.process?.board.view.state.id
+        let cluster = node.process?.published.view.state.id
         for other in world.nodes where other !== node {
-            guard let rival = grants[other.index], rival.cluster == cluster,
-                rival.slots.contains(slot), isHeld(rival, by: other, in: world)
+            guard let secondLeader = grants[other.index], secondLeader.cluster == cluster,
+                secondLeader.slots.contains(slot), isHeld(secondLeader, by: other, in: world)
             else { continue }
             world.fail("I12", "n\(node.index) serves slot \(slot), which n\(other.index) has")
         }
@@ -84,15 +84,15 @@ final class LeaseChecker: Checker {
     private func compare(_ node: SimNode, in world: World) {
         guard let grant = grants[node.index], isHeld(grant, by: node, in: world) else { return }
         for other in world.nodes where other !== node {
-            guard let rival = grants[other.index], rival.cluster == grant.cluster,
-                isHeld(rival, by: other, in: world)
+            guard let secondLeader = grants[other.index], secondLeader.cluster == grant.cluster,
+                isHeld(secondLeader, by: other, in: world)
             else { continue }
-            if rival.shard == grant.shard {
+            if secondLeader.shard == grant.shard {
                 world.fail(
                     "I12",
                     "n\(node.index) and n\(other.index) both hold the lease of \(grant.shard)")
             }
-            let shared = rival.slots.intersection(grant.slots)
+            let shared = secondLeader.slots.intersection(grant.slots)
             if !shared.isEmpty {
                 world.fail("I12", "n\(node.index) and n\(other.index) both serve \(shared)")
             }

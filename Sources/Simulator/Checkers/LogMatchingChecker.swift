@@ -21,7 +21,7 @@ final class LogMatchingChecker: Checker {
 
     /// One node's log: the hash of each entry with all before it.
     private struct Chain {
-        let life: Int
+        let bootCount: Int
         let generation: UInt64
         var base: LogIndex
         /// Nil while nobody has been seen to write what the log stands on.
@@ -58,7 +58,7 @@ final class LogMatchingChecker: Checker {
         if !node.isRotten {
             forgetDrafts(of: node, identity.cluster, after: recovered.hardState.term)
         }
-        var chain = Chain(life: node.life, generation: identity.generation, base: .zero)
+        var chain = Chain(bootCount: node.bootCount, generation: identity.generation, base: .zero)
         chain.baseHash = 0
         if let point = recovered.snapshot?.point { rebase(&chain, on: point, identity.cluster) }
         append(recovered.entries, to: &chain, of: node, identity.cluster, in: world)
@@ -73,15 +73,15 @@ final class LogMatchingChecker: Checker {
         }
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .persist(let write) = effect, let identity = node.process?.engine.identity
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .persist(let write) = action, let identity = node.process?.engine.identity
         else { return }
         var chain =
             chains[node.index]
-            ?? Chain(life: node.life, generation: identity.generation, base: .zero, baseHash: 0)
-        if chain.life != node.life || chain.generation != identity.generation {
+            ?? Chain(bootCount: node.bootCount, generation: identity.generation, base: .zero, baseHash: 0)
+        if chain.bootCount != node.bootCount || chain.generation != identity.generation {
             chain = Chain(
-                life: node.life, generation: identity.generation, base: .zero, baseHash: 0)
+                bootCount: node.bootCount, generation: identity.generation, base: .zero, baseHash: 0)
         }
         if let point = write.snapshot?.point { rebase(&chain, on: point, identity.cluster) }
         if let index = write.truncateFrom {
@@ -97,13 +97,13 @@ final class LogMatchingChecker: Checker {
     func stepped(_ node: SimNode, in world: World) {
         // A node that changes its cluster writes no more entries to its old log.
         guard let process = node.process, !process.isAdopting, let chain = chains[node.index],
-            case let glance = process.glance, chain.life == node.life,
-            chain.generation == glance.identity.generation,
-            let last = chain.configurations.last?.configuration, last != glance.raftConfiguration
+            case let summary = process.summary, chain.bootCount == node.bootCount,
+            chain.generation == summary.identity.generation,
+            let last = chain.configurations.last?.configuration, last != summary.raftConfiguration
         else { return }
         world.fail(
             "R17",
-            "\(world.describe(node)) goes by \(glance.raftConfiguration), and its log by \(last)")
+            "\(world.describe(node)) goes by \(summary.raftConfiguration), and its log by \(last)")
     }
 
     private func rebase(_ chain: inout Chain, on point: SnapshotPoint, _ cluster: ClusterID) {

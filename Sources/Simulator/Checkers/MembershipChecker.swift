@@ -12,7 +12,7 @@ final class MembershipChecker: Checker {
     func received(
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {
-        guard let process = node.process, peer.cluster == process.glance.identity.cluster,
+        guard let process = node.process, peer.cluster == process.summary.identity.cluster,
             let tombstone = process.engine.state.tombstones[peer.node],
             process.engine.state.nodes[peer.node] == nil, !process.isAdopting
         else { return }
@@ -21,8 +21,8 @@ final class MembershipChecker: Checker {
         outcasts[node.index] = peer
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .message(.removed, let address) = effect,
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .message(.removed, let address) = action,
             address == outcasts[node.index]?.address
         else { return }
         outcasts[node.index] = nil
@@ -37,7 +37,7 @@ final class MembershipChecker: Checker {
                     + "tell it so")
         }
         guard let seal = process.engine.state.seal,
-            process.glance.leaseDeadline > node.clock.now(at: world.time)
+            process.summary.leaseDeadline > node.clock.now(at: world.time)
         else { return }
         world.fail(
             "D4", "\(world.describe(node)) may serve, and is sealed for \(seal.target)")

@@ -41,19 +41,19 @@ final class MoveChecker: Checker {
     func secured(_ pause: Revision, by node: SimNode, in world: World) {
         guard claims[pause] == nil, let process = node.process,
             let takeover = process.mover.takeovers.open[pause],
-            let history = process.replicator.store.lineage?.current
+            let history = process.replicator.store.histories?.current
         else { return }
         let inSync = process.member.inSync.committed
         claims[pause] = Claim(
             id: pause, slots: takeover.slots, history: history, offset: takeover.offset,
-            time: world.time, disk: process.keeper == nil ? nil : process.mover.node,
+            time: world.time, disk: process.keyDisk == nil ? nil : process.mover.node,
             replica: inSync.count == 1 ? inSync.first : nil)
     }
 
     // MARK: The log
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard world.hasMigrations, let (command, index) = effect.change,
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard world.hasMigrations, let (command, index) = action.change,
             seenEntries.insert(index).inserted
         else { return }
         switch command {
@@ -73,19 +73,19 @@ final class MoveChecker: Checker {
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.hasMigrations, let process = node.process,
-            case .primary? = process.replicator.duty?.role,
-            let lineage = process.replicator.store.lineage
+            case .primary? = process.replicator.assignment?.role,
+            let histories = process.replicator.store.histories
         else { return }
         checkStaging(at: node, process, in: world)
         if process.mover.totals.mismatchCount > 0 {
             world.fail("M3", "n\(node.index) has got other keys than their source has")
         }
-        for claim in claims where claim.isGranted && claim.history.shard == lineage.current.shard {
-            if claim.history == lineage.current {
+        for claim in claims where claim.isGranted && claim.history.shard == histories.current.shard {
+            if claim.history == histories.current {
                 checkRedirects(of: claim, at: node, process, in: world)
-            } else if claim.history.since < lineage.current.since {
+            } else if claim.history.since < histories.current.since {
                 claims[claim.id] = nil
-                checkKeys(of: claim, in: lineage, at: node, process, in: world)
+                checkKeys(of: claim, in: histories, at: node, process, in: world)
             }
         }
     }
@@ -102,7 +102,7 @@ final class MoveChecker: Checker {
     ) {
         guard world.time < claim.time + Self.claimTime, let slot = claim.slots.ranges.first?.start
         else { return }
-        let routing = process.board.routing
+        let routing = process.published.routing
         guard routing.owned.generations[slot] < claim.id, case .moved = routing.route(slot),
             !routing.isClaimed(slot)
         else { return }
@@ -110,12 +110,12 @@ final class MoveChecker: Checker {
     }
 
     private func checkKeys(
-        of claim: Claim, in lineage: Lineage, at node: SimNode, _ process: SimProcess,
+        of claim: Claim, in histories: HistoryChain, at node: SimNode, _ process: SimProcess,
         in world: World
     ) {
-        let end = lineage.former.last { $0.history == claim.history }?.end ?? 0
+        let end = histories.former.last { $0.history == claim.history }?.end ?? 0
         guard end < claim.offset else { return }
-        let record = process.engine.state.failovers[lineage.current.since]
+        let record = process.engine.state.failovers[histories.current.since]
         let fit = record?.account.candidates.filter { $0.verdict == .fit }.map(\.node) ?? []
         let successor = InSyncMember(node: process.mover.node, boot: process.replicator.boot)
         let hasDisk = (fit + [successor.node]).contains { $0 == claim.disk }

@@ -25,11 +25,11 @@ final class OpenSlotChecker: Checker {
     private var writes: [[UInt8]: [Write]] = [:]
 
     func executed(_ call: OpenSlotCall, by node: SimNode, _ process: SimProcess, in world: World) {
-        let state = process.board.view.state
-        guard let shard = process.board.view.selfNode.flatMap({ state.shards[$0.shard] }) else {
+        let state = process.published.view.state
+        guard let shard = process.published.view.selfNode.flatMap({ state.shards[$0.shard] }) else {
             return
         }
-        let since = process.replicator.duty?.since ?? shard.primarySince
+        let since = process.replicator.assignment?.since ?? shard.primarySince
         for command in call.commands where Self.isWrite(command) {
             let value = command.count > 2 ? command[2] : nil
             writes[command[1], default: []].append(
@@ -111,7 +111,7 @@ final class OpenSlotChecker: Checker {
         guard let shard = latestShard(id, in: world) else { return nil }
         return world.nodes.first {
             $0.identity?.node == shard.primary
-                && $0.process?.replicator.duty?.since == shard.primarySince
+                && $0.process?.replicator.assignment?.since == shard.primarySince
                 && $0.process?.replicator.boot
                     == $0.process?.engine.state.processes[shard.primary]?.boot
         }

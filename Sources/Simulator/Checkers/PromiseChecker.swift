@@ -21,8 +21,8 @@ final class PromiseChecker: Checker {
 
     private var promises: [Member: Promise] = [:]
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .message(.raft(let from, let to, let message), _) = effect,
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .message(.raft(let from, let to, let message), _) = action,
             let cluster = node.process?.engine.identity.cluster
         else { return }
         let vote: RaftID?

@@ -10,7 +10,7 @@ import WireCodec
 final class RaftRuleChecker: Checker {
     /// A node as it was after its last step.
     private struct Sight {
-        let life: Int
+        let bootCount: Int
         let generation: UInt64
         let term: Term
         let isLeader: Bool
@@ -65,7 +65,7 @@ final class RaftRuleChecker: Checker {
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World
     ) {
         guard case .raft(let sender, let receiver, let message) = message,
-            let process = node.process, receiver == process.glance.identity.raftID
+            let process = node.process, receiver == process.summary.identity.raftID
         else { return }
         switch message.body {
         case .preVote where isHeard(peer, by: process):
@@ -78,7 +78,7 @@ final class RaftRuleChecker: Checker {
             // leader has sent another message.
             if !isUntimely { held[node.index, default: []].insert(campaign) }
             untimely[node.index, default: [:]][campaign] = isUntimely ? silence : nil
-        case .append where message.term < process.glance.term && isHeard(peer, by: process):
+        case .append where message.term < process.summary.term && isHeard(peer, by: process):
             owed[node.index] = Answer(from: receiver, to: sender, peer: peer)
         default: break
         }
@@ -90,29 +90,29 @@ final class RaftRuleChecker: Checker {
             && !peer.boot.isOutdated(by: process.engine.newestBoot(of: peer.node) ?? .none)
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        if case .answer(let id, .success(let answer)) = effect {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        if case .answer(let id, .success(let answer)) = action {
             return checkVisible(answer, to: id, at: node, in: world)
         }
-        if case .message(.reply(_, .readIndex(let revision)), _) = effect {
+        if case .message(.reply(_, .readIndex(let revision)), _) = action {
             return checkReadIndex(LogIndex(revision), at: node, in: world)
         }
-        guard case .message(.raft(let sender, let receiver, let message), _) = effect,
-            let glance = node.process?.glance, sender == glance.identity.raftID
+        guard case .message(.raft(let sender, let receiver, let message), _) = action,
+            let summary = node.process?.summary, sender == summary.identity.raftID
         else { return }
         if owed[node.index]?.to == receiver { owed[node.index] = nil }
         switch message.body {
         case .preVoteReply(let reply) where reply.isGranted:
             let campaign = Campaign(
-                cluster: glance.identity.cluster, candidate: receiver, term: message.term)
+                cluster: summary.identity.cluster, candidate: receiver, term: message.term)
             supporters[campaign, default: []].insert(sender)
-            checkPatience(of: node, with: campaign, in: world)
+            checkLeaderStickiness(of: node, with: campaign, in: world)
         case .vote(let request) where !request.isTransfer:
             let campaign = Campaign(
-                cluster: glance.identity.cluster, candidate: sender, term: message.term)
+                cluster: summary.identity.cluster, candidate: sender, term: message.term)
             // The candidate may have heard of other members since: in the same turn, or while its
             // vote was written.
-            let known = termConfigurations[node.index] ?? [glance.raftConfiguration]
+            let known = termConfigurations[node.index] ?? [summary.raftConfiguration]
             checkSupport(of: campaign, known, in: world)
         default: break
         }
@@ -122,22 +122,22 @@ final class RaftRuleChecker: Checker {
         guard let process = node.process else { return }
         // Messages that are part of a write leave when the write has ended.
         if process.queue.isEmpty, process.underWay.isEmpty { held[node.index] = nil }
-        let glance = process.glance
+        let summary = process.summary
         let now = node.clock.now(at: world.time)
         let before = sights[node.index].flatMap { sight in
             let isSame =
-                sight.life == node.life && sight.generation == glance.identity.generation
+                sight.bootCount == node.bootCount && sight.generation == summary.identity.generation
             return isSame ? sight : nil
         }
-        let isLeader = glance.isLeader
-        let term = glance.term
+        let isLeader = summary.isLeader
+        let term = summary.term
         let isElected = isLeader && (before?.isLeader != true || before?.term != term)
-        let configuration = glance.raftConfiguration
+        let configuration = summary.raftConfiguration
         let hasOthers = before.map { $0.configuration != configuration } ?? true
         let hasSlept = before.map { $0.at.duration(to: now) > .milliseconds(150) } ?? true
         let sight = Sight(
-            life: node.life, generation: glance.identity.generation, term: term,
-            isLeader: isLeader, commit: glance.commitIndex,
+            bootCount: node.bootCount, generation: summary.identity.generation, term: term,
+            isLeader: isLeader, commit: summary.commitIndex,
             configuration: configuration, at: now,
             graceStart: isElected || hasSlept || hasOthers ? now : before?.graceStart ?? now)
         if before?.term != term {
@@ -159,7 +159,7 @@ final class RaftRuleChecker: Checker {
     }
 
     private func noteCommit(_ sight: Sight, _ process: SimProcess) {
-        let cluster = process.glance.identity.cluster
+        let cluster = process.summary.identity.cluster
         guard sight.commit > committed[cluster]?.index ?? .zero,
             let term = Self.term(at: sight.commit, of: process.engine)
         else { return }
@@ -226,7 +226,7 @@ final class RaftRuleChecker: Checker {
     }
 
     /// R3: who has just heard a leader supports no other.
-    private func checkPatience(of node: SimNode, with campaign: Campaign, in world: World) {
+    private func checkLeaderStickiness(of node: SimNode, with campaign: Campaign, in world: World) {
         guard let silence = untimely[node.index]?[campaign],
             held[node.index]?.contains(campaign) != true
         else { return }
@@ -241,7 +241,7 @@ final class RaftRuleChecker: Checker {
     private func checkAnswer(of node: SimNode, _ process: SimProcess, in world: World) {
         guard let owed = owed.removeValue(forKey: node.index), process.queue.isEmpty,
             process.underWay.isEmpty,
-            process.glance.identity.raftID == owed.from, !process.isAdopting,
+            process.summary.identity.raftID == owed.from, !process.isAdopting,
             !node.hasForgotten,
             process.engine.state.nodes.contains(where: { $0.raftID == owed.to.rawValue }),
             !hasDied(owed.peer, accordingTo: process.engine, in: world),

@@ -17,8 +17,8 @@ final class TopologyChecker: Checker {
 
     func ended(_ node: SimNode, in world: World) { shown[node.index] = nil }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
-        guard case .log(.topologyDiffers(let other, let hint)) = effect, !world.hasDisputes else {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard case .log(.topologyDiffers(let other, let hint)) = action, !world.hasDisputes else {
             return
         }
         world.fail(
@@ -28,7 +28,7 @@ final class TopologyChecker: Checker {
     func stepped(_ node: SimNode, in world: World) {
         guard let process = node.process, !node.isMisled else { return }
         let state = process.engine.state
-        let generation = process.glance.identity.generation
+        let generation = process.summary.identity.generation
         let version = Version(cluster: state.id, revision: state.revision)
         let last = shown[node.index]
         guard version != last?.version else { return }

@@ -15,9 +15,9 @@ final class VersionChecker: Checker {
         }
     }
 
-    func decided(_ effect: EngineEffect, by node: SimNode, in world: World) {
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         // Members that lie can have the level raised early.
-        guard world.attacker == nil, case .log(.levelUnknown(let level)) = effect else { return }
+        guard world.attacker == nil, case .log(.levelUnknown(let level)) = action else { return }
         world.fail("V2", "n\(node.index) is below the level \(level.number) of its cluster")
     }
 }

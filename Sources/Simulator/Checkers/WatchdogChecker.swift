@@ -26,7 +26,7 @@ final class WatchdogChecker: Checker {
         let last = stalls.removeValue(forKey: node.index)
         let until = max(process.endOfWork(of: .io), process.endOfWork(of: .data))
         guard world.time < until else { return }
-        let view = process.board.view
+        let view = process.published.view
         guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
             shard.primary == view.selfID, shard.hasOtherInSync
         else { return }
@@ -37,7 +37,7 @@ final class WatchdogChecker: Checker {
         let settings = world.plan.settings
         let limit = (settings.threadTimeout + settings.leaseLength).wholeNanoseconds
         guard world.time - stall.since > limit + Self.allowance,
-            process.board.leaseDeadline > node.clock.now(at: world.time)
+            process.published.leaseDeadline > node.clock.now(at: world.time)
         else { return }
         world.fail(
             "D5",

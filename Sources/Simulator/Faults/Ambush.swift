@@ -7,7 +7,7 @@ import SlotMigration
 
 /// The steps of a batch of slots on its way to another shard, in their order.
 package enum MoveStep: String, Hashable, Sendable, CaseIterable {
-    case copying, settling, pausing, calming, finishing, complete
+    case copying, securing, pausing, draining, finishing, complete
     /// The log has given the slots to the target.
     case moved
 }
@@ -34,10 +34,10 @@ extension SlotSender.Phase {
     fileprivate var step: MoveStep? {
         switch self {
         case .copying: .copying
-        case .settling: .settling
+        case .securing: .securing
         case .ready: nil
         case .pausing: .pausing
-        case .calming: .calming
+        case .draining: .draining
         case .finishing: .finishing
         case .complete: .complete
         }

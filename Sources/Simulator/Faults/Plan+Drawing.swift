@@ -194,7 +194,7 @@ extension Plan {
     mutating func drawReplicas(_ random: inout SplitMix64) {
         spareCount = 2 + random.below(3)
         replicaCount = spareCount
-        settings.orphanPatience = .seconds(2)
+        settings.orphanDelay = .seconds(2)
         driftMax = settings.clockDriftPermille * 1_000 / 2
         // Slots change hands with their keys, or not at all.
         topologyClients = 0
@@ -336,7 +336,7 @@ extension Plan {
     /// so the level cannot rise before. Spare nodes join at any time; some of them stay old.
     mutating func addVersions(_ random: inout SplitMix64) {
         startsOld = true
-        settings.levelPatience = .milliseconds(400 + random.below(1_600))
+        settings.levelDelay = .milliseconds(400 + random.below(1_600))
         let (old, new) = (FeatureLevel.first.number, FeatureLevel.highest.number)
         let last = random.below(nodeCount)
         var faults: [Fault] = []

@@ -30,14 +30,14 @@ extension World {
     /// No write or flush of keys ends meanwhile. The threads that write wait too.
     func hangKeyDisk(of node: SimNode, for duration: Int64) {
         node.keyHang = time...(time + duration)
-        guard let process = node.process, process.keeper != nil else { return }
+        guard let process = node.process, process.keyDisk != nil else { return }
         process.busyUntil = max(process.busyUntil, time + duration)
         process.lockedUntil = process.busyUntil
     }
 
     /// Flips a flushed bit, or cuts a file, while the process is down.
     func damageKeys(of node: SimNode) {
-        let isKnown = node.process?.keeper?.hasFlushed == true
+        let isKnown = node.process?.keyDisk?.hasFlushed == true
         end(node, .killed)
         guard isKnown else { return }
         for checker in checkers { checker.keysWillBeDamaged(at: node, in: self) }
@@ -87,7 +87,7 @@ extension World {
             run(for: 5_000_000_000)
             for node in nodes {
                 guard let replicator = node.process?.replicator else { continue }
-                if replicator.primary?.phase != .following, replicator.duty?.isPrimary == false,
+                if replicator.primary?.phase != .following, replicator.assignment?.isPrimary == false,
                     case .refused(LinkEnd.primaryLostKeys.farewell)? = replicator.ended.last?.end
                 {
                     removeKeys(of: node)

@@ -28,7 +28,7 @@ extension World {
     }
 
     /// Per mille of packets that do not arrive.
-    var loss: Int { isCalm ? 0 : plan.network.loss + network.extraLoss }
+    var loss: Int { isHealed ? 0 : plan.network.loss + network.extraLoss }
 
     func drawLatency() -> Int64 {
         plan.network.latencyMin + network.extraLatency

@@ -17,7 +17,7 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
         self.process = process
     }
 
-    package var board: ViewBoard { process.board }
+    package var published: PublishedState { process.published }
 
     package func call(
         _ call: EngineCall, in cluster: ClusterID?
@@ -48,7 +48,7 @@ package struct SimKeys: SlotKeys, @unchecked Sendable {
     }
 
     package var totalKeyCount: Int {
-        process.keyspace.follow(process.board.routing.owned, at: .zero)
+        process.keyspace.follow(process.published.routing.owned, at: .zero)
         return process.keyspace.totalKeyCount()
     }
 }

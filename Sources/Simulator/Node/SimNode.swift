@@ -24,7 +24,7 @@ package final class SimNode {
     /// Nil while it is down.
     package internal(set) var process: SimProcess?
     /// Raised whenever a process ends: what was under way for it then comes to nothing.
-    package internal(set) var life = 0
+    package internal(set) var bootCount = 0
     package internal(set) var isPaused = false
     /// Processes of this node have ended without leaving all keys on the disk. What was written
     /// within these times may be gone.
@@ -94,7 +94,7 @@ package final class SimNode {
     }
 
     /// Whether its process has found another process with the same node identity.
-    var isTwin = false
+    var isClone = false
 
     /// Replaces this disk by a copy of another node's disk. The other disk does not change.
     func takeCopy(of other: SimNode) {
@@ -118,7 +118,7 @@ package final class SimNode {
         hasLostDisk = true
         brokenBy = nil
         isRotten = false
-        isTwin = false
+        isClone = false
     }
 }
 
@@ -126,8 +126,8 @@ package final class SimNode {
 package final class SimProcess {
     package internal(set) var engine: ClusterEngine
     /// Of the engine as the last input has left it.
-    package internal(set) var glance: EngineGlance
-    package let board: ViewBoard
+    package internal(set) var summary: EngineSummary
+    package let published: PublishedState
     package let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     let driver: SimDriver
     let dataThread: SimDataThread
@@ -147,12 +147,12 @@ package final class SimProcess {
     var dataBusyUntil: Int64 = 0
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()
-    var nextHeldLook: Int64?
+    var nextHeldCheck: Int64?
     /// Takes the effects in runs that only pretend to have replicas.
     var replicas: SimReplicas?
     /// Nil when the keys are in memory only.
-    let keeper: SimKeeper?
-    var duties = NodeDuties()
+    let keyDisk: SimKeyLogThread?
+    var dispatcher = AssignmentDispatcher()
     let foundKeys: FoundKeys
     var lastWait: UInt64 = 0
     /// `--max-memory`, in bytes.
@@ -186,14 +186,14 @@ package final class SimProcess {
     /// - Parameter keep: Reads the keys of former processes, and keeps those of this one.
     init(
         _ stored: StoredIdentity, engine: ClusterEngine, store: NodeStore<SimVolume>, seed: UInt64,
-        plan: Plan, dataThread: SimDataThread, keep: (SimStore) throws(KeyLogError) -> SimKeeper?
+        plan: Plan, dataThread: SimDataThread, keep: (SimStore) throws(KeyLogError) -> SimKeyLogThread?
     ) throws(KeyLogError) {
         var engine = engine
-        board = ViewBoard(view: engine.makeView())
-        gate = ServingGate(board)
+        published = PublishedState(view: engine.makeView())
+        gate = ServingGate(published)
         // The world lets an idle thread look whenever it matters.
-        gate.report(as: board.readers.add {})
-        glance = engine.glance()
+        gate.report(as: published.readers.add {})
+        summary = engine.summary()
         self.engine = engine
         self.store = store
         keyspace = EmbeddedKeyspace(
@@ -206,13 +206,13 @@ package final class SimProcess {
             memoryLimit = limit
             keyspace.limitMemory(to: limit)
         }
-        keeper = try keep(keys)
+        keyDisk = try keep(keys)
         foundKeys = FoundKeys(keys)
         self.dataThread = dataThread
         var migration = MigrationSettings()
         if !plan.workload.hasLargeBatches { migration.lightSlotLimit = 0 }
         driver = DataDriver(
-            Replicator(keys, node: stored.identity.node, boot: stored.boot), effects: board.effects,
+            Replicator(keys, node: stored.identity.node, boot: stored.boot), effects: published.effects,
             chunkByteCount: plan.connectionRoom, migration: migration, ports: dataThread)
     }
 

@@ -14,15 +14,15 @@ struct SimPorts: NodePorts {
     let node: SimNode
     let process: SimProcess
 
-    private var doors: SimDutyDoors { SimDutyDoors(world: world, node: node, process: process) }
+    private var ports: SimAssignmentPorts { SimAssignmentPorts(world: world, node: node, process: process) }
 
-    func willCarryOut(_ effect: EngineEffect) {
-        for checker in world.checkers { checker.decided(effect, by: node, in: world) }
+    func willCarryOut(_ action: EngineAction) {
+        for checker in world.checkers { checker.decided(action, by: node, in: world) }
     }
 
     func send(_ message: BusMessage, to address: NodeAddress, as identity: PeerIdentity) {
         // Others may act on the message as if the lease had ended.
-        if publishedLease > process.glance.leaseDeadline {
+        if publishedLease > process.summary.leaseDeadline {
             fail("a message leaves while the data path has a lease that has ended")
         }
         world.send(message, from: node, to: address)
@@ -43,19 +43,19 @@ struct SimPorts: NodePorts {
 
     var streamOffset: UInt64 { process.replicator.store.offset }
 
-    var publishedLease: Instant { process.board.leaseDeadline }
+    var publishedLease: Instant { process.published.leaseDeadline }
 
     func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
-        if deadline > publishedLease, isViewBehind(process.glance.applied) {
+        if deadline > publishedLease, isViewBehind(process.summary.applied) {
             fail("the lease grows before the data path has the routing")
         }
-        process.duties.publishLease(until: deadline, orWaitUntil: end, on: process.board)
+        process.dispatcher.publishLease(until: deadline, orWaitUntil: end, on: process.published)
     }
 
     /// Whether the published view lacks entries up to the index.
     private func isViewBehind(_ index: LogIndex) -> Bool {
-        let view = process.board.view
-        return view.state.id == process.glance.identity.cluster && view.raft.applied < index
+        let view = process.published.view
+        return view.state.id == process.summary.identity.cluster && view.raft.applied < index
     }
 
     /// The order of a turn is wrong.
@@ -63,16 +63,16 @@ struct SimPorts: NodePorts {
         world.fail("D13", "\(world.describe(node)): \(problem)")
     }
 
-    func publish(_ view: ClusterView) { process.duties.publish(view, through: doors) }
+    func publish(_ view: ClusterView) { process.dispatcher.publish(view, through: ports) }
 
-    func settle(_ request: SettleRequest, as id: StandstillID) {
-        process.duties.pause(request, as: id, through: doors)
+    func quiesce(_ request: QuiesceRequest, as id: DataPauseID) {
+        process.dispatcher.pause(request, as: id, through: ports)
     }
 
-    func resume() { process.duties.resume(through: doors) }
+    func resume() { process.dispatcher.resume(through: ports) }
 
-    func inquire(_ question: PrimaryQuestion, of slots: SlotSet, for origin: InquiryOrigin) {
-        doors.send(.query(question, of: slots, for: origin))
+    func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin) {
+        ports.send(.query(question, of: slots, for: origin))
     }
 
     func probe(_ thread: WatchedThread) {
@@ -87,7 +87,7 @@ struct SimPorts: NodePorts {
         world.trace(.answer, node, id.rawValue) { "answer \(id.rawValue): \(result)" }
         // A call that is out of time gets a known outcome even before it is applied here.
         if case .success(.applied(_, let revision)) = result,
-            isViewBehind(min(LogIndex(revision), process.glance.applied))
+            isViewBehind(min(LogIndex(revision), process.summary.applied))
         {
             fail("call \(id.rawValue) is answered before its change is visible")
         }
@@ -97,13 +97,13 @@ struct SimPorts: NodePorts {
     func note(_ event: EngineEvent) {
         world.trace(.event, node, 0) { "\(event)" }
         if case .topologyRepaired = event { node.isMisled = false }
-        if case .twinFound = event {
+        if case .cloneFound = event {
             process.absence = 100_000_000
-            node.isTwin = true
-            world.schedule(.stop(node: node.index, life: node.life), at: world.time)
+            node.isClone = true
+            world.schedule(.stop(node: node.index, bootCount: node.bootCount), at: world.time)
         }
         if case .leaveFinished = event, process.absence != nil {
-            world.schedule(.stop(node: node.index, life: node.life), at: world.time)
+            world.schedule(.stop(node: node.index, bootCount: node.bootCount), at: world.time)
         }
     }
 
@@ -115,7 +115,7 @@ struct SimPorts: NodePorts {
         let wake = node.clock.trueTime(of: deadline)
         guard wake < .max else { return }
         world.schedule(
-            .timer(node: node.index, life: node.life, number: process.lastTimer),
+            .timer(node: node.index, bootCount: node.bootCount, number: process.lastTimer),
             at: max(world.time, wake) + 10_000)
     }
 }

@@ -25,7 +25,7 @@ final class SimReplicas: EffectSink, @unchecked Sendable {
 }
 
 /// The node's I/O thread, for transactions.
-private struct SimLane: CommandLane {
+private struct SimIOThread: CommandThread {
     let gate: ServingGate
     let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     let wallMilliseconds: Int64
@@ -75,7 +75,7 @@ struct WrittenReply {
 
 extension World {
     /// How often held replies are looked at when nothing is released, as in the product.
-    private static let heldLookInterval: Int64 = 100_000_000
+    private static let heldCheckInterval: Int64 = 100_000_000
 
     /// How often the board is looked at while requests wait for a lease, as in the product.
     private static let waitInterval: Int64 = 1_000_000
@@ -90,13 +90,13 @@ extension World {
             return schedule(.request(request, node: node.index), at: process.busyUntil + 1_000)
         }
         request.begin = time
-        look(node, process)
+        refresh(node, process)
         if mustWait(request, process.gate) { return postpone(request, at: node) }
         let duration = drawCommandTime()
-        guard duration > 0 else { return execute(request, at: node, life: node.life) }
+        guard duration > 0 else { return execute(request, at: node, bootCount: node.bootCount) }
         process.busyUntil = time + duration
         if threadRandom.chance(500) { process.lockedUntil = process.busyUntil }
-        schedule(.command(request, node: node.index, life: node.life), at: time + duration)
+        schedule(.command(request, node: node.index, bootCount: node.bootCount), at: time + duration)
     }
 
     /// For a lease, for a slot that changes hands, or for links that have too much to send.
@@ -123,12 +123,12 @@ extension World {
     }
 
     /// A command has its effect at this moment, with the topology of its beginning.
-    func execute(_ request: DataRequest, at node: SimNode, life: Int) {
-        guard let process = node.process, node.life == life, process.isOpen else {
+    func execute(_ request: DataRequest, at node: SimNode, bootCount: Int) {
+        guard let process = node.process, node.bootCount == bootCount, process.isOpen else {
             return answer(request, .notServed)
         }
         if !process.gate.holdsLease(at: node.clock.now(at: time)) {
-            look(node, process)
+            refresh(node, process)
             if mustWait(request, process.gate) { return postpone(request, at: node) }
         }
         var writer = ReplyWriter(capacity: 256)
@@ -140,33 +140,33 @@ extension World {
             return postpone(request, at: node)
         }
         let reply = DataReply.reply(
-            Array(writer.bytes), node: node.index, life: node.life,
+            Array(writer.bytes), node: node.index, bootCount: node.bootCount,
             generation: slot.map { process.gate.routing.owned.generations[$0] } ?? 0)
         reportThread(of: node, process)
         guard slot != nil else { return answer(request, reply) }
         let place = store.offset > offset ? store.place : nil
-        process.keeper?.commit()
+        process.keyDisk?.commit()
         guard node.process === process else { return answer(request, .closed) }
         if isSynchronous || hasPromises || persistence == .always {
             return hold(reply, to: request, behind: place, at: node, process)
         }
         let written = WrittenReply(
             request: request, reply: reply, lease: process.gate.replyLease, written: place)
-        guard flushRandom.chance(10) else { return flush(written, of: node, life: life) }
+        guard flushRandom.chance(10) else { return flush(written, of: node, bootCount: bootCount) }
         // The thread does not run for a while.
         let duration = flushRandom.exponential(mean: 1_000_000_000)
         process.busyUntil = time + duration
-        schedule(.flush(written, node: node.index, life: life), at: time + duration)
+        schedule(.flush(written, node: node.index, bootCount: bootCount), at: time + duration)
     }
 
     /// The reply leaves, if it may.
-    func flush(_ written: WrittenReply, of node: SimNode, life: Int) {
-        guard let process = node.process, node.life == life else {
+    func flush(_ written: WrittenReply, of node: SimNode, bootCount: Int) {
+        guard let process = node.process, node.bootCount == bootCount else {
             return answer(written.request, .closed)
         }
         guard isKept(written.written, by: process) else { return answer(written.request, .closed) }
         guard let lease = written.lease else { return answer(written.request, written.reply) }
-        if !process.gate.mayRelease(lease, at: node.clock.now(at: time)) { look(node, process) }
+        if !process.gate.mayRelease(lease, at: node.clock.now(at: time)) { refresh(node, process) }
         guard process.gate.mayRelease(lease, at: node.clock.now(at: time)) else {
             return answer(written.request, .closed)
         }
@@ -177,7 +177,7 @@ extension World {
 
     /// Whether the kernel has what a reply depends on, if that is a write.
     private func isKept(_ written: StreamPlace?, by process: SimProcess) -> Bool {
-        written == nil || process.keeper?.commit() != false
+        written == nil || process.keyDisk?.commit() != false
     }
 
     private func noteAcknowledged(_ place: StreamPlace?, by node: SimNode) {
@@ -190,13 +190,13 @@ extension World {
         at node: SimNode, _ process: SimProcess
     ) {
         let since = process.gate.routing.primarySince
-        let effects = process.board.effects
+        let effects = process.published.effects
         effects.noteWaiting(1)
         process.held.hold(
             HeldReply(request: request, reply: reply, primarySince: since, written: written),
             until: effects.writtenOffset, isOfWrite: written != nil, primarySince: since,
-            at: process.gate.lookedAt)
-        lookAtHeld(node)
+            at: process.gate.refreshedAt)
+        checkHeld(node)
     }
 
     // MARK: Threads
@@ -204,17 +204,17 @@ extension World {
     /// The topology that the node's thread uses now.
     func topologyInUse(by node: SimNode, _ process: SimProcess) -> TopologyVersion {
         // An idle thread is woken at each change, and looks within microseconds.
-        if time >= process.busyUntil { look(node, process) }
-        return process.board.readers.oldest
+        if time >= process.busyUntil { refresh(node, process) }
+        return process.published.readers.oldest
     }
 
     /// The thread has seen the latest topology. The leader may wait for this, so a turn follows.
     func reportThread(of node: SimNode, _ process: SimProcess) {
         guard !process.isTurnDue, time >= process.busyUntil,
-            process.board.readers.oldest != process.board.view.topologyVersion
+            process.published.readers.oldest != process.published.view.topologyVersion
         else { return }
         process.isTurnDue = true
-        schedule(.turnOf(node: node.index, life: node.life), at: time + 20_000)
+        schedule(.turnOf(node: node.index, bootCount: node.bootCount), at: time + 20_000)
     }
 
     func answer(_ request: DataRequest, _ reply: DataReply) {
@@ -224,21 +224,21 @@ extension World {
     /// An idle thread looks within microseconds, a busy one when its command has ended.
     func wakeThread(of node: SimNode, _ process: SimProcess) {
         schedule(
-            .look(node: node.index, life: node.life),
+            .refresh(node: node.index, bootCount: node.bootCount),
             at: max(time, process.busyUntil) + 1_000 + Int64(threadRandom.below(50_000)))
     }
 
-    func lookAgain(_ node: SimNode) {
+    func refreshGate(_ node: SimNode) {
         guard let process = node.process else { return }
         guard time > process.busyUntil else { return wakeThread(of: node, process) }
-        look(node, process)
+        refresh(node, process)
     }
 
-    private func look(_ node: SimNode, _ process: SimProcess) {
+    private func refresh(_ node: SimNode, _ process: SimProcess) {
         let now = node.clock.now(at: time)
-        let round = process.board.readers.round
-        process.gate.look(process.board, clock: { now }) { process.keyspace.follow($0, at: $1) }
-        process.gate.reportLook(to: process.board, in: round)
+        let round = process.published.readers.round
+        process.gate.refresh(process.published, clock: { now }) { process.keyspace.follow($0, at: $1) }
+        process.gate.acknowledgeRound(to: process.published, in: round)
     }
 
     /// Returns the slot of the request, or nil if this node does not serve it.
@@ -283,8 +283,8 @@ extension World {
         return slot
     }
 
-    private func lane(of node: SimNode, _ process: SimProcess) -> SimLane {
-        SimLane(
+    private func thread(of node: SimNode, _ process: SimProcess) -> SimIOThread {
+        SimIOThread(
             gate: process.gate, keyspace: process.keyspace,
             wallMilliseconds: node.clock.wallMilliseconds(at: time))
     }
@@ -299,14 +299,14 @@ extension World {
         if request.commands.count == 1, watch.process == nil {
             var reply = ReplyWriter(capacity: 64)
             withCommandFrame([Array("WATCH".utf8), watch.key]) {
-                watch.session.watch($0, lane(of: node, process), into: &reply)
+                watch.session.watch($0, thread(of: node, process), into: &reply)
             }
-            if reply.bytes.first == UInt8(ascii: "+") { watch.process = (node.index, node.life) }
+            if reply.bytes.first == UInt8(ascii: "+") { watch.process = (node.index, node.bootCount) }
         } else {
             // A client that is redirected or refused has lost its watch.
             request.watch = nil
         }
-        return watch.process.map { $0 == (node.index, node.life) } == true ? watch : nil
+        return watch.process.map { $0 == (node.index, node.bootCount) } == true ? watch : nil
     }
 
     /// `MULTI`, the commands and `EXEC` come in one batch.
@@ -315,7 +315,7 @@ extension World {
         _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
-        let lane = lane(of: node, process)
+        let thread = thread(of: node, process)
         let session = session ?? ClientSession()
         session.begin(into: &reply)
         reply.removeAll()
@@ -323,7 +323,7 @@ extension World {
         for command in commands {
             withCommandFrame(command) { frame in
                 guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                session.queue(id, frame, byteLimit: 1 << 20, lane, into: &reply)
+                session.queue(id, frame, byteLimit: 1 << 20, thread, into: &reply)
                 if case .slot(let own) = CommandTable.standard.routing(of: frame, for: id) {
                     slot = own
                 }
@@ -332,7 +332,7 @@ extension World {
             guard reply.bytes.first != UInt8(ascii: "-") else { return nil }
             reply.removeAll()
         }
-        session.execute(lane, into: &reply)
+        session.execute(thread, into: &reply)
         guard reply.bytes.first != UInt8(ascii: "-"), let slot else { return nil }
         for checker in checkers { checker.served(slot, by: node, in: self) }
         return slot
@@ -365,11 +365,11 @@ extension World {
             return nil
         }
         for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
-        let written = process.board.effects.writtenOffset
+        let written = process.published.effects.writtenOffset
         process.keyspace.execute(call, into: &reply)
         guard reply.bytes.first != UInt8(ascii: "-") else { return slot }
         for checker in checkers { checker.served(slot, by: node, in: self) }
-        if isSynchronous, process.board.effects.writtenOffset > written {
+        if isSynchronous, process.published.effects.writtenOffset > written {
             replicate(from: node, process)
         }
         return slot
@@ -399,36 +399,36 @@ extension World {
 
     /// Synchronous from the start: replies wait for the first effect, too.
     func attachReplicas(to process: SimProcess) {
-        process.board.effects.release(through: 0)
-        process.replicas = SimReplicas(process.board.effects)
+        process.published.effects.release(through: 0)
+        process.replicas = SimReplicas(process.published.effects)
         process.keyspace.setSink(process.replicas)
     }
 
     /// Replicas take the effect, usually within milliseconds. Sometimes one of them stalls.
     private func replicate(from node: SimNode, _ process: SimProcess) {
-        let offset = process.board.effects.writtenOffset
+        let offset = process.published.effects.writtenOffset
         let mean: Int64 = releaseRandom.chance(50) ? 1_500_000_000 : 3_000_000
         schedule(
-            .released(node: node.index, life: node.life, offset: offset),
+            .released(node: node.index, bootCount: node.bootCount, offset: offset),
             at: time + releaseRandom.exponential(mean: mean))
     }
 
     func release(through offset: UInt64, at node: SimNode) {
-        guard let effects = node.process?.board.effects else { return }
+        guard let effects = node.process?.published.effects else { return }
         effects.release(through: max(offset, effects.safeOffset))
-        lookAtHeld(node)
+        checkHeld(node)
     }
 
-    func lookAtHeld(_ node: SimNode) {
+    func checkHeld(_ node: SimNode) {
         guard let process = node.process, !process.held.isEmpty else { return }
         // A thread that executes a command looks when that has ended.
         guard time >= process.busyUntil else {
-            return lookAtHeld(node, process, at: process.busyUntil + 1_000)
+            return checkHeld(node, process, at: process.busyUntil + 1_000)
         }
-        let effects = process.board.effects
+        let effects = process.published.effects
         let safeOffset = effects.safeOffset
-        look(node, process)
-        looking: while true {
+        refresh(node, process)
+        resuming: while true {
             let step = process.held.next(
                 safeOffset: safeOffset, abandonedAfter: effects.abandonedAfter,
                 handedOverOffset: effects.handedOverOffset,
@@ -444,16 +444,16 @@ extension World {
             case .close(let held), .write(let held):
                 effects.noteWaiting(-1)
                 answer(held.request, .closed)
-            case .wait: break looking
+            case .wait: break resuming
             }
         }
         guard !process.held.isEmpty else { return }
-        lookAtHeld(node, process, at: time + Self.heldLookInterval)
+        checkHeld(node, process, at: time + Self.heldCheckInterval)
     }
 
-    private func lookAtHeld(_ node: SimNode, _ process: SimProcess, at time: Int64) {
-        guard process.nextHeldLook ?? .max > time else { return }
-        process.nextHeldLook = time
-        schedule(.heldLook(node: node.index, life: node.life), at: time)
+    private func checkHeld(_ node: SimNode, _ process: SimProcess, at time: Int64) {
+        guard process.nextHeldCheck ?? .max > time else { return }
+        process.nextHeldCheck = time
+        schedule(.heldCheck(node: node.index, bootCount: node.bootCount), at: time)
     }
 }

@@ -44,7 +44,7 @@ extension World {
             ) { keys throws(KeyLogError) in
                 guard let persistence else { return nil }
                 node.volume.keys.capacity = plan.keyDiskByteCount
-                return try SimKeeper(persistence, for: keys, of: node, in: self)
+                return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
             }
             if isSynchronous { attachReplicas(to: process) }
             node.process = process
@@ -88,13 +88,13 @@ extension World {
         case .damaged where node.hadKeyDamage, .missing where node.hadKeyDamage:
             // The operator reads the message.
             node.acceptsKeyLoss = true
-            return schedule(.start(node: node.index, life: node.life), at: time + 500_000_000)
+            return schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
         default: break
         }
         switch cause {
         case .diskFull, .disk:
             // A supervisor tries again, and the device may have recovered.
-            schedule(.start(node: node.index, life: node.life), at: time + 500_000_000)
+            schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
         case .unknownLevel where attacker != nil:
             // Members that lie can have the level raised early. An older binary refuses to start
             // then, as it should.
@@ -121,8 +121,8 @@ extension World {
     func end(_ node: SimNode, _ ending: Ending) {
         guard let process = node.process else { return }
         trace(.stopped, node, 0) { "\(ending)" }
-        if ending == .killed, plan.hasWitness { tellDeath(of: node, process) }
-        if ending == .stopped { process.keeper?.stop() }
+        if ending == .killed, plan.hasWitness { reportDeath(of: node, process) }
+        if ending == .stopped { process.keyDisk?.stop() }
         // The last flush has failed, and ended the process.
         guard node.process === process else { return }
         if ending != .stopped { interruptDisk(of: node, process) }
@@ -133,7 +133,7 @@ extension World {
         }
         dropDataLinks(of: node, isSilent: ending == .powerLost)
         node.process = nil
-        node.life += 1
+        node.bootCount += 1
         node.isPaused = false
         let backlog = node.backlog
         node.backlog = []
@@ -149,16 +149,16 @@ extension World {
         for waiting in process.answers { waiting.answer.resume(returning: Self.gone) }
         process.answers = []
         for reply in process.held.removeAll() { answer(reply.request, .closed) }
-        process.board.close()
+        process.published.close()
         for checker in checkers { checker.ended(node, in: self) }
     }
 
-    private func tellDeath(of node: SimNode, _ process: SimProcess) {
-        guard let obituary = process.engine.obituary else { return }
-        let packet = obituary.packet(endingAt: process.replicator.store.offset)
-        for receiver in obituary.receivers {
+    private func reportDeath(of node: SimNode, _ process: SimProcess) {
+        guard let deathNotice = process.engine.deathNotice else { return }
+        let packet = deathNotice.packet(endingAt: process.replicator.store.offset)
+        for receiver in deathNotice.receivers {
             for checker in checkers {
-                checker.told(packet, to: receiver, byWitnessOf: node, in: self)
+                checker.deathReported(packet, to: receiver, byWitnessOf: node, in: self)
             }
             send(
                 packet, from: node, to: receiver, in: process.engine.identity.cluster)
@@ -197,7 +197,7 @@ extension World {
         guard turnRandom.chance(250) else { return takeTurn(of: node) }
         process.isTurnDue = true
         schedule(
-            .turnOf(node: node.index, life: node.life),
+            .turnOf(node: node.index, bootCount: node.bootCount),
             at: time + Int64(turnRandom.below(Self.turnLength)))
     }
 
@@ -212,7 +212,7 @@ extension World {
         let turn = process.engine.takeTurn(
             whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
             at: node.clock.now(at: time))
-        process.glance = process.engine.glance()
+        process.summary = process.engine.summary()
         turn.carryOut(through: ports)
         guard node.process === process else { return }
         reportThread(of: node, process)
@@ -226,7 +226,7 @@ extension World {
     ) {
         guard node.process === process else { return answer.resume(returning: Self.gone) }
         schedule(
-            .call(call, in: cluster, node: node.index, life: node.life, answer), at: time)
+            .call(call, in: cluster, node: node.index, bootCount: node.bootCount, answer), at: time)
     }
 
     func begin(
@@ -252,7 +252,7 @@ extension World {
     private func startDisk(of node: SimNode, _ process: SimProcess) {
         process.underWay = process.queue
         process.queue = []
-        schedule(.disk(node: node.index, life: node.life), at: time + drawDiskLatency(of: node))
+        schedule(.disk(node: node.index, bootCount: node.bootCount), at: time + drawDiskLatency(of: node))
     }
 
     private func drawDiskLatency(of node: SimNode) -> Int64 {
@@ -268,14 +268,14 @@ extension World {
             try process.store.perform(process.isDiskFull ? [] : tasks)
         } catch {
             if error.isRetryable {
-                schedule(.disk(node: node.index, life: node.life), at: time + 200_000_000)
+                schedule(.disk(node: node.index, bootCount: node.bootCount), at: time + 200_000_000)
                 return setDisk(isFull: true, of: node, process)
             }
             trace(.disk, node, 1) { "the log cannot be written: \(error)" }
             process.underWay = []
             process.queue = []
             end(node, .killed)
-            schedule(.start(node: node.index, life: node.life), at: time + 500_000_000)
+            schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
             return
         }
         trace(.disk, node, UInt64(tasks.count)) { "\(tasks.count) tasks durable" }
@@ -304,7 +304,7 @@ extension World {
 extension SimProcess {
     /// The next process may lack what was written from this time on; nil if it has everything.
     fileprivate func startOfLoss(by ending: World.Ending) -> Int64? {
-        guard let keeper else { return 0 }
-        return keeper.flushing == .everysec && ending == .powerLost ? keeper.flushedTime : nil
+        guard let keyDisk else { return 0 }
+        return keyDisk.flushing == .everysec && ending == .powerLost ? keyDisk.flushedTime : nil
     }
 }

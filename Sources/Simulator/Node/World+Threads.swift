@@ -18,7 +18,7 @@ extension World {
     private static let expiryRoundTime: Int64 = 400_000
 
     func schedule(_ task: ThreadTask, of node: SimNode, at time: Int64) {
-        schedule(.thread(task, node: node.index, life: node.life), at: time)
+        schedule(.thread(task, node: node.index, bootCount: node.bootCount), at: time)
     }
 
     func carryOut(_ task: ThreadTask, at node: SimNode) {
@@ -48,7 +48,7 @@ extension World {
         guard process.keyspace.nextExpiry() != nil else {
             return ActiveExpiry.idleInterval.wholeNanoseconds
         }
-        lookAgain(node)
+        refreshGate(node)
         let offset = process.replicator.store.offset
         var end = time
         let delay = process.expiry.runCycle(
@@ -60,7 +60,7 @@ extension World {
         if process.replicator.store.offset > offset {
             trace(.client, node, process.replicator.store.offset) { "expired keys removed" }
             for checker in checkers { checker.moved(node, in: self) }
-            process.keeper?.commit()
+            process.keyDisk?.commit()
         }
         return end - time + delay.wholeNanoseconds
     }

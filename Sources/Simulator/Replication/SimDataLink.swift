@@ -5,7 +5,7 @@ final class SimDataLink {
     /// A process, with its name for the link.
     struct End: Equatable {
         let node: Int
-        let life: Int
+        let bootCount: Int
         let link: DataLink
     }
 
@@ -53,7 +53,7 @@ final class SimDataLink {
     }
 
     func side(of node: SimNode) -> Side? {
-        [.opener, .listener].first { self[$0].node == node.index && self[$0].life == node.life }
+        [.opener, .listener].first { self[$0].node == node.index && self[$0].bootCount == node.bootCount }
     }
 
     /// Neither side can hear the other any more.

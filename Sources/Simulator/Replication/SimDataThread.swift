@@ -29,7 +29,7 @@ enum DataWork {
 final class SimDataThread: DataPorts {
     private unowned let world: World
     private unowned let node: SimNode
-    private let life: Int
+    private let bootCount: Int
     /// When the last task begins.
     var lastTask: Int64 = 0
     /// The number of the timer that is set.
@@ -38,13 +38,13 @@ final class SimDataThread: DataPorts {
     init(of node: SimNode, in world: World) {
         self.world = world
         self.node = node
-        life = node.life
+        bootCount = node.bootCount
     }
 
-    private var process: SimProcess? { node.life == life ? node.process : nil }
+    private var process: SimProcess? { node.bootCount == bootCount ? node.process : nil }
 
     private func end(of link: DataLink) -> (link: SimDataLink, side: SimDataLink.Side)? {
-        world.connection(at: SimDataLink.End(node: node.index, life: life, link: link))
+        world.connection(at: SimDataLink.End(node: node.index, bootCount: bootCount, link: link))
     }
 
     // MARK: Links
@@ -77,12 +77,12 @@ final class SimDataThread: DataPorts {
 
     // MARK: Disk and time
 
-    var disk: (any KeyDiskPort)? { process?.keeper }
+    var disk: (any KeyDiskPort)? { process?.keyDisk }
 
     func setTimer(to deadline: Instant) {
         timer += 1
         let due = max(world.time, node.clock.trueTime(of: deadline)) + 10_000
-        world.schedule(.dataWork(.timer(timer), node: node.index, life: life), at: due)
+        world.schedule(.dataWork(.timer(timer), node: node.index, bootCount: bootCount), at: due)
     }
 
     var wallMilliseconds: Int64 { node.clock.wallMilliseconds(at: world.time) }
@@ -97,7 +97,7 @@ final class SimDataThread: DataPorts {
         world.propose(command, byDataOf: node)
     }
 
-    func claim(_ slots: SlotSet) { process?.board.claim(slots) }
+    func claim(_ slots: SlotSet) { process?.published.claim(slots) }
 
     func report(_ report: DataReport) {
         guard let process else { return }
@@ -105,7 +105,7 @@ final class SimDataThread: DataPorts {
             process.reported = stream
             for checker in world.checkers { checker.reported(stream, by: node, in: world) }
         }
-        world.schedule(.dataReport(report, node: node.index, life: life), at: world.time + 20_000)
+        world.schedule(.dataReport(report, node: node.index, bootCount: bootCount), at: world.time + 20_000)
     }
 
     func note(_ event: DataEvent) {
@@ -121,12 +121,12 @@ final class SimDataThread: DataPorts {
 }
 
 /// The receivers of the control thread's decisions in a simulated process.
-struct SimDutyDoors: DutyDoors {
+struct SimAssignmentPorts: AssignmentPorts {
     let world: World
     let node: SimNode
     let process: SimProcess
 
-    var board: ViewBoard { process.board }
+    var published: PublishedState { process.published }
     var foundKeys: FoundKeys? { process.foundKeys }
 
     /// The data thread is sometimes busy for a while, with a large value for example.
@@ -139,16 +139,16 @@ struct SimDutyDoors: DutyDoors {
     }
 
     func send(afterThreadsPolled task: DataTask) {
-        let (index, life) = (node.index, node.life)
-        board.readers.whenAllHaveLooked { [world] in
+        let (index, bootCount) = (node.index, node.bootCount)
+        published.readers.whenAllHaveRefreshed { [world] in
             let node = world.nodes[index]
-            guard node.life == life, let process = node.process else { return }
+            guard node.bootCount == bootCount, let process = node.process else { return }
             world.hand(.task(task), to: process, of: node)
         }
         world.wakeThread(of: node, process)
     }
 
-    func show(_ view: ClusterView) { board.publish(view, at: node.clock.now(at: world.time)) }
+    func show(_ view: ClusterView) { published.publish(view, at: node.clock.now(at: world.time)) }
 }
 
 extension World {
@@ -164,7 +164,7 @@ extension World {
         let thread = process.dataThread
         thread.lastTask = max(thread.lastTask + 1, due)
         process.dataQueue.append(work)
-        schedule(.dataWork(nil, node: node.index, life: node.life), at: thread.lastTask)
+        schedule(.dataWork(nil, node: node.index, bootCount: node.bootCount), at: thread.lastTask)
     }
 
     /// - Parameter work: Nil for the first of the queue.
@@ -173,14 +173,14 @@ extension World {
         // The thread waits for a command that holds the lock of its partition.
         guard time > process.lockedUntil else {
             return schedule(
-                .dataWork(work, node: node.index, life: node.life), at: process.lockedUntil + 1)
+                .dataWork(work, node: node.index, bootCount: node.bootCount), at: process.lockedUntil + 1)
         }
         let now = node.clock.now(at: time)
         switch work ?? process.dataQueue.removeFirst() {
         case .task(let task):
-            let last = process.replicator.duty
+            let last = process.replicator.assignment
             process.driver.handle(task, at: now)
-            if let duty = process.replicator.duty, duty != last { began(duty, at: node, process) }
+            if let assignment = process.replicator.assignment, assignment != last { began(assignment, at: node, process) }
         case .timer(let number):
             if number == process.dataThread.timer { process.driver.timerFired(at: now) }
         case .transfer(let transfer, let answer):
@@ -189,10 +189,10 @@ extension World {
         }
     }
 
-    private func began(_ duty: ReplicationDuty, at node: SimNode, _ process: SimProcess) {
-        trace(.replication, node, duty.since) { "\(duty.role) since \(duty.since)" }
+    private func began(_ assignment: ReplicationAssignment, at node: SimNode, _ process: SimProcess) {
+        trace(.replication, node, assignment.since) { "\(assignment.role) since \(assignment.since)" }
         // Nobody listens, but for the replicas that a run without real ones pretends to have.
-        guard duty.role == .primary(isFollowed: false), let replicas = process.replicas else {
+        guard assignment.role == .primary(isFollowed: false), let replicas = process.replicas else {
             return
         }
         process.keyspace.setSink(replicas)
@@ -201,17 +201,17 @@ extension World {
     /// Does what the runtime's backlog does for the threads that append to it.
     func observeBacklog(of node: SimNode, _ process: SimProcess) {
         process.driver.store.log.onChange = { [unowned self, unowned node, unowned process] in
-            if process.replicas == nil { process.board.effects.write(through: $0) }
+            if process.replicas == nil { process.published.effects.write(through: $0) }
             if $1 { hand(.task(.effectsAppended), to: process, of: node) }
         }
     }
 
     /// The data thread asks for a change, and hears what became of it.
     func propose(_ command: ClusterCommand, byDataOf node: SimNode) {
-        let (index, life) = (node.index, node.life)
-        spawn(on: node) { [self] door in
-            let answer = try? await door.control.call(.propose(command))
-            guard nodes[index].life == life, let process = nodes[index].process else { return }
+        let (index, bootCount) = (node.index, node.bootCount)
+        spawn(on: node) { [self] api in
+            let answer = try? await api.control.call(.propose(command))
+            guard nodes[index].bootCount == bootCount, let process = nodes[index].process else { return }
             let task = DataTask.proposalEnded(command, isDecided: answer != nil)
             hand(.task(task), to: process, of: nodes[index])
         }
@@ -220,7 +220,7 @@ extension World {
     func dataStepped(at node: SimNode, _ process: SimProcess) {
         springAmbush(at: node, process)
         interruptCopy(at: node, process)
-        lookAtHeld(node)
+        checkHeld(node)
         for checker in checkers { checker.dataStepped(node, in: self) }
     }
 

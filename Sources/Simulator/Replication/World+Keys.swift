@@ -29,8 +29,8 @@ extension World {
         let refuses = promiseRandom.chance(500) && !hasMigrations
         let change = SettingsChange(
             durability: .sync, withoutReplicas: refuses ? .refuse : .degrade)
-        spawn(on: nodes[0]) { door in
-            _ = try? await door.control.call(.propose(.configure(change)))
+        spawn(on: nodes[0]) { api in
+            _ = try? await api.control.call(.propose(.configure(change)))
         }
         let isDone = run(for: 10_000_000_000) { [self] in
             reference?.state.settings.durability == .sync && isConverged
@@ -42,52 +42,52 @@ extension World {
 
     /// The process has its keys after some time. Until then it stands for no shard.
     func beginLoading(_ node: SimNode, _ process: SimProcess) {
-        guard let keeper = process.keeper else { return }
+        guard let keyDisk = process.keyDisk else { return }
         process.engine.beginLoading()
-        process.board.effects.load(true)
+        process.published.effects.load(true)
         let end = time + 100_000 + promiseRandom.exponential(mean: 50_000_000)
         process.dataThread.lastTask = end
-        schedule(.keys(.loaded, node: node.index, life: node.life), at: end)
-        schedule(.keys(.tick, node: node.index, life: node.life), at: end + Self.keyInterval)
-        if keeper.flushing == .always {
-            process.board.effects.flush(through: process.replicator.store.offset)
+        schedule(.keys(.loaded, node: node.index, bootCount: node.bootCount), at: end)
+        schedule(.keys(.tick, node: node.index, bootCount: node.bootCount), at: end + Self.keyInterval)
+        if keyDisk.flushing == .always {
+            process.published.effects.flush(through: process.replicator.store.offset)
         }
-        keeper.tick()
+        keyDisk.tick()
     }
 
     func carryOut(_ task: KeyTask, at node: SimNode) {
-        guard let process = node.process, let keeper = process.keeper else { return }
+        guard let process = node.process, let keyDisk = process.keyDisk else { return }
         switch task {
         case .loaded:
-            process.board.effects.load(false)
+            process.published.effects.load(false)
             input(node) { engine, now in engine.endLoading(at: now) }
         case .flush:
-            guard keeper.startFlush() else { return }
+            guard keyDisk.startFlush() else { return }
             let latency = 100_000 + promiseRandom.exponential(mean: plan.diskLatencyMean)
             schedule(
-                .keys(.flushed(keeper.flushNumber), node: node.index, life: node.life),
+                .keys(.flushed(keyDisk.flushNumber), node: node.index, bootCount: node.bootCount),
                 at: time + latency + node.extraDiskLatency)
         case .flushed(let number):
-            guard number == keeper.flushNumber else { return }
+            guard number == keyDisk.flushNumber else { return }
             if let hang = node.keyHang, time < hang.upperBound {
-                return schedule(.keys(task, node: node.index, life: node.life), at: hang.upperBound)
+                return schedule(.keys(task, node: node.index, bootCount: node.bootCount), at: hang.upperBound)
             }
-            keeper.endFlush()
-            lookAtHeld(node)
+            keyDisk.endFlush()
+            checkHeld(node)
         case .tick:
-            schedule(.keys(.tick, node: node.index, life: node.life), at: time + Self.keyInterval)
-            keeper.tick()
-            lookAtHeld(node)
+            schedule(.keys(.tick, node: node.index, bootCount: node.bootCount), at: time + Self.keyInterval)
+            keyDisk.tick()
+            checkHeld(node)
         }
     }
 
     /// Tells the engine what the runtime's control loop tells it before each turn.
     func reportKeyDisk(of node: SimNode, _ process: SimProcess) {
-        guard let keeper = process.keeper else { return }
+        guard let keyDisk = process.keyDisk else { return }
         let hang = node.keyHang.flatMap { $0.contains(time) ? $0.lowerBound : nil }
         let now = node.clock.now(at: time)
         process.engine.keysAreWritten(
-            since: (hang ?? keeper.flushBegin).map { now.advanced(by: .nanoseconds($0 - time)) },
-            isFull: process.board.effects.refusesWrites)
+            since: (hang ?? keyDisk.flushBegin).map { now.advanced(by: .nanoseconds($0 - time)) },
+            isFull: process.published.effects.refusesWrites)
     }
 }

@@ -35,13 +35,13 @@ extension World {
         let job = Job(
             id: JobID(at: created, using: &random), kind: .join(target), createdAt: created,
             createdBy: "simulator")
-        spawn(on: nodes[0]) { [self] door in
-            _ = try? await door.control.call(.propose(.createJob(job)))
+        spawn(on: nodes[0]) { [self] api in
+            _ = try? await api.control.call(.propose(.createJob(job)))
             while !isWorkloadOver {
-                let state = door.service.view.state
+                let state = api.service.view.state
                 if let node = state.nodes.first(where: { $0.address == address }) {
                     if state.role(of: node.id) == .replica { return }
-                    _ = try? await door.service.replicate(node.id, from: primary)
+                    _ = try? await api.service.replicate(node.id, from: primary)
                 }
                 await sleep(50_000_000)
             }
@@ -77,8 +77,8 @@ extension World {
                 return true
             }
             let isPrimary = process.keyspace.partitions.withPartition(0) { $0.role } == .primary
-            return !isPrimary || process.replicator.duty?.since != shard.primarySince
-                || process.board.leaseDeadline <= node.clock.now(at: time)
+            return !isPrimary || process.replicator.assignment?.since != shard.primarySince
+                || process.published.leaseDeadline <= node.clock.now(at: time)
         }.map(\.id)
     }
 
@@ -92,7 +92,7 @@ extension World {
     }
 
     private func node(of id: NodeID) -> SimNode? {
-        nodes.first { $0.process?.board.view.selfID == id }
+        nodes.first { $0.process?.published.view.selfID == id }
     }
 
     private typealias Store = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>

@@ -33,7 +33,7 @@ final class DataRequest {
 }
 
 enum DataReply {
-    case reply([UInt8], node: Int, life: Int, generation: Revision)
+    case reply([UInt8], node: Int, bootCount: Int, generation: Revision)
     /// Nobody listens: the command was not executed.
     case notServed
     /// The connection ended before the reply. The command may have been executed.
@@ -132,10 +132,10 @@ extension World {
                 return fail("E2", "a data command was answered with \(words)")
             }
             giveUp(request, .refused(nil))
-        case .reply(let bytes, let node, let life, let generation):
+        case .reply(let bytes, let node, let bootCount, let generation):
             if let operation = request.operation {
                 history.end(
-                    operation, result(of: bytes), at: time, node: node, life: life,
+                    operation, result(of: bytes), at: time, node: node, bootCount: bootCount,
                     generation: generation)
             }
             if !request.readsCopies { client.nodeOfKey[request.key] = node }

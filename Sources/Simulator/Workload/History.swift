@@ -35,7 +35,7 @@ package struct History: Sendable {
         package var result = Result.unknown
         /// The node that answered, and which life of it.
         package var node: Int
-        package var life: Int
+        package var bootCount: Int
         /// The generation of the key's slot, as the answering node knew it.
         package var generation: Revision = 0
     }
@@ -52,20 +52,20 @@ package struct History: Sendable {
         operations.append(
             Operation(
                 client: client, request: request, start: time, end: nil, node: node.index,
-                life: node.life))
+                bootCount: node.bootCount))
         return operations.count - 1
     }
 
     /// - Parameters:
     ///   - node: Who answered, if it was not the node asked.
     mutating func end(
-        _ position: Int, _ result: Result, at time: Int64, node: Int? = nil, life: Int? = nil,
+        _ position: Int, _ result: Result, at time: Int64, node: Int? = nil, bootCount: Int? = nil,
         generation: Revision = 0
     ) {
         operations[position].result = result
         operations[position].end = result == .unknown ? nil : time
         operations[position].node = node ?? operations[position].node
-        operations[position].life = life ?? operations[position].life
+        operations[position].bootCount = bootCount ?? operations[position].bootCount
         operations[position].generation = generation
     }
 }

@@ -109,7 +109,7 @@ final class OpenSlotClient: @unchecked Sendable {
 }
 
 /// The node's I/O thread, for the transactions of an ``OpenSlotClient``.
-private struct OpenSlotLane: CommandLane {
+private struct OpenSlotThread: CommandThread {
     let call: OpenSlotCall
     let gate: ServingGate
     let keyspace: EmbeddedKeyspace<UnguardedPartitions>
@@ -141,13 +141,13 @@ extension World {
         // `ASKING` names no opening. No node can protect a client that is late by a whole opening,
         // so such clients are left out.
         let isAsking = call.askedIn != nil && call.askedIn == route?.opening
-        let lane = OpenSlotLane(
+        let thread = OpenSlotThread(
             call: call, gate: process.gate, keyspace: process.keyspace,
             wallMilliseconds: node.clock.wallMilliseconds(at: time), isAsking: isAsking)
         if call.commands.count > 1 {
-            executeTransaction(on: lane, into: &reply)
+            executeTransaction(on: thread, into: &reply)
         } else {
-            executeCommand(on: lane, into: &reply)
+            executeCommand(on: thread, into: &reply)
         }
         if call.isPostponed { return nil }
         let bytes = Array(reply.bytes)
@@ -167,32 +167,32 @@ extension World {
         return route != nil || process.gate.admits(call.slot) ? call.slot : nil
     }
 
-    private func executeCommand(on lane: OpenSlotLane, into reply: inout ReplyWriter) {
-        let (gate, slot) = (lane.gate, lane.call.slot)
-        withCommandFrame(lane.call.commands[0]) { frame in
+    private func executeCommand(on thread: OpenSlotThread, into reply: inout ReplyWriter) {
+        let (gate, slot) = (thread.gate, thread.call.slot)
+        withCommandFrame(thread.call.commands[0]) { frame in
             guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-            let call = KeyspaceCall(id, frame, slot: slot, now: lane.wallMilliseconds)
-            if gate.admits(slot) { return lane.keyspace.execute(call, into: &reply) }
+            let call = KeyspaceCall(id, frame, slot: slot, now: thread.wallMilliseconds)
+            if gate.admits(slot) { return thread.keyspace.execute(call, into: &reply) }
             guard let route = gate.openRoute(slot) else { return gate.refuse(slot, into: &reply) }
             let admission = gate.execute(
-                call, by: route, isAsking: lane.isAsking, in: lane.keyspace, into: &reply)
-            if admission == .postponed { lane.postpone() }
+                call, by: route, isAsking: thread.isAsking, in: thread.keyspace, into: &reply)
+            if admission == .postponed { thread.postpone() }
         }
     }
 
-    private func executeTransaction(on lane: OpenSlotLane, into reply: inout ReplyWriter) {
+    private func executeTransaction(on thread: OpenSlotThread, into reply: inout ReplyWriter) {
         let session = ClientSession()
         session.begin(into: &reply)
-        for command in lane.call.commands {
+        for command in thread.call.commands {
             reply.removeAll()
             withCommandFrame(command) { frame in
                 guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                session.queue(id, frame, byteLimit: 1 << 20, lane, into: &reply)
+                session.queue(id, frame, byteLimit: 1 << 20, thread, into: &reply)
             }
             // The client needs the first refusal only.
-            if lane.call.isPostponed || reply.bytes.first == UInt8(ascii: "-") { return }
+            if thread.call.isPostponed || reply.bytes.first == UInt8(ascii: "-") { return }
         }
         reply.removeAll()
-        session.execute(lane, into: &reply)
+        session.execute(thread, into: &reply)
     }
 }

@@ -63,8 +63,8 @@ final class OpenSlotScript: @unchecked Sendable {
     }
 
     private func setSlot(_ action: SlotAction, at node: SimNode?) async {
-        guard let door = node.flatMap(world.door) else { return }
-        try? await door.service.setSlot(slot, action, createdBy: "simulator")
+        guard let api = node.flatMap(world.api) else { return }
+        try? await api.service.setSlot(slot, action, createdBy: "simulator")
     }
 
     private func migrate(_ open: OpenSlot, at node: SimNode?) async {
@@ -83,7 +83,7 @@ final class OpenSlotScript: @unchecked Sendable {
     }
 
     private func ambush(_ victim: SimNode?) {
-        guard let victim, victim.isUp, !world.isCalm, random.chance(world.plan.ambushShare) else {
+        guard let victim, victim.isUp, !world.isHealed, random.chance(world.plan.ambushShare) else {
             return
         }
         let action: Fault.Action = random.chance(500) ? .kill(victim.index) : .crash(victim.index)
@@ -101,9 +101,9 @@ final class OpenSlotScript: @unchecked Sendable {
             }
             let node = primary(of: open.target, state)
             if random.chance(500), let id = node?.identity?.node,
-                let door = node.flatMap(world.door)
+                let api = node.flatMap(world.api)
             {
-                try? await door.service.bring(SlotSet(slot), to: id, createdBy: "simulator")
+                try? await api.service.bring(SlotSet(slot), to: id, createdBy: "simulator")
             } else {
                 await setSlot(.stable, at: node)
             }

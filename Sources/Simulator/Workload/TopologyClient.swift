@@ -3,16 +3,16 @@ import ClusterService
 import EmberCluster
 
 /// The service layer of one life of a node, with the port beneath it.
-struct ServiceDoor: Sendable {
+struct ServiceAPI: Sendable {
     let service: ClusterService
     let control: SimControl
 }
 
 extension World {
-    func door(of node: SimNode) -> ServiceDoor? {
+    func api(of node: SimNode) -> ServiceAPI? {
         guard let process = node.process else { return nil }
         let control = SimControl(world: self, node: node, process: process)
-        return ServiceDoor(
+        return ServiceAPI(
             service: ClusterService(control: control, keys: SimKeys(process)), control: control)
     }
 
@@ -25,9 +25,9 @@ extension World {
         }
     }
 
-    func spawn(on node: SimNode, _ body: @escaping @Sendable (ServiceDoor) async -> Void) {
-        guard let door = door(of: node) else { return }
-        spawn { await body(door) }
+    func spawn(on node: SimNode, _ body: @escaping @Sendable (ServiceAPI) async -> Void) {
+        guard let api = api(of: node) else { return }
+        spawn { await body(api) }
     }
 
     func startTopologyClients() {
@@ -59,15 +59,15 @@ final class TopologyClient: @unchecked Sendable {
             let nodes = world.nodes.filter(\.isUp)
             guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
             let node = random.pick(nodes)
-            guard let cluster = world.cluster, let door = world.door(of: node),
-                door.service.view.state.id == cluster
+            guard let cluster = world.cluster, let api = world.api(of: node),
+                api.service.view.state.id == cluster
             else { continue }
-            await ask(door, node, cluster)
+            await ask(api, node, cluster)
         }
     }
 
-    private func ask(_ door: ServiceDoor, _ node: SimNode, _ cluster: ClusterID) async {
-        let view = door.service.view
+    private func ask(_ api: ServiceAPI, _ node: SimNode, _ cluster: ClusterID) async {
+        let view = api.service.view
         let slots = drawSlots()
         let request: History.Request
         switch random.below(10) {
@@ -79,7 +79,7 @@ final class TopologyClient: @unchecked Sendable {
         }
         let position = world.history.begin(
             request, client: number, at: world.time, node: node)
-        let result = await carryOut(request, door, cluster)
+        let result = await carryOut(request, api, cluster)
         world.trace(.client, node, UInt64(position)) { "client \(number): \(request): \(result)" }
         world.history.end(position, result, at: world.time)
     }
@@ -92,18 +92,18 @@ final class TopologyClient: @unchecked Sendable {
     }
 
     private func carryOut(
-        _ request: History.Request, _ door: ServiceDoor, _ cluster: ClusterID
+        _ request: History.Request, _ api: ServiceAPI, _ cluster: ClusterID
     ) async -> History.Result {
         do throws(ClusterError) {
             switch request {
             case .assign(let slots, let shard):
-                try await door.service.assign([SlotAssignment(shard: shard, slots: slots)])
+                try await api.service.assign([SlotAssignment(shard: shard, slots: slots)])
                 return .done
             case .unassign(let slots):
-                try await door.service.unassign(slots)
+                try await api.service.unassign(slots)
                 return .done
             case .readOwners:
-                let state = try await door.service.linearizableView().state
+                let state = try await api.service.linearizableView().state
                 guard state.id == cluster else { return .unknown }
                 return .owners(History.watchedSlots.map { state.slots.owner(of: $0) })
             case .set, .get, .delete: return .unknown

@@ -136,7 +136,7 @@ extension World {
         guard let process = node.process, !node.isPaused else { return }
         process.absence = duration
         // As `NodeRuntime.stop`: a farewell that cannot be told is not waited for.
-        schedule(.stop(node: node.index, life: node.life), at: time + 1_500_000_000)
+        schedule(.stop(node: node.index, bootCount: node.bootCount), at: time + 1_500_000_000)
         input(node) { engine, now in engine.leave(at: now) }
     }
 
@@ -145,8 +145,8 @@ extension World {
         guard let absence = node.process?.absence else { return }
         end(node, .stopped)
         // The process ran on a copy of another node's disk, so it gets a new disk.
-        if node.isTwin { node.replaceDisk() }
-        schedule(.start(node: node.index, life: node.life), at: time + absence)
+        if node.isClone { node.replaceDisk() }
+        schedule(.start(node: node.index, bootCount: node.bootCount), at: time + absence)
     }
 
     private func setDrift(_ node: SimNode, _ partsPerMillion: Int) {
@@ -154,7 +154,7 @@ extension World {
         if let process = node.process {
             process.timer = nil
             SimPorts(world: self, node: node, process: process)
-                .wake(at: process.glance.nextDeadline)
+                .wake(at: process.summary.nextDeadline)
         }
     }
 
@@ -179,7 +179,7 @@ extension World {
 
     /// Does not copy a node that is alone: no other node could detect the copy or answer it.
     private func copy(_ node: SimNode, to place: SimNode) {
-        guard let process = node.process, process.glance.nodeCount > 1
+        guard let process = node.process, process.summary.nodeCount > 1
         else { return }
         end(place, .killed)
         place.takeCopy(of: node)
@@ -213,33 +213,33 @@ extension World {
         let target = JoinTarget(
             host: node.address.host, respPort: node.address.respPort,
             busPort: node.address.busPort)
-        spawn(on: contact) { door in
-            _ = try? await door.control.call(.meet(target, .invite))
+        spawn(on: contact) { api in
+            _ = try? await api.control.call(.meet(target, .invite))
         }
     }
 
     private func setVoting(of node: SimNode, to preference: VotingPreference) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
-        spawn(on: contact) { door in
-            try? await door.service.setVoting(of: id, to: preference)
+        spawn(on: contact) { api in
+            try? await api.service.setVoting(of: id, to: preference)
         }
     }
 
     private func letLead(_ node: SimNode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
-        spawn(on: contact) { door in
-            _ = try? await door.service.transferLeadership(to: id)
+        spawn(on: contact) { api in
+            _ = try? await api.service.transferLeadership(to: id)
         }
     }
 
     private func failOver(_ node: SimNode, _ mode: FailoverAccount.Mode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
-        spawn(on: contact) { door in
-            let state = door.service.view.state
+        spawn(on: contact) { api in
+            let state = api.service.view.state
             guard let shard = state.nodes[id]?.shard else { return }
             let order = FailoverOrder(
                 shard: shard, successor: state.role(of: id) == .replica ? id : nil, mode: mode)
-            _ = try? await door.service.startFailover(
+            _ = try? await api.service.startFailover(
                 order, createdBy: "simulator", idempotencyKey: nil)
         }
     }
@@ -250,43 +250,43 @@ extension World {
             return
         }
         let rate = plan.workload.migrationRate
-        spawn(on: contact) { door in
+        spawn(on: contact) { api in
             if range.start == range.end {
-                try? await door.service.bring(SlotSet([range]), to: id, createdBy: "simulator")
+                try? await api.service.bring(SlotSet([range]), to: id, createdBy: "simulator")
                 return
             }
-            let state = door.service.view.state
+            let state = api.service.view.state
             guard let target = state.nodes[id]?.shard,
                 var plan = try? ClusterService.moves(
                     of: SlotSet([range]), from: nil, to: target, in: state)
             else { return }
             if plan.moves.isEmpty {
                 // The slots are there. The operator spreads the keys instead.
-                guard let load = try? await door.service.weighSlots(.keys),
+                guard let load = try? await api.service.weighSlots(.keys),
                     let even = try? ClusterService.balance(
-                        of: load, excluding: [], in: door.service.view)
+                        of: load, excluding: [], in: api.service.view)
                 else { return }
                 plan = even
             }
             plan.options.rateLimit = rate ?? plan.options.rateLimit
-            _ = try? await door.service.startMigration(
+            _ = try? await api.service.startMigration(
                 plan, createdBy: "simulator", idempotencyKey: nil)
         }
     }
 
     private func cancelMigrations(through node: SimNode) {
         guard node.process != nil else { return }
-        spawn(on: node) { door in
-            let running = door.service.view.state.runningMigrations
-            _ = try? await door.service.cancelMigrations(Set(running))
+        spawn(on: node) { api in
+            let running = api.service.view.state.runningMigrations
+            _ = try? await api.service.cancelMigrations(Set(running))
         }
     }
 
     private func steerMigrations(through node: SimNode, _ change: MigrationOptionsChange) {
         guard node.process != nil else { return }
-        spawn(on: node) { door in
-            for job in door.service.view.state.runningMigrations {
-                try? await door.service.steerMigration(job, change)
+        spawn(on: node) { api in
+            for job in api.service.view.state.runningMigrations {
+                try? await api.service.steerMigration(job, change)
             }
         }
     }
@@ -296,13 +296,13 @@ extension World {
         guard hasMigrations, let contact = members.first(where: { $0.process != nil }) else {
             return
         }
-        spawn(on: contact) { [self] door in
+        spawn(on: contact) { [self] api in
             // The node may have to hear of a job first.
             for _ in 0..<50 {
-                for job in door.service.view.state.runningMigrations {
+                for job in api.service.view.state.runningMigrations {
                     let change = MigrationOptionsChange(
                         rateLimit: 0, isPaused: false, cutOver: .automatic)
-                    try? await door.service.steerMigration(job, change)
+                    try? await api.service.steerMigration(job, change)
                 }
                 await sleep(100_000_000)
             }
@@ -313,13 +313,13 @@ extension World {
     private func letGo(_ node: SimNode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
         let index = contact.index
-        spawn(on: contact) { [self] door in
-            let slots = door.service.view.state.slots(servedBy: id)
+        spawn(on: contact) { [self] api in
+            let slots = api.service.view.state.slots(servedBy: id)
             if !slots.isEmpty {
                 _ = history.begin(.unassign(slots), client: 9_999, at: time, node: nodes[index])
-                try? await door.service.unassign(slots)
+                try? await api.service.unassign(slots)
             }
-            try? await door.service.removeNode(id)
+            try? await api.service.removeNode(id)
         }
     }
 }

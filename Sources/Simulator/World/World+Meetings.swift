@@ -26,18 +26,18 @@ extension World {
         }
         run(for: max(plan.faultDuration, plan.schedule.end))
         enter("heal all")
-        becomeCalm()
+        healNetwork()
         endAllFaults()
         network.unblockAll()
         for node in nodes { heal(node) }
         isWorkloadOver = true
         // This is longer than any job or call can take.
-        let isDone = run(for: 90_000_000_000) { [self] in unsettled(slots).isEmpty }
-        if !isDone, violation == nil { fail("D4", "not settled within 90 s: \(unsettled(slots))") }
+        let isDone = run(for: 90_000_000_000) { [self] in differences(slots).isEmpty }
+        if !isDone, violation == nil { fail("D4", "not settled within 90 s: \(differences(slots))") }
         enter("settled in \(Set(nodes.compactMap(\.identity?.cluster)).count) clusters")
         // Checks again later, because late messages must not change the result.
         run(for: 5_000_000_000)
-        let rest = unsettled(slots)
+        let rest = differences(slots)
         if !rest.isEmpty, violation == nil { fail("D4", "settled, and then: \(rest)") }
         if violation == nil { for checker in checkers { checker.finished(in: self) } }
         close()
@@ -48,7 +48,7 @@ extension World {
         let slots = nodes.indices.map { SlotSet([SlotRange(start: $0 * 10, end: $0 * 10 + 4)!]) }
         for node in nodes {
             let own = slots[node.index]
-            spawn(on: node) { door in try? await door.service.addSlotsHere(own) }
+            spawn(on: node) { api in try? await api.service.addSlotsHere(own) }
         }
         run(for: 5_000_000_000) { [self] in
             nodes.allSatisfy { node in
@@ -62,7 +62,7 @@ extension World {
     /// Lists the differences from the expected end state; empty when there are none. Each node must
     /// be a serving member, each cluster must list exactly its members, and each node must keep the
     /// slots that it brought.
-    private func unsettled(_ slots: [SlotSet]) -> String {
+    private func differences(_ slots: [SlotSet]) -> String {
         var found: [String] = []
         let homes = nodes.compactMap { node in
             node.process.map { ($0.engine.identity.node, $0.engine.identity.cluster) }
@@ -76,7 +76,7 @@ extension World {
             let own = process.engine.identity.node
             if let seal = state.seal { found.append("n\(node.index) is sealed for \(seal.target)") }
             if state.nodes[own] == nil { found.append("n\(node.index) is not listed") }
-            if process.glance.leaseDeadline <= node.clock.now(at: time) {
+            if process.summary.leaseDeadline <= node.clock.now(at: time) {
                 found.append("n\(node.index) does not serve")
             }
             for listed in state.nodes where !homes.contains(where: { $0 == (listed.id, state.id) })
@@ -108,8 +108,8 @@ extension World {
     func letMeet(_ first: SimNode, _ second: SimNode) {
         let target = target(second)
         let (left, right) = (first.index, second.index)
-        spawn(on: first) { [self] door in
-            guard case .met? = try? await door.control.call(.meet(target, .meet)) else { return }
+        spawn(on: first) { [self] api in
+            guard case .met? = try? await api.control.call(.meet(target, .meet)) else { return }
             meetings.append(Meeting(first: left, second: right))
         }
     }
@@ -122,8 +122,8 @@ extension World {
             id: JobID(at: time, using: &faultRandom),
             kind: .bootstrap(BootstrapManifest(nodes: order.map(target))), createdAt: time,
             createdBy: "simulator", idempotencyKey: nil)
-        spawn(on: node) { door in
-            _ = try? await door.control.call(.propose(.createJob(job)))
+        spawn(on: node) { api in
+            _ = try? await api.control.call(.propose(.createJob(job)))
         }
     }
 }

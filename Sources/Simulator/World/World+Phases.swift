@@ -67,8 +67,8 @@ extension World {
             kind: .bootstrap(BootstrapManifest(nodes: targets)),
             createdAt: first.clock.wallMilliseconds(at: time), createdBy: "simulator",
             idempotencyKey: nil)
-        spawn(on: first) { door in
-            _ = try? await door.control.call(.propose(.createJob(job)))
+        spawn(on: first) { api in
+            _ = try? await api.control.call(.propose(.createJob(job)))
         }
         let isDone = run(for: formationLimit) { [self] in isFormed && isConverged }
         if !isDone, violation == nil {
@@ -105,7 +105,7 @@ extension World {
     /// 10 T and commit within 20 T more (L1).
     private func healCore() {
         guard var core = drawCore() else { return enter("no core") }
-        becomeCalm()
+        healNetwork()
         enter("core \(core)")
         isolate(core)
         // For as long as a leader takes the others to be in contact, it may still begin a change of
@@ -140,10 +140,10 @@ extension World {
 
     private func probe(_ node: SimNode, _ core: [Int]) {
         let flag = Flag()
-        spawn(on: node) { [self] door in
+        spawn(on: node) { [self] api in
             while !flag.isSet, !isWorkloadOver {
-                let shard = door.service.view.selfNode?.shard ?? ShardID(high: 0, middle: 0, low: 0)
-                if case .applied? = try? await door.control.call(.propose(.bumpEpoch(shard))) {
+                let shard = api.service.view.selfNode?.shard ?? ShardID(high: 0, middle: 0, low: 0)
+                if case .applied? = try? await api.control.call(.propose(.bumpEpoch(shard))) {
                     flag.isSet = true
                 }
                 await sleep(10_000_000)
@@ -170,10 +170,10 @@ extension World {
     /// The sets of voters of whom a majority each must agree, by any node's word.
     private var halvesInForce: [[RaftID]] {
         let configurations = nodes.compactMap { node -> RaftConfiguration? in
-            guard let glance = node.process?.glance, glance.identity.cluster == cluster else {
+            guard let summary = node.process?.summary, summary.identity.cluster == cluster else {
                 return nil
             }
-            return glance.raftConfiguration
+            return summary.raftConfiguration
         }
         return configurations.flatMap { [$0.voters, $0.outgoingVoters] }.filter { !$0.isEmpty }
     }
@@ -206,7 +206,7 @@ extension World {
 
     private func healAll() {
         enter("heal all")
-        becomeCalm()
+        healNetwork()
         endAllFaults()
         network.unblockAll()
         for node in nodes { heal(node) }
@@ -300,7 +300,7 @@ extension World {
     /// Whether every member's binary knows a higher feature level, and the leader does not wait for
     /// longer than the run.
     private func isRising(_ state: ClusterState) -> Bool {
-        plan.settings.levelPatience < .seconds(5)
+        plan.settings.levelDelay < .seconds(5)
             && members.allSatisfy { $0.highestLevel > state.featureLevel }
     }
 

@@ -40,30 +40,30 @@ package struct RunCounters: Hashable, Sendable {
 /// Confined to the thread that runs it, which is why clients may hold on to it from their tasks.
 package final class World: @unchecked Sendable {
     enum Event {
-        case timer(node: Int, life: Int, number: UInt64)
+        case timer(node: Int, bootCount: Int, number: UInt64)
         case datagram(to: Int, [UInt8])
-        case connected(SimStream, SimLink?, node: Int, life: Int)
+        case connected(SimStream, SimLink?, node: Int, bootCount: Int)
         case link(SimLink)
         case linkEnded(SimLink)
-        case disk(node: Int, life: Int)
-        case call(EngineCall, in: ClusterID?, node: Int, life: Int, SimProcess.CallAnswer)
+        case disk(node: Int, bootCount: Int)
+        case call(EngineCall, in: ClusterID?, node: Int, bootCount: Int, SimProcess.CallAnswer)
         case request(DataRequest, node: Int)
         /// A long command ends.
-        case command(DataRequest, node: Int, life: Int)
+        case command(DataRequest, node: Int, bootCount: Int)
         /// The thread sends what it has composed.
-        case flush(WrittenReply, node: Int, life: Int)
+        case flush(WrittenReply, node: Int, bootCount: Int)
         case reply(DataRequest, DataReply)
         /// Replicas have all effects up to this offset.
-        case released(node: Int, life: Int, offset: UInt64)
-        case heldLook(node: Int, life: Int)
-        case thread(ThreadTask, node: Int, life: Int)
+        case released(node: Int, bootCount: Int, offset: UInt64)
+        case heldCheck(node: Int, bootCount: Int)
+        case thread(ThreadTask, node: Int, bootCount: Int)
         /// The thread has been woken, because the topology has changed.
-        case look(node: Int, life: Int)
+        case refresh(node: Int, bootCount: Int)
         /// The data thread answers the control thread.
-        case dataReport(DataReport, node: Int, life: Int)
+        case dataReport(DataReport, node: Int, bootCount: Int)
         /// Nil: the next task of the data thread's queue.
-        case dataWork(DataWork?, node: Int, life: Int)
-        case keys(KeyTask, node: Int, life: Int)
+        case dataWork(DataWork?, node: Int, bootCount: Int)
+        case keys(KeyTask, node: Int, bootCount: Int)
         /// A replica's connection has reached this node.
         case dataAccept(SimDataLink.End, node: Int)
         /// It could not be opened.
@@ -72,12 +72,12 @@ package final class World: @unchecked Sendable {
         case dataWritable(SimDataLink.End)
         case data(SimDataLink, to: SimDataLink.Side)
         /// The next turn of a node that has new inputs.
-        case turnOf(node: Int, life: Int)
+        case turnOf(node: Int, bootCount: Int)
         case turn(DataClient)
         case wake(UnsafeContinuation<Void, Never>)
-        case start(node: Int, life: Int)
+        case start(node: Int, bootCount: Int)
         case ambushed(Fault)
-        case stop(node: Int, life: Int)
+        case stop(node: Int, bootCount: Int)
         case fault(Int)
         case faultEnd(Int)
     }
@@ -136,7 +136,7 @@ package final class World: @unchecked Sendable {
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
     /// Nothing is lost any more: the phases that ask for liveness.
-    var isCalm = false
+    var isHealed = false
     private var isOver = false
 
     package init(plan: Plan, seed: UInt64, keepsText: Bool = false) {
@@ -222,11 +222,11 @@ package final class World: @unchecked Sendable {
     @discardableResult
     func run(for duration: Int64, until isDone: () -> Bool = { false }) -> Bool {
         let end = time + duration
-        var nextLook = time
+        var nextCheck = time
         while violation == nil {
-            if time >= nextLook {
+            if time >= nextCheck {
                 if isDone() { return true }
-                nextLook = time + 10_000_000
+                nextCheck = time + 10_000_000
             }
             guard let next = queue.nextTime, next <= end else {
                 time = end
@@ -246,64 +246,64 @@ package final class World: @unchecked Sendable {
         if let node = target(of: event), node.isPaused { return defer_(event, node) }
         if let end = endOfDataStall(before: event) { return schedule(event, at: end + 1) }
         switch event {
-        case .timer(let index, let life, let number):
+        case .timer(let index, let bootCount, let number):
             let node = nodes[index]
-            guard node.life == life, let process = node.process,
+            guard node.bootCount == bootCount, let process = node.process,
                 process.timer?.number == number
             else { return }
             process.timer = nil
             trace(.timer, node, 0) { "tick" }
             tick(node)
         case .datagram(let index, let bytes): receiveDatagram(bytes, at: nodes[index])
-        case .connected(let stream, let link, let index, let life):
-            guard nodes[index].life == life else { return }
+        case .connected(let stream, let link, let index, let bootCount):
+            guard nodes[index].bootCount == bootCount else { return }
             finishConnecting(stream, link, of: nodes[index])
         case .link(let link): advance(link)
         case .linkEnded(let link): reportEnd(of: link)
-        case .disk(let index, let life):
-            if nodes[index].life == life { finishDisk(of: nodes[index]) }
-        case .call(let call, let cluster, let index, let life, let answer):
-            guard nodes[index].life == life else { return answer.resume(returning: Self.gone) }
+        case .disk(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { finishDisk(of: nodes[index]) }
+        case .call(let call, let cluster, let index, let bootCount, let answer):
+            guard nodes[index].bootCount == bootCount else { return answer.resume(returning: Self.gone) }
             begin(call, in: cluster, at: nodes[index], answer)
         case .request(let request, let index): receive(request, at: nodes[index])
-        case .command(let request, let index, let life):
-            execute(request, at: nodes[index], life: life)
-        case .flush(let written, let index, let life):
-            flush(written, of: nodes[index], life: life)
+        case .command(let request, let index, let bootCount):
+            execute(request, at: nodes[index], bootCount: bootCount)
+        case .flush(let written, let index, let bootCount):
+            flush(written, of: nodes[index], bootCount: bootCount)
         case .reply(let request, let reply): receive(reply, to: request)
-        case .released(let index, let life, let offset):
-            if nodes[index].life == life { release(through: offset, at: nodes[index]) }
-        case .heldLook(let index, let life):
-            guard nodes[index].life == life, nodes[index].process?.nextHeldLook == time else {
+        case .released(let index, let bootCount, let offset):
+            if nodes[index].bootCount == bootCount { release(through: offset, at: nodes[index]) }
+        case .heldCheck(let index, let bootCount):
+            guard nodes[index].bootCount == bootCount, nodes[index].process?.nextHeldCheck == time else {
                 return
             }
-            nodes[index].process?.nextHeldLook = nil
-            lookAtHeld(nodes[index])
-        case .thread(let task, let index, let life):
-            if nodes[index].life == life { carryOut(task, at: nodes[index]) }
-        case .look(let index, let life):
-            if nodes[index].life == life { lookAgain(nodes[index]) }
-        case .dataReport(let report, let index, let life):
-            guard nodes[index].life == life, let process = nodes[index].process else { return }
-            input(nodes[index]) { process.duties.receive(report, for: &$0, at: $1) }
-        case .dataWork(let work, let index, let life):
-            if nodes[index].life == life { carryOut(work, at: nodes[index]) }
-        case .keys(let task, let index, let life):
-            if nodes[index].life == life { carryOut(task, at: nodes[index]) }
+            nodes[index].process?.nextHeldCheck = nil
+            checkHeld(nodes[index])
+        case .thread(let task, let index, let bootCount):
+            if nodes[index].bootCount == bootCount { carryOut(task, at: nodes[index]) }
+        case .refresh(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { refreshGate(nodes[index]) }
+        case .dataReport(let report, let index, let bootCount):
+            guard nodes[index].bootCount == bootCount, let process = nodes[index].process else { return }
+            input(nodes[index]) { process.dispatcher.receive(report, for: &$0, at: $1) }
+        case .dataWork(let work, let index, let bootCount):
+            if nodes[index].bootCount == bootCount { carryOut(work, at: nodes[index]) }
+        case .keys(let task, let index, let bootCount):
+            if nodes[index].bootCount == bootCount { carryOut(task, at: nodes[index]) }
         case .dataAccept(let end, let index): acceptData(end, at: nodes[index])
         case .dataRefused(let end): refuseData(end)
         case .dataWritable(let end): noteWritable(end)
         case .data(let link, let side): deliver(link, to: side)
-        case .turnOf(let index, let life):
-            if nodes[index].life == life { takeTurn(of: nodes[index]) }
+        case .turnOf(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { takeTurn(of: nodes[index]) }
         case .turn(let client): takeTurn(client)
         case .wake(let continuation): continuation.resume()
-        case .start(let index, let life):
-            if nodes[index].life == life { start(nodes[index]) }
+        case .start(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { start(nodes[index]) }
         case .ambushed(let fault):
             begin(fault, number: plan.schedule.faults.count + counters.faults)
-        case .stop(let index, let life):
-            if nodes[index].life == life { stop(nodes[index]) }
+        case .stop(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { stop(nodes[index]) }
         case .fault(let index): begin(plan.schedule.faults[index], number: index)
         case .faultEnd(let index): end(faultNumber: index)
         }
@@ -316,7 +316,7 @@ package final class World: @unchecked Sendable {
             .disk(let index, _), .call(_, _, let index, _, _), .request(_, let index),
             .stop(let index, _), .turnOf(let index, _), .released(let index, _, _),
             .thread(_, let index, _),
-            .heldLook(let index, _), .look(let index, _), .command(_, let index, _),
+            .heldCheck(let index, _), .refresh(let index, _), .command(_, let index, _),
             .flush(_, let index, _), .dataReport(_, let index, _),
             .dataWork(_, let index, _), .dataAccept(_, let index), .keys(_, let index, _):
             nodes[index]

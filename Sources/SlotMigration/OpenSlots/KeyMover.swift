@@ -11,7 +11,7 @@ package import ShardReplication
 /// Names a caller who waits for the mover.
 package typealias KeyTicket = UInt64
 
-package enum KeyMoverEffect: Sendable {
+package enum KeyMoverAction: Sendable {
     /// Open a connection. ``KeyMover/write(_:into:limit:)`` has its first bytes.
     case connect(LinkID, to: NodeID)
     /// Send these last bytes if the connection takes them at once, and close it.
@@ -37,7 +37,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         var usedAt: Instant
     }
 
-    private struct Inquiry {
+    private struct Query {
         let ticket: KeyTicket
         let slot: HashSlot
         let opening: Revision
@@ -49,7 +49,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private let store: ReplicatedStore<Partitions, Log>
     private let settings: KeyMoverSettings
     private let wallClock: () -> Int64
-    private var duty: MigrationDuty?
+    private var assignment: MigrationAssignment?
     /// All threads of clients know the openings up to this revision.
     private var barrier: Revision = 0
     /// By ascending slot.
@@ -60,10 +60,10 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// The newest offer of each source. Requests of older links must not overtake its requests.
     private var offers: [ShardID: KeyOffer] = [:]
     private var nextConnect: [ShardID: Instant] = [:]
-    private var inquiries: [Inquiry] = []
+    private var queries: [Query] = []
     private var lastLink: LinkID = 0
     private var lastHeartbeat = Instant.zero
-    private var effects: [KeyMoverEffect] = []
+    private var actions: [KeyMoverAction] = []
 
     /// - Parameter wallClock: In Unix milliseconds.
     package init(
@@ -76,34 +76,34 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     /// Returns the tasks since the last call. Call this after each input.
-    package func takeEffects() -> [KeyMoverEffect] {
-        defer { effects = [] }
-        return effects
+    package func takeActions() -> [KeyMoverAction] {
+        defer { actions = [] }
+        return actions
     }
 
     /// Whether there is anything that ``tick(at:)`` moves on.
     package var isBusy: Bool {
         !senders.isEmpty || !imports.isEmpty || !outbound.isEmpty || !receivers.isEmpty
-            || !inquiries.isEmpty
+            || !queries.isEmpty
     }
 
     package var links: [LinkID] { outbound.map(\.id) + receivers.map(\.id) }
 
-    /// Whether this link was asked for by ``KeyMoverEffect/connect(_:to:)``, and is still wanted.
+    /// Whether this link was asked for by ``KeyMoverAction/connect(_:to:)``, and is still wanted.
     package func wants(_ link: LinkID) -> Bool { outbound[link] != nil }
 
     // MARK: The log
 
     /// - Parameter duty: Nil for a node that is no primary.
-    package func follow(_ duty: MigrationDuty?, at now: Instant) {
-        let isSamePrimary = duty?.shard == self.duty?.shard && duty?.since == self.duty?.since
+    package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
+        let isSamePrimary = assignment?.shard == self.assignment?.shard && assignment?.since == self.assignment?.since
         if !isSamePrimary {
             assign([], isInherited: false)
             for id in links { end(id, .roleChanged, at: now) }
             (barrier, offers, nextConnect) = (0, [:], [:])
         }
-        self.duty = duty
-        assign(duty?.openSlots ?? [], isInherited: !isSamePrimary)
+        self.assignment = assignment
+        assign(assignment?.openSlots ?? [], isInherited: !isSamePrimary)
         for link in outbound {
             let peer = senders.first { $0.assignment.peer.shard == link.peer.shard }?.assignment
                 .peer
@@ -141,7 +141,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             kept[open.id]?.follow(open)
             return kept[open.id]
                 ?? Sender(
-                    open, isInherited: isInherited, since: duty?.since ?? 0, store: store,
+                    open, isInherited: isInherited, since: assignment?.since ?? 0, store: store,
                     settings: settings, wallClock: wallClock)
         }
     }
@@ -160,33 +160,33 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: Callers
 
-    /// Moves keys to the target of their slot. ``KeyMoverEffect/finish(_:_:)`` answers.
+    /// Moves keys to the target of their slot. ``KeyMoverAction/finish(_:_:)`` answers.
     package func transfer(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
         guard let sender = sender(of: transfer.slot, transfer.opening) else {
             let reason = "the slot is closed, or has another primary"
-            return effects.append(.finish(ticket, .interrupted(reason)))
+            return actions.append(.finish(ticket, .interrupted(reason)))
         }
         sender.add(transfer, for: ticket, at: now)
         advance(at: now)
     }
 
-    /// Asks whether keys of a slot are left here. ``KeyMoverEffect/report(_:to:)`` answers.
+    /// Asks whether keys of a slot are left here. ``KeyMoverAction/report(_:to:)`` answers.
     ///
     /// - Parameter opening: 0 for a slot that is not open.
-    package func inquire(
+    package func query(
         about slot: HashSlot, opening: Revision, for ticket: KeyTicket, at now: Instant
     ) {
         guard opening == 0 else {
             let deadline = now.advanced(by: settings.stallTimeout)
-            inquiries.append(
-                Inquiry(ticket: ticket, slot: slot, opening: opening, deadline: deadline))
+            queries.append(
+                Query(ticket: ticket, slot: slot, opening: opening, deadline: deadline))
             return advance(at: now)
         }
-        guard let duty, duty.slots.contains(slot) else {
-            return effects.append(.report(.unknown, to: ticket))
+        guard let assignment, assignment.slots.contains(slot) else {
+            return actions.append(.report(.unknown, to: ticket))
         }
         let isEmpty = store.keyspace.keyCount(in: slot) == 0
-        effects.append(.report(isEmpty ? .drained(primarySince: duty.since) : .hasKeys, to: ticket))
+        actions.append(.report(isEmpty ? .drained(primarySince: assignment.since) : .hasKeys, to: ticket))
     }
 
     // MARK: Safety
@@ -264,7 +264,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         case .heartbeat: break
         case .refusal(let reason): throw .refused(reason)
         case .offer(let offer):
-            guard offer.target == duty?.shard, offer.targetSince == duty?.since else {
+            guard offer.target == assignment?.shard, offer.targetSince == assignment?.since else {
                 throw .notPrimary
             }
             guard offers[offer.source].map(offer.isNewer) ?? true else {
@@ -315,7 +315,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         var (last, farewell) = (KeyLink(at: now), [UInt8]())
         last.send(.refusal(reason.farewell))
         last.write(into: &farewell, limit: .max)
-        effects.append(.close(id, farewell: farewell))
+        actions.append(.close(id, farewell: farewell))
     }
 
     // MARK: Steps
@@ -325,11 +325,11 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func advance(at now: Instant) {
-        for index in inquiries.indices where !inquiries[index].isPassedOn {
-            let inquiry = inquiries[index]
-            guard let sender = sender(of: inquiry.slot, inquiry.opening) else { continue }
-            inquiries[index].isPassedOn = true
-            sender.inquire(for: inquiry.ticket)
+        for index in queries.indices where !queries[index].isPassedOn {
+            let query = queries[index]
+            guard let sender = sender(of: query.slot, query.opening) else { continue }
+            queries[index].isPassedOn = true
+            sender.query(for: query.ticket)
         }
         for sender in senders { advance(sender, at: now) }
         for id in receivers.map(\.id) { advanceReceiver(id, at: now) }
@@ -351,9 +351,9 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     private func collect(from sender: Sender) {
-        for effect in sender.takeEffects() {
-            if case .report(_, let ticket) = effect { inquiries.removeAll { $0.ticket == ticket } }
-            effects.append(effect)
+        for action in sender.takeActions() {
+            if case .report(_, let ticket) = action { queries.removeAll { $0.ticket == ticket } }
+            actions.append(action)
         }
     }
 
@@ -378,16 +378,16 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             outbound.update(id) { $0.usedAt = now }
             return id
         }
-        guard let duty, nextConnect[peer.shard] ?? .zero <= now else { return nil }
+        guard let assignment, nextConnect[peer.shard] ?? .zero <= now else { return nil }
         lastLink += 1
         var link = KeyLink(at: now)
         link.send(
             .offer(
                 KeyOffer(
-                    source: duty.shard, sourceSince: duty.since, target: peer.shard,
+                    source: assignment.shard, sourceSince: assignment.since, target: peer.shard,
                     targetSince: peer.since, number: UInt64(lastLink))))
         outbound[lastLink] = Outbound(id: lastLink, peer: peer, link: link, usedAt: now)
-        effects.append(.connect(lastLink, to: peer.node))
+        actions.append(.connect(lastLink, to: peer.node))
         return lastLink
     }
 
@@ -402,11 +402,11 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             }
         }
         advance(at: now)
-        for inquiry in inquiries where inquiry.deadline <= now {
-            sender(of: inquiry.slot, inquiry.opening)?.withdraw(inquiry.ticket)
-            effects.append(.report(.unknown, to: inquiry.ticket))
+        for query in queries where query.deadline <= now {
+            sender(of: query.slot, query.opening)?.withdraw(query.ticket)
+            actions.append(.report(.unknown, to: query.ticket))
         }
-        inquiries.removeAll { $0.deadline <= now }
+        queries.removeAll { $0.deadline <= now }
         for id in outbound.filter({ $0.usedAt.duration(to: now) > settings.idleTimeout }).map(\.id)
         {
             end(id, .disconnected("no slot is open any more"), at: now)

@@ -76,7 +76,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Why the last step has failed.
     private var failure: String?
     private var requests: [KeyRequest] = []
-    private var effects: [KeyMoverEffect] = []
+    private var actions: [KeyMoverAction] = []
 
     /// - Parameter isInherited: Whether another process may have sent keys of this opening.
     init(
@@ -106,9 +106,9 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         return isConfirmed ? .migrating : .opening
     }
 
-    func takeEffects() -> [KeyMoverEffect] {
-        defer { effects = [] }
-        return effects
+    func takeActions() -> [KeyMoverAction] {
+        defer { actions = [] }
+        return actions
     }
 
     func takeRequests() -> [KeyRequest] {
@@ -136,9 +136,9 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         if assignment.entry.isReturning { dismissCallers("the slot is being closed") }
     }
 
-    func inquire(for ticket: KeyTicket) {
-        if assignment.entry.isReturning { return effects.append(.report(.unknown, to: ticket)) }
-        if hasKeys { return effects.append(.report(.hasKeys, to: ticket)) }
+    func query(for ticket: KeyTicket) {
+        if assignment.entry.isReturning { return actions.append(.report(.unknown, to: ticket)) }
+        if hasKeys { return actions.append(.report(.hasKeys, to: ticket)) }
         inquirers.append(ticket)
     }
 
@@ -204,7 +204,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     func tick(at now: Instant) {
         for order in orders where order.deadline <= now {
-            effects.append(.finish(order.ticket, .interrupted(obstacle)))
+            actions.append(.finish(order.ticket, .interrupted(obstacle)))
         }
         orders.removeAll { $0.deadline <= now }
         setStalled(waitsSince.map { $0.duration(to: now) >= settings.stallTimeout } ?? false)
@@ -307,7 +307,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
             let rest = order.transfer.keys[order.position...]
             guard let first = rest.firstIndex(where: { keyspace.contains($0, in: slot, now: time) })
             else {
-                effects.append(.finish(orders.removeFirst().ticket, order.outcome))
+                actions.append(.finish(orders.removeFirst().ticket, order.outcome))
                 continue
             }
             // Keys that are sent into a dead link would stay pinned until the target is back.
@@ -368,7 +368,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         orders[index].deadline = now.advanced(by: orders[index].transfer.timeout)
         guard orders[index].position == orders[index].transfer.keys.count else { return }
         let order = orders.remove(at: index)
-        effects.append(.finish(order.ticket, order.outcome))
+        actions.append(.finish(order.ticket, order.outcome))
     }
 
     /// Clients make no key here any more. So a slot that is empty stays so.
@@ -426,15 +426,15 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         propose(.closeSlot(SlotClosing(slot, opening: opening, outcome, at: wallClock())))
     }
 
-    private func propose(_ command: ClusterCommand) { effects.append(.propose(command)) }
+    private func propose(_ command: ClusterCommand) { actions.append(.propose(command)) }
 
     private func report(_ report: DrainReport) {
-        effects += inquirers.map { .report(report, to: $0) }
+        actions += inquirers.map { .report(report, to: $0) }
         inquirers = []
     }
 
     private func dismissCallers(_ reason: String) {
-        effects += orders.map { .finish($0.ticket, .interrupted(reason)) }
+        actions += orders.map { .finish($0.ticket, .interrupted(reason)) }
         orders = []
         report(.unknown)
     }

@@ -45,7 +45,7 @@ final class LogQueue: Sendable {
                 state.repeatCount += 1
                 return state.repeatCount == 1
             }
-            tellRepeats(&state)
+            logRepeats(&state)
             state.last = text
             if state.bytes.count + text.utf8.count > Self.byteLimit {
                 state.droppedCount += 1
@@ -62,7 +62,7 @@ final class LogQueue: Sendable {
     /// Waits until all lines are written, or until the limit has passed because nothing reads them.
     func drain(atMost limit: Duration = .seconds(1)) {
         let end = NodeClock.now().advanced(by: limit)
-        state.withLock { tellRepeats(&$0) }
+        state.withLock { logRepeats(&$0) }
         wake.post()
         while state.withLock({ !$0.bytes.isEmpty || $0.isWriting }), NodeClock.now() < end {
             usleep(500)
@@ -75,7 +75,7 @@ final class LogQueue: Sendable {
         while true {
             let isRepeating = state.withLock { $0.repeatCount > 0 }
             if !wake.wait(seconds: isRepeating ? Self.repeatInterval : nil) {
-                state.withLock { tellRepeats(&$0) }
+                state.withLock { logRepeats(&$0) }
             }
             while let bytes = take() { write(bytes) }
         }
@@ -114,7 +114,7 @@ final class LogQueue: Sendable {
 
     // MARK: Notices
 
-    private func tellRepeats(_ state: inout State) {
+    private func logRepeats(_ state: inout State) {
         guard state.repeatCount > 0 else { return }
         state.bytes += notice("the line before was repeated", state.repeatCount)
         state.repeatCount = 0

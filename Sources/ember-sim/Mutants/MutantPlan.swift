@@ -6,7 +6,7 @@ enum MutantPlan {
         switch mutant {
         case .confirmationCountedTwice: ["swim-10", "swim-stall", "partition-heal"]
         case .accusationNotRefuted, .lateTickCounts: ["isolation", "swim-stall"]
-        case .suspectNotTold: ["swim-stall", "swim-10"]
+        case .suspectNotNotified: ["swim-stall", "swim-10"]
         case .remoteDeadBelieved: ["swim-10", "partition-heal", "swarm"]
         case .silenceTolerated: ["raft-3", "swim-stall"]
         case .lostLogTrusted: ["lost-disk", "swarm"]
@@ -43,11 +43,11 @@ enum MutantPlan {
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
         case .completeFilesForgotten: ["broken-copies"]
         case .divergedWritesDropped: ["broken-copies", "failovers"]
-        case .oldHashTold, .pausedStillServes, .attemptsMix: ["slot-moves"]
+        case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]
         case .pauseTimesOut, .pauseNeverEnds, .oldAttemptCommitted, .stagingServed, .stagingKept,
-            .ownSlotTrimmed, .targetRedirects, .oldDutyFollowed:
+            .ownSlotTrimmed, .targetRedirects, .oldAssignmentFollowed:
             ["migration-steps", "migrations"]
         case .moveIgnoresFlush, .moveMissesWideUnits, .watchIgnored: ["busy-copies"]
         case .piecesMix, .piecesLoseExpiry, .replicaShowsExpired: ["busy-copies"]
@@ -58,7 +58,7 @@ enum MutantPlan {
         case .commitBeforeFlush: ["blackouts"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
         case .silenceTakenForUpgrade: ["versions"]
-        case .tombstoneNotTold: ["raft-membership", "swarm"]
+        case .tombstoneNotSent: ["raft-membership", "swarm"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
         case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
             .newLeaderForgetsLeases,

@@ -63,7 +63,7 @@ final class GossipFleet {
     private var queue = EventQueue()
     private var payloads: [Payload] = []
     private var freePayloads: [Int32] = []
-    private var effects: [GossipEffect] = []
+    private var actions: [GossipAction] = []
     private var network: SplitMix64
     private var seeds: SplitMix64
 
@@ -80,7 +80,7 @@ final class GossipFleet {
         for index in 0..<count {
             (nodes + index).initialize(to: Node(core: newCore(index, boot: 1)))
             nodes[index].core.assumeAcquainted(boot: 1, at: .zero)
-            settle(index)
+            drain(index)
         }
     }
 
@@ -120,7 +120,7 @@ final class GossipFleet {
 
     func restart(_ index: Int) {
         nodes[index] = Node(core: newCore(index, boot: nodes[index].core.boot.next(nonce: 0)))
-        settle(index)
+        drain(index)
     }
 
     func stall(_ index: Int, for nanoseconds: Int64) {
@@ -131,7 +131,7 @@ final class GossipFleet {
 
     func setTopologyHint(_ hint: TopologyHint, of index: Int) {
         nodes[index].core.setTopologyHint(hint, at: Instant(nanoseconds: now))
-        settle(index)
+        drain(index)
     }
 
     /// Calls ``marked`` later.
@@ -174,7 +174,7 @@ final class GossipFleet {
             if nodes[index].wakeAt <= now { nodes[index].wakeAt = .max }
             guard nodes[index].isUp, !nodes[index].isStalled else { return }
             nodes[index].core.tick(at: Instant(nanoseconds: now))
-            return settle(index)
+            return drain(index)
         }
         switch payloads[Int(item)] {
         case .mark(let mark):
@@ -193,7 +193,7 @@ final class GossipFleet {
         case _ where nodes[index].isStalled: nodes[index].backlog.append(item)
         case _ where nodes[index].isUp:
             deliver(item, to: index)
-            settle(index)
+            drain(index)
         default: free(item)
         }
     }
@@ -202,13 +202,13 @@ final class GossipFleet {
         guard nodes[index].isUp else { return }
         nodes[index].isStalled = false
         nodes[index].core.tick(at: Instant(nanoseconds: now))
-        settle(index)
+        drain(index)
         let backlog = nodes[index].backlog
         nodes[index].backlog = []
         nodes[index].backlogDatagrams = 0
         for item in backlog {
             deliver(item, to: index)
-            settle(index)
+            drain(index)
         }
     }
 
@@ -242,20 +242,20 @@ final class GossipFleet {
     // MARK: Effects
 
     /// Carries out what the node asks for, and sees to it that it wakes in time.
-    private func settle(_ index: Int) {
-        var batch: [GossipEffect] = []
-        swap(&batch, &effects)
-        let deadline = nodes[index].core.drainEffects(into: &batch).nanoseconds
-        for effect in batch { carryOut(effect, of: index) }
+    private func drain(_ index: Int) {
+        var batch: [GossipAction] = []
+        swap(&batch, &actions)
+        let deadline = nodes[index].core.drainActions(into: &batch).nanoseconds
+        for action in batch { carryOut(action, of: index) }
         batch.removeAll(keepingCapacity: true)
-        swap(&batch, &effects)
+        swap(&batch, &actions)
         guard deadline < nodes[index].wakeAt else { return }
         nodes[index].wakeAt = max(now, deadline)
         queue.add(EventQueue.Event.wake, for: index, at: max(now, deadline))
     }
 
-    private func carryOut(_ effect: GossipEffect, of index: Int) {
-        switch effect {
+    private func carryOut(_ action: GossipAction, of index: Int) {
+        switch action {
         case .send(let packet, let receiver): send(packet, to: Self.index(of: receiver))
         case .sync(let sync, let peer):
             let bytes = BusMessage.gossipSync(sync).wireBytes

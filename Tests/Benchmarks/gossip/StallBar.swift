@@ -54,7 +54,7 @@ struct StallBar {
         }
     }
 
-    private struct Life: Hashable {
+    private struct Run: Hashable {
         let id: NodeID
         let boot: Boot
         let incarnation: Incarnation
@@ -66,17 +66,17 @@ struct StallBar {
         let fleet = GossipFleet(count: count, settings: settings, seed: seed)
         var outcome = Outcome()
         var stalls = [Stall](repeating: Stall(), count: count)
-        var counted: Set<Life> = []
+        var counted: Set<Run> = []
         fleet.healthChanged = { [unowned fleet] observer, event in
-            let life = Life(
+            let bootCount = Run(
                 id: event.id, boot: event.boot, incarnation: event.incarnation)
-            guard event.new == .dead, counted.insert(life).inserted else { return }
+            guard event.new == .dead, counted.insert(bootCount).inserted else { return }
             let stall = stalls[GossipFleet.index(of: event.id)]
             guard !stall.excuses(fleet.now) else { return outcome.excusedDeaths += 1 }
             outcome.falseDeaths += 1
             guard outcome.examples.count < 5 else { return }
             outcome.examples.append(
-                "node \(life.id.low) at \((Double(fleet.now) / 1e9).text(3)) s by \(observer); "
+                "node \(bootCount.id.low) at \((Double(fleet.now) / 1e9).text(3)) s by \(observer); "
                     + "stopped \((Double(fleet.now - stall.from) / 1e9).text(3)) s before for "
                     + "\((Double(stall.length) / 1e9).text(3)) s")
         }

@@ -51,12 +51,12 @@ struct CallBookTests {
         var book = book()
         let process = NodeProcess(id: NodeID(high: 2, middle: 2, low: 2), boot: 2, place: .unknown)
         let command = ClusterCommand.admitProcess(process, after: 1)
-        book.begin(.change(command), as: 7, for: .duty, at: start)
+        book.begin(.change(command), as: 7, for: .engine, at: start)
         #expect(attempt(7, in: &book, with: .here, at: start) != nil)
         book.proposed(7, at: LogPosition(index: LogIndex(5), term: Term(1)))
         _ = book.lostLeadership(of: Term(1))
         #expect(book.isEmpty)
-        book.begin(.change(command), as: 8, for: .duty, at: start)
+        book.begin(.change(command), as: 8, for: .engine, at: start)
         #expect(attempt(8, in: &book, with: .elsewhere(RaftID(2)), at: start) == nil)
         #expect(book.isEmpty)
     }
@@ -120,11 +120,11 @@ struct CallBookTests {
 
     @Test func `the engine has one change of its own under way at a time`() {
         var book = book()
-        #expect(!book.hasDuty)
-        book.begin(.change(change), as: 7, for: .duty, at: start)
-        #expect(book.hasDuty && book.hasDuty(of: change) && book.isSealing)
-        #expect(!book.hasDuty(of: .unseal(nonce: 2)))
+        #expect(!book.hasEngineChange)
+        book.begin(.change(change), as: 7, for: .engine, at: start)
+        #expect(book.hasEngineChange && book.hasEngineChange(of: change) && book.isSealing)
+        #expect(!book.hasEngineChange(of: .unseal(nonce: 2)))
         _ = book.end(7, .failure(.noLeader))
-        #expect(!book.hasDuty)
+        #expect(!book.hasEngineChange)
     }
 }

@@ -390,9 +390,9 @@ import WireCodec
         let now = Instant(nanoseconds: 1_000_000_000)
         controller.returned(to: shard, hasProof: true, at: now)
         #expect(!controller.nextSteps(for: view(shard), at: now).isEmpty)
-        let request = SettleRequest(shard: shard.id, primarySince: 20, target: nil)
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
         for answer in [answer(1, nil, boot: 2), answer(2, 5), answer(3, 4), answer(4, 3)] {
-            controller.settled(answer, of: request, at: now)
+            controller.quiesced(answer, of: request, at: now)
         }
         let steps = controller.nextSteps(for: view(shard), at: now)
         #expect(steps.contains { if case .append = $0 { true } else { false } })
@@ -404,12 +404,12 @@ import WireCodec
         var controller = FailoverController(restartWait: .seconds(10))
         var now = Instant(nanoseconds: 50_000_000_000)
         let begin = now
-        let request = SettleRequest(shard: shard.id, primarySince: 20, target: nil)
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
         let answers = [2, 3].map { recovered($0, 100) }
         while now < begin.advanced(by: .seconds(20)) {
             let steps = controller.nextSteps(for: view(shard, leaseEnd: .zero), at: now)
             if steps.contains(where: { if case .append = $0 { true } else { false } }) { break }
-            for answer in answers { controller.settled(answer, of: request, at: now) }
+            for answer in answers { controller.quiesced(answer, of: request, at: now) }
             now = now.advanced(by: .milliseconds(50))
         }
         let time = begin.duration(to: now)
@@ -420,20 +420,20 @@ import WireCodec
         var controller = FailoverController(restartWait: .seconds(10))
         let later = Instant(nanoseconds: 100_000_000_000)
         var steps: [FailoverStep] = []
-        func look(at now: Instant) {
+        func check(at now: Instant) {
             steps = controller.nextSteps(for: view(shard), at: now)
         }
         controller.returned(to: shard, hasProof: true, at: later)
-        look(at: later)
-        let request = SettleRequest(shard: shard.id, primarySince: 20, target: nil)
-        controller.settled(answer(1, nil, boot: 2), of: request, at: later)
-        look(at: later.advanced(by: .seconds(1)))
+        check(at: later)
+        let request = QuiesceRequest(shard: shard.id, primarySince: 20, target: nil)
+        controller.quiesced(answer(1, nil, boot: 2), of: request, at: later)
+        check(at: later.advanced(by: .seconds(1)))
         #expect(!steps.contains { if case .append = $0 { true } else { false } })
         // Everybody else has had ten seconds.
         controller.returned(to: shard, hasProof: true, at: later.advanced(by: .seconds(11)))
-        look(at: later.advanced(by: .seconds(11)))
-        controller.settled(answer(1, nil, boot: 2), of: request, at: later)
-        look(at: later.advanced(by: .seconds(12)))
+        check(at: later.advanced(by: .seconds(11)))
+        controller.quiesced(answer(1, nil, boot: 2), of: request, at: later)
+        check(at: later.advanced(by: .seconds(12)))
         #expect(steps.contains { if case .append = $0 { true } else { false } })
     }
 }

@@ -161,15 +161,15 @@ struct LeaseMachineTests {
         let key = LeaseKey(of: shard, boot: 1)
         granter.becameLeader(at: start)
         _ = granter.add(request(1), at: after(1))
-        #expect(!granter.isPatient)
+        #expect(!granter.canWait)
         granter.granted(key)
         _ = granter.add(request(2), at: after(2))
-        #expect(granter.isPatient, "it renews its lease")
+        #expect(granter.canWait, "it renews its lease")
         granter.began(ReadToken(1))
         let next = LeaseGranter.Request(
             id: 3, key: LeaseKey(of: shard, boot: 2), lease: request(3).lease, peer: nil)
         _ = granter.add(next, at: after(3))
-        #expect(!granter.isPatient, "the round that is under way must end soon")
+        #expect(!granter.canWait, "the round that is under way must end soon")
     }
 
     @Test func `a request waits until the leader has applied as much as its sender`() {

@@ -21,14 +21,14 @@ final class ScriptedControl: ControlPlane {
 
     static let wallTime: Int64 = 1_700_000_000_000
 
-    let board: ViewBoard
+    let published: PublishedState
     private let state: Mutex<State>
 
     init(
         _ draft: ViewDraft, answers: [Result<EngineAnswer, ClusterError>] = [],
         reads: [Result<EngineAnswer, ClusterError>] = []
     ) {
-        board = ViewBoard(view: draft.view)
+        published = PublishedState(view: draft.view)
         state = Mutex(State(draft: draft, answers: answers, reads: reads))
     }
 
@@ -53,7 +53,7 @@ final class ScriptedControl: ControlPlane {
         case .propose(let command): return decide(command)
         case .readIndex: return .readable(state.withLock { $0.draft.applied })
         case .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport,
-            .inquire:
+            .query:
             throw .unsupported("the script knows no other node")
         }
     }
@@ -93,7 +93,7 @@ final class ScriptedControl: ControlPlane {
         // Under the lock, so that no thread publishes an older view after a newer one.
         state.withLock { state in
             let result = body(&state.draft)
-            board.publish(state.draft.view, at: state.clock)
+            published.publish(state.draft.view, at: state.clock)
             return result
         }
     }

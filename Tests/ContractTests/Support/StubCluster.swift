@@ -36,15 +36,15 @@ final class StubCluster: ControlPlane {
         return [status]
     }()
 
-    let board: ViewBoard
+    let published: PublishedState
     private let state: Mutex<State>
     private let start = ContinuousClock.now
 
     init() {
         let view = Self.view(Self.initialState)
-        board = ViewBoard(view: view)
+        published = PublishedState(view: view)
         state = Mutex(State(view: view))
-        board.publishLease(until: .distantFuture)
+        published.publishLease(until: .distantFuture)
     }
 
     // MARK: ControlPlane
@@ -74,16 +74,16 @@ final class StubCluster: ControlPlane {
                     members: Self.nodeIDs.map { .init(node: $0, level: 2) },
                     levels: FeatureLevel.all,
                     seen: state.withLock { $0.view.raft.applied.rawValue }))
-        case .inquire(.moves, _): return .primaries(.moves(Self.moveStatuses))
-        case .inquire(.room, let shards):
+        case .query(.moves, _): return .primaries(.moves(Self.moveStatuses))
+        case .query(.room, let shards):
             return .primaries(.rooms((shards ?? []).map { MemoryRoom(of: $0, byteCount: nil) }))
-        case .inquire(.weights(let measure), _):
+        case .query(.weights(let measure), _):
             var weights = SlotWeights()
             for slot in SlotSet.all.slots {
                 weights[slot] = measure.weight(of: StubKeys().load(of: slot))
             }
             return .primaries(.weights(weights))
-        case .inquire(.drain, _): return .primaries(.drain(.unknown))
+        case .query(.drain, _): return .primaries(.drain(.unknown))
         case .meet: throw .unsupported("the stub knows no other node")
         }
     }
@@ -99,7 +99,7 @@ final class StubCluster: ControlPlane {
         // Under the lock, so that no older view follows a newer one.
         state.withLock { state in
             state.view = change(state.view)
-            board.publish(state.view, at: now())
+            published.publish(state.view, at: now())
         }
     }
 
@@ -123,7 +123,7 @@ final class StubCluster: ControlPlane {
             let outcome = cluster.apply(command, at: revision)
             state.view = Self.view(
                 cluster, applied: revision, members: state.view.members, raft: state.view.raft)
-            board.publish(state.view, at: now())
+            published.publish(state.view, at: now())
             return EngineAnswer.applied(outcome, revision: revision)
         }
     }

@@ -122,7 +122,7 @@ private final class OpenSlotWorld {
             let routing = RoutingSnapshot(
                 state: state, selfID: id(node), member: member, number: index)
             stores[node].keyspace.follow(routing.owned, at: now)
-            movers[node].follow(MigrationDuty(of: id(node), Self.boot, in: state), at: now)
+            movers[node].follow(MigrationAssignment(of: id(node), Self.boot, in: state), at: now)
             movers[node].passedBarrier(index, at: now)
         }
     }
@@ -138,7 +138,7 @@ private final class OpenSlotWorld {
         case 96..<99: cut()
         default: commit(.endJob(Self.job, .cancelled, at: 0))
         }
-        carryOutEffects()
+        carryOutActions()
     }
 
     /// Brings all keys back to the source, over a link without faults.
@@ -149,7 +149,7 @@ private final class OpenSlotWorld {
             for node in 0..<2 {
                 movers[node].secured(through: .max, at: now)
                 deliver(from: node, &random, forgeryShare: 0)
-                carryOutEffects()
+                carryOutActions()
             }
         }
         guard state.openSlots[Self.slot] == nil else { throw Flaw("the slot does not close") }
@@ -167,11 +167,11 @@ private final class OpenSlotWorld {
         movers[0].transfer(transfer, for: random.next(), at: now)
     }
 
-    private func carryOutEffects() {
+    private func carryOutActions() {
         for node in 0..<2 {
             movers[node].checkInvariants()
-            for effect in movers[node].takeEffects() {
-                switch effect {
+            for action in movers[node].takeActions() {
+                switch action {
                 case .connect(let id, _):
                     cut()
                     link = [id, movers[1].accept(at: now)]

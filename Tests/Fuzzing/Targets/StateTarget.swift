@@ -78,8 +78,8 @@ enum StateTarget: FuzzTarget {
                 wallClock: 1_700_000_000_000)
         else { return }
         for _ in 0..<40 {
-            for effect in engine.takeEffects() {
-                if case .persist(let write) = effect {
+            for action in engine.takeActions() {
+                if case .persist(let write) = action {
                     engine.persisted(
                         write.token, releasing: write.messagesAfterFlush, at: now)
                 }

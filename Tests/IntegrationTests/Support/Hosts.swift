@@ -132,7 +132,7 @@ final class HostedNode {
     /// Sends SIGKILL and waits until the process has ended.
     func kill() async throws {
         process?.send(SIGKILL)
-        _ = try await process?.waitForEnd(within: patience)
+        _ = try await process?.waitForEnd(within: timeout)
     }
 
     fileprivate func destroy() { process?.destroy() }

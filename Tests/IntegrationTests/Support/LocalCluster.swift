@@ -8,8 +8,8 @@ struct LocalCluster {
     let state: String
     var folder: String { state + "/ember/local-cluster" }
 
-    func doors(_ count: Int) -> [NodeDoor] {
-        (base..<base + count).map { NodeDoor(port: $0) }
+    func clients(_ count: Int) -> [NodeClient] {
+        (base..<base + count).map { NodeClient(port: $0) }
     }
 
     /// The script itself.

@@ -20,7 +20,7 @@ enum Loopback {
     /// One HTTP request; `body` is JSON.
     static func http(
         _ method: String, _ target: String, port: Int, body: String? = nil,
-        fields: [String: String] = [:], within limit: Duration = patience
+        fields: [String: String] = [:], within limit: Duration = timeout
     ) async throws -> Reply {
         var text = "\(method) \(target) HTTP/1.1\r\nHost: 127.0.0.1\r\nConnection: close\r\n"
         for (name, value) in fields.sorted(by: { $0.key < $1.key }) {

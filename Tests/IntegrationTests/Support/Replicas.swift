@@ -4,9 +4,9 @@ import Testing
 /// Three shards of two: primaries first, then the replica of each.
 func withReplicas(_ body: ([TestNode]) async throws -> Void) async throws {
     try await withNodes(6) { nodes in
-        let doors = nodes.map(\.door)
-        try await Cluster.bootstrap(Array(doors[..<3]))
-        for (door, primary) in zip(doors[3...], doors) { try await add(door, asReplicaOf: primary) }
+        let clients = nodes.map(\.client)
+        try await Cluster.bootstrap(Array(clients[..<3]))
+        for (client, primary) in zip(clients[3...], clients) { try await add(client, asReplicaOf: primary) }
         try await body(nodes)
     }
 }
@@ -16,38 +16,38 @@ func withShard(
     replicaCount: Int = 2, options: [String] = [], _ body: ([TestNode]) async throws -> Void
 ) async throws {
     try await withNodes(3, options: options) { nodes in
-        let doors = nodes.map(\.door)
-        #expect(try await doors[0].redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
-        for door in doors[1...replicaCount] { try await add(door, asReplicaOf: doors[0]) }
-        for door in doors.dropFirst(1 + replicaCount) { try await add(door, through: doors[0]) }
-        try await Cluster.waitUntilHealthy(doors)
-        for door in doors { try await waitUntilReady(door) }
+        let clients = nodes.map(\.client)
+        #expect(try await clients[0].redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
+        for client in clients[1...replicaCount] { try await add(client, asReplicaOf: clients[0]) }
+        for client in clients.dropFirst(1 + replicaCount) { try await add(client, through: clients[0]) }
+        try await Cluster.waitUntilHealthy(clients)
+        for client in clients { try await waitUntilReady(client) }
         try await eventually(
             "one node may fail",
-            holds: { try await doors[0].get("/v1/cluster").json["failure_tolerance"].int == 1 })
+            holds: { try await clients[0].get("/v1/cluster").json["failure_tolerance"].int == 1 })
         try await body(nodes)
     }
 }
 
-private func add(_ door: NodeDoor, through member: NodeDoor) async throws {
-    let body = #"{"address":"\#(door.address)"}"#
+private func add(_ client: NodeClient, through member: NodeClient) async throws {
+    let body = #"{"address":"\#(client.address)"}"#
     let reply = try await member.send("POST", "/v1/nodes?wait=30s", body)
     #expect(reply.status == 200, "\(reply.text)")
 }
 
-private func add(_ door: NodeDoor, asReplicaOf primary: NodeDoor) async throws {
-    try await add(door, through: primary)
+private func add(_ client: NodeClient, asReplicaOf primary: NodeClient) async throws {
+    try await add(client, through: primary)
     let id = try await primary.id
     try await eventually(
-        "node \(door.port) becomes a replica",
-        holds: { try await door.redis("CLUSTER", "REPLICATE", id) == "OK" })
+        "node \(client.port) becomes a replica",
+        holds: { try await client.redis("CLUSTER", "REPLICATE", id) == "OK" })
 }
 
 /// The one of these nodes that serves the only shard, as soon as one does.
 @discardableResult
 func waitForPrimary(among nodes: some Collection<TestNode>) async throws -> TestNode {
     try await eventually("a node serves the shard") { () -> TestNode? in
-        for node in nodes where try await node.door.redis("EXISTS", "no such key") == "0" {
+        for node in nodes where try await node.client.redis("EXISTS", "no such key") == "0" {
             return node
         }
         return nil
@@ -65,11 +65,11 @@ func withSecret(_ secret: String, _ body: ([String], String) async throws -> Voi
 }
 
 /// What a script waits for before it stops the next node.
-func waitUntilReady(_ door: NodeDoor) async throws {
+func waitUntilReady(_ client: NodeClient) async throws {
     try await eventually(
-        "node \(door.port) is ready",
+        "node \(client.port) is ready",
         holds: {
-            let reply = try await door.get("/readyz")
+            let reply = try await client.get("/readyz")
             guard reply.status == 200 else { throw Loopback.Failure(description: reply.text) }
             return true
         })

@@ -2,7 +2,7 @@ import Foundation
 import Glibc
 
 /// The addresses of a node; a value, so that a task of its own may ask it.
-struct NodeDoor: Sendable {
+struct NodeClient: Sendable {
     let port: Int
     var httpPort: Int { port + 1_000 }
     var address: String { "127.0.0.1:\(port)" }
@@ -38,7 +38,7 @@ struct NodeDoor: Sendable {
 
 /// An `ember-node` process, with a data directory and ports that outlive it.
 final class TestNode {
-    let door: NodeDoor
+    let client: NodeClient
     let data: String
     let log: String
     private let options: [String]
@@ -49,7 +49,7 @@ final class TestNode {
     }
 
     init(port: Int, data: String, options: [String] = []) {
-        door = NodeDoor(port: port)
+        client = NodeClient(port: port)
         self.data = data
         log = data + ".log"
         self.options = options
@@ -57,10 +57,10 @@ final class TestNode {
 
     /// Starts the process; `start` waits until it serves, too.
     func launch(with extra: [String] = []) throws {
-        precondition(process?.poll() != nil || process == nil, "node \(door.port) runs already")
+        precondition(process?.poll() != nil || process == nil, "node \(client.port) runs already")
         let descriptor = open(log, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0o644)
         let output = FileHandle(fileDescriptor: descriptor, closeOnDealloc: true)
-        let command = try [Environment.node, "--data-dir", data, "--port", "\(door.port)"]
+        let command = try [Environment.node, "--data-dir", data, "--port", "\(client.port)"]
         process = try ChildProcess(
             command + options + extra, in: "/", output: output, errors: output)
     }
@@ -68,19 +68,19 @@ final class TestNode {
     func start(with extra: [String] = []) async throws {
         try launch(with: extra)
         try await eventually(
-            "node \(door.port) answers",
+            "node \(client.port) answers",
             holds: {
                 if let ending = process?.poll() {
                     throw Loopback.Failure(description: "it \(ending): \(logText)")
                 }
-                return try await door.get("/livez").status == 200
+                return try await client.get("/livez").status == 200
             })
     }
 
     /// Sends SIGKILL and waits until the process has ended.
     func kill() async throws {
         process?.send(SIGKILL)
-        _ = try await process?.waitForEnd(within: patience)
+        _ = try await process?.waitForEnd(within: timeout)
     }
 
     func send(_ signal: Int32) { process?.send(signal) }
@@ -98,7 +98,7 @@ final class TestNode {
     /// SIGTERM, and how it ended.
     func terminate() async throws -> Ending? {
         process?.send(SIGTERM)
-        return try await process?.waitForEnd(within: patience)
+        return try await process?.waitForEnd(within: timeout)
     }
 
     /// Nil while it runs.
@@ -134,14 +134,14 @@ func withNodes<T>(
         do {
             for node in nodes {
                 try await node.start()
-                try await Cluster.waitUntilLed(node.door)
+                try await Cluster.waitUntilLed(node.client)
             }
             return try await body(nodes)
         } catch {
             for node in nodes {
                 let lines = node.logText.split(separator: "\n").suffix(60)
                 print(
-                    "--- log of node \(node.door.port)", lines.joined(separator: "\n"),
+                    "--- log of node \(node.client.port)", lines.joined(separator: "\n"),
                     separator: "\n")
             }
             throw error

@@ -10,12 +10,12 @@ struct TimedOut: Error, CustomStringConvertible {
 }
 
 /// Limits are for a debug build on a loaded machine, not for what is expected.
-let patience = Duration.seconds(60)
+let timeout = Duration.seconds(60)
 
 /// Asks until there is an answer. An error is no answer yet, and the last one is told at the limit.
 @discardableResult
 func eventually<T>(
-    _ what: @autoclosure () -> String, within limit: Duration = patience,
+    _ what: @autoclosure () -> String, within limit: Duration = timeout,
     _ probe: () async throws -> T?
 ) async throws -> T {
     let deadline = ContinuousClock.now + limit
@@ -37,7 +37,7 @@ func eventually<T>(
 
 /// Asks until the answer is yes.
 func eventually(
-    _ what: @autoclosure () -> String, within limit: Duration = patience,
+    _ what: @autoclosure () -> String, within limit: Duration = timeout,
     holds condition: () async throws -> Bool
 ) async throws {
     try await eventually(what(), within: limit) { try await condition() ? true : nil }

@@ -10,7 +10,7 @@ import WireCodec
 final class EmptyDataSide: DataSide {
     private struct State {
         var control: DataControl?
-        var duties: [MemberDuty] = []
+        var assignments: [MemberAssignment] = []
         /// Barriers that it has not passed; nil while it passes them at once.
         var barriers: [Int]?
     }
@@ -20,7 +20,7 @@ final class EmptyDataSide: DataSide {
     /// - Parameter isReady: If false, it passes no barrier before ``becomeReady()``.
     init(isReady: Bool = true) { state = Mutex(State(barriers: isReady ? nil : [])) }
 
-    var duties: [MemberDuty] { state.withLock { $0.duties } }
+    var assignments: [MemberAssignment] { state.withLock { $0.assignments } }
 
     func becomeReady() {
         for number in state.withLock({ $0.barriers.take() }) ?? [] { send(.barrier(number)) }
@@ -33,7 +33,7 @@ final class EmptyDataSide: DataSide {
     func send(_ task: DataTask) {
         state.withLock { state in
             switch task {
-            case .follow(let duty, _): state.duties.append(duty)
+            case .follow(let assignment, _): state.assignments.append(assignment)
             case .pause(let pause): state.control?.report(.paused(pause.id, .empty))
             case .barrier(let number) where state.barriers != nil: state.barriers?.append(number)
             case .barrier(let number): state.control?.report(.barrier(number))

@@ -15,7 +15,7 @@ final class ScriptedDisk: Disk, Sendable {
     /// While it is false, nobody gets to know what is there.
     let isReadable = Atomic<Bool>(true)
     /// How often somebody has asked for the free space.
-    let lookCount = Atomic<Int>(0)
+    let checkCount = Atomic<Int>(0)
 
     init(_ disk: FileDisk) { self.disk = disk }
 
@@ -27,7 +27,7 @@ final class ScriptedDisk: Disk, Sendable {
     }
 
     func space() -> DiskSpace? {
-        lookCount.wrappingAdd(1, ordering: .relaxed)
+        checkCount.wrappingAdd(1, ordering: .relaxed)
         return free.withLock { $0 }
     }
 

@@ -41,7 +41,7 @@ struct TestNode {
         _ isShown: @escaping @Sendable (ClusterView) -> Bool
     ) async -> ClusterView {
         let deadline = runtime.now().advanced(by: .seconds(20))
-        let view = await runtime.board.view(by: deadline, satisfying: isShown)
+        let view = await runtime.published.view(by: deadline, satisfying: isShown)
         let isSeen = isShown(view)
         #expect(isSeen, what, sourceLocation: location)
         return view
@@ -49,10 +49,10 @@ struct TestNode {
 
     /// Waits until the node has founded its cluster, leads it, and may serve.
     func isReady() async {
-        let board = runtime.board
+        let published = runtime.published
         await sees("it serves") { view in
             // The lease stands beside the view, and is published before it.
-            view.selfNode != nil && board.leaseDeadline > .zero
+            view.selfNode != nil && published.leaseDeadline > .zero
         }
     }
 

@@ -11,13 +11,13 @@ import Synchronization
 final class ScriptedControlPlane: ControlPlane {
     typealias Script = @Sendable (EngineCall) async throws(ClusterError) -> EngineAnswer
 
-    let board: ViewBoard
+    let published: PublishedState
     private let script: Script
     private let received = Mutex<[EngineCall]>([])
 
     init(_ view: ClusterView, _ script: @escaping Script) {
-        board = ViewBoard(view: view)
-        board.publishLease(until: .distantFuture)
+        published = PublishedState(view: view)
+        published.publishLease(until: .distantFuture)
         self.script = script
     }
 
@@ -41,7 +41,7 @@ final class ScriptedControlPlane: ControlPlane {
         case .propose: .applied(.changed, revision: 0)
         case .readIndex: .readable(0)
         case .meet: .met(ClusterFixture.second)
-        case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .inquire:
+        case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .query:
             throw .unsupported("not scripted")
         }
     }
@@ -63,7 +63,7 @@ struct TestNode {
     ) async throws -> TestNode {
         let control = ScriptedControlPlane(fixture.view, script)
         let service = ClusterService(
-            control: control, keys: KeyspaceSlotKeys(keyspace, following: control.board),
+            control: control, keys: KeyspaceSlotKeys(keyspace, following: control.published),
             replicas: replicas, keyFiles: keyFiles, persistence: persistence)
         var settings = RESPServerSettings()
         // A slow machine must not change the replies.
@@ -88,7 +88,7 @@ struct TestNode {
     func stop() async { await server.stop(draining: .seconds(5)) }
 
     func publish(_ fixture: ClusterFixture) {
-        control.board.publish(fixture.view, at: NodeClock.now())
+        control.published.publish(fixture.view, at: NodeClock.now())
     }
 }
 

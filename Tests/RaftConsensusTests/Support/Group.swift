@@ -186,7 +186,7 @@ final class Group {
 
     /// Until every living member has applied the leader's whole log.
     @discardableResult
-    func settle(within limit: Duration = .seconds(10)) -> Bool {
+    func converge(within limit: Duration = .seconds(10)) -> Bool {
         run(within: limit) {
             guard let leader else { return false }
             let members = core(leader).configuration.members
@@ -244,26 +244,26 @@ final class Group {
     // MARK: Effects
 
     private func drain(_ id: RaftID) {
-        guard let effects = members[id]!.core?.takeEffects() else { return }
+        guard let actions = members[id]!.core?.takeActions() else { return }
         members[id]!.core!.checkInvariants()
-        for envelope in effects.messages { post(envelope, from: id) }
-        if let write = effects.write {
+        for envelope in actions.messages { post(envelope, from: id) }
+        if let write = actions.write {
             let lastAt = members[id]!.queuedWrites.last?.at ?? now
             let delay = hangingDisks.contains(id) ? .seconds(3_600) : draw(flushDelay)
             let at = max(lastAt, now.advanced(by: delay))
             members[id]!.queuedWrites.append((write, at))
         }
-        if let snapshot = effects.installedSnapshot {
+        if let snapshot = actions.installedSnapshot {
             members[id]!.ledger = Ledger(bytes: snapshot.bytes, applied: snapshot.point.index)
         }
-        for entry in effects.committed { apply(entry, at: id) }
-        members[id]!.reads += effects.reads
-        for read in effects.reads { check(read, at: id) }
-        for change in effects.roleChanges {
+        for entry in actions.committed { apply(entry, at: id) }
+        members[id]!.reads += actions.reads
+        for read in actions.reads { check(read, at: id) }
+        for change in actions.roleChanges {
             members[id]!.roleChanges.append(change)
             if case .becameLeader(let term) = change { checkElection(of: id, in: term) }
         }
-        for request in effects.snapshotRequests { answer(request, at: id) }
+        for request in actions.snapshotRequests { answer(request, at: id) }
     }
 
     private func post(_ envelope: RaftEnvelope<UInt64>, from id: RaftID) {

@@ -19,7 +19,7 @@ enum ClusterMetrics {
             Double(writing.wholeMilliseconds) / 1e3)
         page.gauge(
             "ember_node_lease_remaining_seconds", "For how long this node may serve its slots.",
-            Double(max(0, now.duration(to: service.board.leaseDeadline).wholeMilliseconds)) / 1e3)
+            Double(max(0, now.duration(to: service.published.leaseDeadline).wholeMilliseconds)) / 1e3)
         writeCluster(view, to: &page)
         writeRaft(view, now: now, to: &page)
         writeGossip(view, to: &page)

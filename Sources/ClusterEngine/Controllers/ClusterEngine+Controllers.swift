@@ -1,0 +1,49 @@
+// The leader's own work: it keeps the right voters, frees slots that nobody serves any more, moves
+// replicas to shards without any, and drives jobs. Each round compares the committed state with
+// what is wanted.
+
+@_spi(Mutants) import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    mutating func runControllers(at now: Instant) {
+        guard raft.isLeader, state.seal == nil, !state.nodes.isEmpty, secondLeader == nil else {
+            controllers.failovers.stop()
+            return controllers.jobs.stop()
+        }
+        // A job that an older state shows under way may have ended since.
+        guard raft.leadsWithFullKnowledge else { return }
+        decideFailovers(at: now)
+        keepVoters(at: now)
+        guard !calls.hasEngineChange else { return }
+        watchLevels(at: now)
+        attendArrivals(at: now)
+        if followRumors(at: now) || separateAddresses(at: now) || releaseQuarantine(at: now)
+            || reportOutages(at: now) || migrateReplica(at: now)
+        {
+            return
+        }
+        driveJobs(at: now)
+    }
+
+    /// The revision that no I/O thread of the shard's primary is behind.
+    private func seenRevision(of shard: ShardID) -> Revision {
+        guard let report = granter.report(of: shard) else { return 0 }
+        return Mutant.engineSpeaksForThreads.isPlanted ? report.applied : report.seen
+    }
+
+    /// Frees slots whose former owner has seen the removal, or can hold no lease.
+    private mutating func releaseQuarantine(at now: Instant) -> Bool {
+        for entry in state.quarantine {
+            let release = entry.release(
+                seen: seenRevision(of: entry.shard),
+                leaseEnd: granter.latestEnd(of: entry.shard), at: now)
+            guard let release else { continue }
+            proposeInternally(release, at: now)
+            return true
+        }
+        return false
+    }
+}

@@ -1,0 +1,21 @@
+import EmberCluster
+
+/// The leader's own work for the cluster, with one controller for each kind of duty. The
+/// controllers keep nothing on disk. A new leader starts again from the committed state, which
+/// shows the remaining work.
+struct LeaderControllers: Sendable {
+    var autopilot = Autopilot()
+    var jobs: JobController
+    var arrivals = ArrivalReminders()
+    var failovers: FailoverController
+    var outages = OutageWatch()
+    var replicas: ReplicaMigration
+    /// Since when a migration has nothing left to move and is not ended yet.
+    var migrationsDoneSince: Instant?
+
+    init(settings: EngineSettings) {
+        jobs = JobController(settings: settings)
+        failovers = FailoverController(restartWait: settings.restartWait)
+        replicas = ReplicaMigration(settings: settings)
+    }
+}

@@ -1,0 +1,107 @@
+package import EmberCluster
+package import GossipProtocol
+package import RaftConsensus
+package import WireCodec
+
+/// An action that the engine requests. `NodeDriver` carries out the effects and defines their
+/// order.
+package enum EngineAction: Sendable {
+    /// Make durable in order, then report ``ClusterEngine/persisted(_:releasing:at:)`` with the
+    /// messages that ride with the write.
+    case persist(RaftWrite<ClusterCommand>)
+    case message(BusMessage, to: NodeAddress)
+    case datagram(GossipPacket, to: NodeAddress)
+    /// Close the streams to the address and drop the messages on them. The next message opens a new
+    /// stream at once. An old stream would wait for the kernel's next retry after an outage.
+    case renewStreams(to: NodeAddress)
+    /// Save the state as a snapshot, drop the log through the index, then report
+    /// ``ClusterEngine/snapshotSaved(_:dropThrough:at:)``.
+    case saveSnapshot(SnapshotToInstall, dropThrough: LogIndex)
+    /// Record that the log of this generation does not hold all that this member has promised: no
+    /// later life may believe it either. Nothing is reported.
+    case distrustLog
+    /// Record the identity and keep the log. Nothing is reported.
+    case record(StoredIdentity)
+    /// Record the identity, begin an empty log for it, then report
+    /// ``ClusterEngine/adopted(_:at:)``.
+    case adopt(StoredIdentity)
+    /// Have the data of this node's shard stand still, then report
+    /// ``ClusterEngine/settled(_:_:at:)``. A primary stops to execute commands, and its clients
+    /// wait. A replica takes nothing more from its primary.
+    case quiesce(QuiesceRequest, as: DataPauseID)
+    /// The data need not stand still any more.
+    case resume
+    /// Answer the question for these slots, which this node serves. Then report
+    /// ``ClusterEngine/inquired(_:for:at:)``.
+    case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
+    case answer(CallID, Result<EngineAnswer, ClusterError>)
+    case log(EngineEvent)
+}
+
+/// Something worth a line in the node's log.
+package enum EngineEvent: Equatable, Sendable {
+    case becameLeader(term: UInt64)
+    case lostLeadership(term: UInt64)
+    case leaderChanged(NodeID?, term: UInt64)
+    case memberHealth(NodeID, from: MemberHealth, to: MemberHealth)
+    case memberRestarted(NodeID, boot: Boot)
+    case addressDiffers(NodeID, listed: NodeAddress, heard: NodeAddress)
+    /// The member answers on streams but not to datagrams.
+    case datagramsLost(NodeID, at: NodeAddress)
+    /// Same revision, other content: a fault of ours.
+    case topologyDiffers(NodeID, TopologyHint)
+    /// This node's topology was wrong, and is the leader's again.
+    case topologyRepaired(revision: Revision)
+    /// Others have seen a later life of this node than its disk remembers. It asks to be
+    /// readmitted.
+    case bootSuperseded(by: Boot)
+    /// The log is missing, or parts of it are, where a member of a cluster must have one; it asks
+    /// to be readmitted.
+    case logMissing
+    /// The state that this node sent cannot be read, so it is not taken; is it of another version?
+    case snapshotRefused(from: NodeID)
+    /// A process with an earlier life of the node speaks; it is not heard as a member of the group.
+    case outdatedPeer(NodeID, boot: Boot, known: Boot)
+    /// Another running process has this node's identity, so this process must end.
+    case cloneFound(Boot, at: NodeAddress)
+    /// Another process has used this node's identity. This node has told it to end.
+    case cloneRefused(Boot, at: NodeAddress)
+    /// This node was forced to lead, and the other one leads, too, with a log of its own.
+    case secondLeaderFound(NodeID)
+    /// This node was forced to lead, and the other one leads already. So this process must end.
+    case otherLeaderWasFirst(NodeID)
+    /// The cluster has risen above the levels that this binary knows, so this process must end.
+    case levelUnknown(FeatureLevel)
+    /// The autopilot hands leadership on, because the leader is not to vote any more.
+    case handingOver(to: NodeID)
+    /// A replica goes to a shard that has lost its own.
+    case replicaMigrates(NodeID, to: ShardID)
+    case leaveFinished
+    case applied(ClusterCommand, ApplyOutcome, index: LogIndex)
+    /// The same for an entry that is no news: it was in the log before this process began.
+    case replayed(ClusterCommand, ApplyOutcome, index: LogIndex)
+    /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
+    case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
+    case joined(ClusterID)
+    case removed(from: ClusterID)
+    /// This node has cancelled its join into that cluster and stays in its own.
+    case joinTakenBack(ClusterID, ClusterError)
+    /// Some members announce a loopback address and others do not, so no client reaches all of
+    /// them.
+    case hostsMixed(NodeID, NodeAddress)
+    case leaseGained
+    /// The slots of this node are not served any more.
+    case leaseEnded(after: Duration, why: String)
+    /// No leader has been known for a lease length. This node has asked these addresses for one.
+    case leaderMissing(asked: [NodeAddress])
+    /// No room for more log entries, or room again.
+    case storageFull(Bool)
+    /// A write has been under way for so long that this node should not lead.
+    case diskHangs(for: Duration)
+    /// The hanging write has ended.
+    case diskWritesAgain(after: Duration)
+    /// A thread of the data path has not answered its probe for so long.
+    case threadStuck(WatchedThread, for: Duration)
+    /// No thread is stuck any more.
+    case threadsRun
+}

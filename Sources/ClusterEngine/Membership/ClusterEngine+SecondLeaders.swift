@@ -1,0 +1,87 @@
+// `--force-new-configuration` makes one survivor of a lost majority the only voter. If the others
+// are not lost, or one of them is forced too, two nodes lead one cluster, each with a log of its
+// own. Only an operator can say which log counts.
+//
+//   1) As long as a forced node is the only voter, it asks all others who leads. If it finds
+//      another leader before it leads itself, the process ends.
+//   2) If they reach each other later, it says so, and leads and follows nobody until the other one
+//      is gone. It serves its own slots, and changes no primaries. Only the other one hears of it.
+//   3) It sends its log to nobody while any node names another leader.
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// Tells an operator how one of two leaders becomes the only one.
+    package static let secondLeaderRemedy = """
+        to keep one of the two, stop the other, remove log-* from its data directory, and start it \
+        again; it joins anew, with the keys on its disk
+        """
+
+    /// Whether this node is the only voter because an operator has said so.
+    var isForcedSoleVoter: Bool {
+        isForced && readmission == nil && !raft.configuration.isJoint
+            && raft.configuration.voters == [identity.raftID]
+    }
+
+    /// The other leader that was found last.
+    var secondLeader: NodeID? { secondLeaders.last?.process.node }
+
+    /// A forced node looks for another leader before it leads for the first time.
+    mutating func delayElection(at now: Instant) {
+        guard isForcedSoleVoter, (remembered ?? state).nodes.count > 1 else { return }
+        raft.putOffElection(until: now.advanced(by: LeaderPoll.timeout))
+    }
+
+    mutating func secondLeaderFound(_ peer: PeerIdentity, at now: Instant) {
+        if let known = secondLeaders.firstIndex(where: { $0.process == peer }) {
+            secondLeaders[known].seenAt = now
+            return
+        }
+        secondLeaders.append(SecondLeader(process: peer, seenAt: now))
+        isViewStale = true
+        note(past == .known ? .secondLeaderFound(peer.node) : .otherLeaderWasFirst(peer.node))
+    }
+
+    /// A rival counts for a while after its end, in which its followers elect another leader.
+    mutating func watchSecondLeaders(at now: Instant) {
+        // Once there are other voters, a majority decides again.
+        isForced = isForcedSoleVoter
+        for index in secondLeaders.indices {
+            let process = secondLeaders[index].process
+            if let report = gossip.report(of: process.node), report.boot == process.boot,
+                report.health.isPresent
+            {
+                secondLeaders[index].seenAt = now
+            }
+        }
+        secondLeaders.removeAll { $0.seenAt.advanced(by: LeaderPoll.timeout) <= now }
+    }
+
+    /// Whether the other node may get messages and entries of this node's Raft log. Those of a
+    /// forced node could replace what a majority has decided behind a cut.
+    func maySendRaft(to node: NodeID?, at now: Instant) -> Bool {
+        guard isForcedSoleVoter else { return true }
+        guard secondLeaders.isEmpty, let node else { return false }
+        return poll.isFree(node, at: now)
+    }
+}
+
+/// Another process that leads the cluster of this forced node.
+struct SecondLeader: Sendable {
+    let process: PeerIdentity
+    /// When it was last known to live.
+    var seenAt: Instant
+}
+
+extension RaftMessage {
+    /// Whether only a leader sends this.
+    var isOfLeader: Bool {
+        switch body {
+        case .append, .snapshot, .timeoutNow: true
+        case .preVote, .preVoteReply, .vote, .voteReply, .appendReply, .snapshotReply: false
+        }
+    }
+}

@@ -1,0 +1,137 @@
+import EmberCluster
+import WireCodec
+
+/// Looks for other processes with this node's identity, and passes on the searches of others.
+/// `ClusterEngine+Clones` describes the protocol.
+struct CloneWatch: Sendable {
+    /// The search runs while another process may have the same node identity.
+    struct Search: Sendable {
+        /// True at the start of the process: it sends and handles nothing else during the search.
+        let isSilent: Bool
+        fileprivate let since: Instant
+        fileprivate(set) var nextRound: Instant
+        /// Members that have answered.
+        fileprivate var answered: Set<NodeID> = []
+        /// Members that answered that they know no other process.
+        fileprivate var clear: Set<NodeID> = []
+        /// Members that have recently heard another process.
+        fileprivate var hearing: Set<NodeID> = []
+        /// Time of the latest such answer. These members may not have answered since then.
+        fileprivate var heardAt = Instant.zero
+        /// Another process is alive, so this process is about to end.
+        fileprivate var isFound = false
+
+        fileprivate init(isSilent: Bool, at now: Instant) {
+            self.isSilent = isSilent
+            since = now
+            nextRound = now
+        }
+    }
+
+    /// A question that this node has forwarded.
+    struct Question: Sendable {
+        let number: UInt64
+        let request: UInt64
+        let asker: PeerIdentity
+    }
+
+    /// Pause between two rounds of questions.
+    private static let interval = Duration.milliseconds(100)
+    /// How long a process stays silent when nobody answers. Without a quorum it can change nothing.
+    /// But if addresses have changed, the others can find it only after it speaks.
+    private static let timeout = Duration.seconds(10)
+    /// Maximum number of stored questions. A question that is dropped is asked again.
+    private static let questionLimit = 64
+
+    /// How long an ended process may still be remembered as heard.
+    private let leaseLength: Duration
+    private(set) var search: Search?
+    private var questions: [Question] = []
+    /// The last process that this node refused as a second process with its identity.
+    private var refused: Boot?
+
+    init(settings: EngineSettings) { leaseLength = settings.granterLease }
+
+    var isSearching: Bool { search?.isFound == false }
+
+    /// Whether this process must not send anything but its questions.
+    var isSilent: Bool { search?.isSilent ?? false }
+
+    // MARK: Asking
+
+    mutating func begin(isSilent: Bool, at now: Instant) {
+        search = Search(isSilent: isSilent, at: now)
+    }
+
+    mutating func beganRound(at now: Instant) {
+        precondition(search != nil, "a round without a search")
+        search?.nextRound = now.advanced(by: Self.interval)
+    }
+
+    mutating func endSearch() { search = nil }
+
+    /// Whether the search has found nobody, and has asked enough members for long enough.
+    ///
+    /// - Parameter needed: How many members are a majority together with this node. Without one, a
+    ///   process can do no harm.
+    func isOver(needed: Int, at now: Instant) -> Bool {
+        guard let search else { return true }
+        if search.clear.count >= max(1, needed) { return true }
+        let deaf = search.answered.count - search.hearing.count
+        let isUnheard =
+            search.hearing.isEmpty || deaf >= max(1, needed)
+            || search.heardAt.advanced(by: leaseLength) <= now
+        let isAnswered = search.answered.count >= needed
+        let timeout = isAnswered ? leaseLength : Self.timeout
+        return isUnheard && search.since.advanced(by: timeout) <= now
+    }
+
+    /// A member has answered a question of this node.
+    ///
+    /// - Returns: Whether it knows that another process is alive. This process is about to end, and
+    ///   handles nothing else until then.
+    mutating func answered(
+        _ answer: CloneAnswer, by member: NodeID, own boot: Boot, at now: Instant
+    ) -> Bool {
+        guard isSearching else { return false }
+        search?.answered.insert(member)
+        search?.clear.remove(member)
+        search?.hearing.remove(member)
+        switch answer {
+        case .unsure: break
+        case .heard:
+            search?.hearing.insert(member)
+            search?.heardAt = now
+        case .unknown: search?.clear.insert(member)
+        case .alive(let other, _):
+            guard other != boot else { return false }
+            search = Search(isSilent: true, at: now)
+            search?.isFound = true
+            search?.nextRound = .distantFuture
+            return true
+        }
+        return false
+    }
+
+    // MARK: Answering
+
+    /// Another process with this node's identity asks.
+    ///
+    /// - Returns: Whether it is the first question of this process.
+    mutating func refuse(_ boot: Boot) -> Bool {
+        defer { refused = boot }
+        return refused != boot
+    }
+
+    mutating func forwarded(_ question: Question) {
+        questions.append(question)
+        questions.removeFirst(max(0, questions.count - Self.questionLimit))
+    }
+
+    /// The forwarded question that an answer belongs to.
+    func question(_ number: UInt64) -> Question? { questions.first { $0.number == number } }
+
+    mutating func remove(_ question: Question) {
+        questions.removeAll { $0.number == question.number }
+    }
+}

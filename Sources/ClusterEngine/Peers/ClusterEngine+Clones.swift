@@ -1,0 +1,131 @@
+// Two processes can have the same node identity when somebody copies a data directory or a machine.
+// The lease prevents the second process from serving. This file prevents it from disturbing the
+// first. A process whose data directory is at a new place searches for another process of its node
+// before it sends anything else. It asks
+//
+//   - the address that the log lists for this node, if it is another one;
+//   - the members of the Raft group. They ask the other process too, because the direct way may be
+//     cut.
+//
+// If the other process answers, it is alive, and this process ends.
+//
+// A process searches in the same way before it requests readmission. Its node may have continued
+// without it, because it was cut off or its disk is old. Without the search, two processes could
+// replace each other for ever.
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// Whether this process still searches for another one and must not send anything else.
+    package var isSilent: Bool { clones.isSilent }
+
+    // MARK: Asking
+
+    mutating func seekClone(at now: Instant) {
+        guard let search = clones.search, search.nextRound <= now else { return }
+        let members = raft.configuration.members.filter { $0 != identity.raftID }
+        // The address that the log lists for this node, if it is another one.
+        let listed = self.address(of: identity.raftID).flatMap { $0 == address ? nil : $0 }
+        if members.isEmpty && listed == nil || isCloneSearchOver(at: now) {
+            return endCloneSearch(at: now)
+        }
+        clones.beganRound(at: now)
+        for place in members.compactMap({ self.address(of: $0) }) + [listed].compactMap({ $0 }) {
+            emit(.request(id: nextRequestNumber(), .findClone(of: identity.node, boot)), to: place)
+        }
+    }
+
+    private func isCloneSearchOver(at now: Instant) -> Bool {
+        let voters = raft.configuration.voters
+        let needed = voters.count / 2 + (voters.contains(identity.raftID) ? 0 : 1)
+        return clones.isOver(needed: needed, at: now)
+    }
+
+    private mutating func endCloneSearch(at now: Instant) {
+        if isSilent {
+            actions.append(
+                .record(
+                    StoredIdentity(
+                        identity: identity, boot: boot, place: place, level: levels.recorded)))
+        }
+        clones.endSearch()
+        nextHousekeeping = now
+    }
+
+    mutating func cloneAnswered(
+        _ answer: CloneAnswer, to request: UInt64, from peer: PeerIdentity, at now: Instant
+    ) {
+        if let question = clones.question(request) {
+            guard case .alive = answer else { return }
+            clones.remove(question)
+            return emit(.reply(id: question.request, .clone(answer)), to: question.asker.address)
+        }
+        guard clones.isSearching else { return }
+        let isFound = clones.answered(answer, by: peer.node, own: boot, at: now)
+        if isFound, case .alive(let other, let place) = answer {
+            note(.cloneFound(other, at: place))
+        } else if answer == .unknown, isCloneSearchOver(at: now) {
+            endCloneSearch(at: now)
+        }
+    }
+
+    // MARK: Answering
+
+    mutating func cloneSought(
+        of node: NodeID, _ boot: Boot, request: UInt64, by peer: PeerIdentity, at now: Instant
+    ) {
+        if node == identity.node {
+            return answerClone(boot, request: request, from: peer)
+        }
+        // Forward a question only once.
+        guard peer.node == node else { return }
+        let report = gossip.report(of: node)
+        var places = [state.nodes[node]?.address, report?.heardAddress].compactMap { $0 }
+        places.removeAll { $0 == peer.address }
+        if places.count == 2, places[0] == places[1] { places.removeLast() }
+        let heard = report?.boot == boot ? nil : report?.lastHeardAt
+        let isQuiet = heard.map { $0.advanced(by: settings.granterLease) <= now } ?? true
+        let answer: CloneAnswer = !isQuiet ? .heard : places.isEmpty ? .unknown : .unsure
+        emit(.reply(id: request, .clone(answer)), to: peer.address)
+        for place in places {
+            let number = nextRequestNumber()
+            clones.forwarded(CloneWatch.Question(number: number, request: request, asker: peer))
+            emit(.request(id: number, .findClone(of: node, boot)), to: place)
+        }
+    }
+
+    /// Another process with this node's identity, or a member on its behalf, asks whether this
+    /// process is alive.
+    private mutating func answerClone(
+        _ boot: Boot, request: UInt64, from peer: PeerIdentity
+    ) {
+        guard boot != self.boot else { return }
+        // Only the process that the log names may stop others. Otherwise two could stop each other.
+        guard clones.search == nil, readmission == nil,
+            state.processes[identity.node]?.boot == self.boot
+        else { return emit(.reply(id: request, .clone(.unsure)), to: peer.address) }
+        if peer.node == identity.node, clones.refuse(boot) {
+            note(.cloneRefused(boot, at: peer.address))
+        }
+        emit(.reply(id: request, .clone(.alive(self.boot, at: address))), to: peer.address)
+    }
+
+    /// Handles messages while this process is silent, messages from another process of this node,
+    /// and searches by others.
+    mutating func dispatchOfClones(
+        _ message: BusMessage, from peer: PeerIdentity, at now: Instant
+    ) {
+        switch message {
+        case .request(let id, .findClone(let node, let boot)):
+            cloneSought(of: node, boot, request: id, by: peer, at: now)
+        case .reply(let id, .clone(let answer)):
+            cloneAnswered(answer, to: id, from: peer, at: now)
+        case .removed(let revision) where peer.node != identity.node:
+            removalHeard(at: revision)
+        case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: break
+        }
+    }
+}

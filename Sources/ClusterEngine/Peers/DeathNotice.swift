@@ -1,0 +1,18 @@
+package import EmberCluster
+package import GossipProtocol
+
+/// The message by which others learn that a process has died (DESIGN D5). Its witness sends it.
+package struct DeathNotice: Hashable, Sendable {
+    package let packet: GossipPacket
+    /// Voters come first, because they decide what follows.
+    package let receivers: [NodeAddress]
+
+    /// The packet as the witness sends it. Only the witness knows the last offset of the stream.
+    package func packet(endingAt offset: UInt64) -> GossipPacket {
+        var packet = packet
+        packet.streamEnd = packet.streamEnd.map {
+            StreamPosition(history: $0.history, offset: offset)
+        }
+        return packet
+    }
+}

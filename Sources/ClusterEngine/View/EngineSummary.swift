@@ -1,0 +1,30 @@
+package import EmberCluster
+import GossipProtocol
+package import RaftConsensus
+
+/// The facts that a driver or a checker needs after every input, in one piece.
+package struct EngineSummary: Sendable {
+    package let identity: NodeIdentity
+    package let isLeader: Bool
+    package let term: Term
+    package let commitIndex: LogIndex
+    package let applied: LogIndex
+    package let raftConfiguration: RaftConfiguration
+    /// How often gossip has noticed that the process was stopped.
+    package let stalls: UInt64
+    package let nodeCount: Int
+    package let leaseDeadline: Instant
+    package let nextDeadline: Instant
+}
+
+extension ClusterEngine {
+    /// Mutating, though it changes nothing: each question that is put to an engine in a class would
+    /// copy all of it.
+    package mutating func summary() -> EngineSummary {
+        EngineSummary(
+            identity: identity, isLeader: isLeader, term: term, commitIndex: commitIndex,
+            applied: applied, raftConfiguration: raftConfiguration,
+            stalls: gossip.counters.stalls, nodeCount: state.nodes.count,
+            leaseDeadline: leaseDeadline, nextDeadline: nextDeadline)
+    }
+}

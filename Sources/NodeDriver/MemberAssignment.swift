@@ -1,0 +1,47 @@
+package import ClusterEngine
+package import EmberCluster
+package import ShardReplication
+
+/// The duties that the log gives to a node's data side.
+package struct MemberAssignment: Hashable, Sendable {
+    package let replication: ReplicationAssignment
+    /// The members that may be promoted, without the primary.
+    package let inSync: [InSyncMember]
+    package let settings: ClusterSettings
+    /// Replicas that only an operator may promote.
+    package var unpromotable: [NodeID] = []
+    /// Automatic failovers are paused until this time, in Unix milliseconds.
+    package var failoverPauseEnd: Int64 = 0
+
+    package init(
+        _ replication: ReplicationAssignment, inSync: [InSyncMember] = [],
+        _ settings: ClusterSettings = ClusterSettings()
+    ) {
+        self.replication = replication
+        self.inSync = inSync
+        self.settings = settings
+    }
+
+    /// Nil while the node is no member of the cluster that the view shows; and for a new process of
+    /// a primary, until the log says that it is the primary. Its store may be empty, and
+    /// its replicas must not copy that.
+    package init?(_ view: ClusterView) {
+        guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }) else {
+            return nil
+        }
+        let isPrimary = shard.primary == view.selfID
+        guard !isPrimary || view.state.processes[view.selfID]?.boot == view.boot else {
+            return nil
+        }
+        let role: ReplicationAssignment.Role =
+            isPrimary ? .primary(isFollowed: !shard.replicas.isEmpty) : .replica(of: shard.primary)
+        self.init(
+            ReplicationAssignment(role, of: shard.id, since: shard.primarySince, as: view.boot),
+            inSync: shard.inSync.filter { $0.node != shard.primary }, view.state.settings)
+        unpromotable = shard.replicas.filter { view.state.nodes[$0]?.promotion == .mustNot }
+        failoverPauseEnd = view.state.pause(of: .failover, at: 0)?.expiresAt ?? 0
+    }
+
+    /// Whether replies of this node wait for its replicas.
+    var isSynchronousPrimary: Bool { replication.isPrimary && settings.durability == .sync }
+}

@@ -1,0 +1,40 @@
+import DurableLog
+import EmberCluster
+import Synchronization
+
+/// The disk's values in `/metrics`: the durations of its writes, and its free space. Only the
+/// disk's thread writes them.
+package final class DiskMetrics: Sendable {
+    package struct Metrics: Sendable {
+        /// Bytes; nil when the disk cannot tell.
+        package fileprivate(set) var space: (available: Int, total: Int, reserve: Int)?
+        /// One element more than `bounds`. The last one counts writes that took longer than all
+        /// bounds.
+        package fileprivate(set) var counts = [UInt64](repeating: 0, count: bounds.count + 1)
+        package fileprivate(set) var seconds = 0.0
+    }
+
+    /// Upper bounds in seconds, from a fast device to one that hangs.
+    package static let bounds = [0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.5, 1, 5]
+
+    private let state = Mutex(Metrics())
+
+    package init() {}
+
+    func add(_ duration: Duration) {
+        let seconds = Double(duration.wholeNanoseconds) / 1e9
+        let place = Self.bounds.firstIndex { seconds <= $0 } ?? Self.bounds.count
+        state.withLock {
+            $0.counts[place] += 1
+            $0.seconds += seconds
+        }
+    }
+
+    func set(_ space: DiskSpace?) {
+        state.withLock { state in
+            state.space = space.map { ($0.available, $0.total, $0.reserve) }
+        }
+    }
+
+    package var metrics: Metrics { state.withLock { $0 } }
+}

@@ -1,0 +1,79 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import KeyImport
+import NIOCore
+
+/// The primaries of this cluster, for requests that concern all keys.
+struct ClusterPrimaries: Sendable {
+    let loop: any EventLoop
+    let routes: @Sendable () -> ImportRoutes
+
+    func keyCount() async throws(ImportError) -> Int {
+        var count = 0
+        for address in routes().addresses { count += try await keyCount(of: address) }
+        return count
+    }
+
+    func surveyTargets() async throws(ImportError) -> [ImportSurvey.Target] {
+        var targets: [ImportSurvey.Target] = []
+        for address in routes().addresses {
+            let info = try await ask("INFO", address).text ?? ""
+            targets.append(.init(address, keyCount: try await keyCount(of: address), info: info))
+        }
+        return targets
+    }
+
+    /// The log is asked before each primary: if the import has ended, clients may write by now.
+    ///
+    /// - Returns: Whether the job goes on.
+    func empty(for run: ImportRun) async throws(ImportError) -> Bool {
+        let before = run.service.view.state
+        for address in routes().addresses {
+            let conversation = try await Conversation.open(address, on: loop)
+            defer { conversation.close() }
+            do throws(ImportError) {
+                _ = try await conversation.replies(to: TargetFence.requests)
+                guard await run.confirm(.copying) else { return false }
+                try await conversation.ask("FLUSHALL")
+            } catch {
+                throw .notTaken("\(address): \(error)")
+            }
+        }
+        guard await run.confirm(.copying) else { return false }
+        // Keys may have gone to an emptied shard, or a promoted replica may still have them.
+        let after = run.service.view.state
+        guard after.slots == before.slots, after.lossOfKeys(since: before) == nil else {
+            throw .notTaken("its shards changed while it was emptied")
+        }
+        return true
+    }
+
+    /// Returns when the primaries execute no more requests of any import. It does not wait long
+    /// for one that is silent.
+    func fence() async {
+        await withTaskGroup { group in
+            for address in routes().addresses {
+                group.addTask {
+                    let conversation = try? await Conversation.open(address, on: loop)
+                    _ = try? await conversation?.replies(to: TargetFence.requests)
+                    conversation?.close()
+                }
+            }
+        }
+    }
+
+    private func keyCount(of address: ImportAddress) async throws(ImportError) -> Int {
+        if case .integer(let count) = try await ask("DBSIZE", address) { Int(count) } else { 0 }
+    }
+
+    private func ask(
+        _ word: String, _ address: ImportAddress
+    ) async throws(ImportError) -> Reply {
+        let conversation = try await Conversation.open(address, on: loop)
+        defer { conversation.close() }
+        do throws(ImportError) { return try await conversation.ask(word) } catch {
+            throw .notTaken("\(address): \(error)")
+        }
+    }
+}

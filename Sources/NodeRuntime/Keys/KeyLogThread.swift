@@ -1,0 +1,240 @@
+import ClusterService
+import DurableLog
+import EmberCluster
+import HostSystem
+import KeyStorage
+import Logging
+import NIOCore
+import NIOPosix
+import NodeDriver
+import ShardReplication
+import Synchronization
+
+/// The disk of the node's store, as the replication uses it.
+protocol KeyDisk: KeyPersistence, StoreDisk, KeyDiskPort {
+    /// When the write or flush began that clients wait for; nil if there is none.
+    var writingSince: Instant? { get }
+    /// Returns when everything is on the disk that it takes.
+    ///
+    /// - Returns: Bytes of effects that it did not take.
+    func stop() async -> UInt64
+}
+
+/// The lock, the thread and the timer of a node's ``KeyLogWriter``.
+///
+/// The thread that executes writes hands their effects to the kernel, in one call for all commands
+/// of a turn. `loop` is a thread of its own that waits for the device.
+final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
+    /// The other parts of the node.
+    struct Ports: Sendable {
+        let keyByteCount: @Sendable () -> Int
+        /// Whether a primary may wait for this disk.
+        let isReplica: @Sendable () -> Bool
+        /// Puts an event into the queue of the data thread.
+        let send: @Sendable (KeyDiskEvent) -> Void
+        /// Reads the files into the store again. It is called on the data thread.
+        let recover: @Sendable () throws(KeyLogError) -> KeyLog<Storage>
+        let fail: @Sendable (String) -> Never
+    }
+
+    let disk: Storage
+    let journal: GuardedBacklog
+    private let writer: Mutex<KeyLogWriter<Storage>>
+    /// Held during a flush, and while the files are read again.
+    private let device = Mutex(())
+    private let flushing: PersistenceStatus.Flushing
+    private let progress: EffectProgress
+    private let ports: Ports
+    private let log: Logger
+    private let recovery: (byteCount: Int, time: Duration)
+    private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+    private let loop: any EventLoop
+    /// Of ``KeyDiskState``, for threads that must not wait for the lock.
+    private let writtenByteCount = Atomic<UInt64>(0)
+    private let flushedByteCount = Atomic<UInt64>(0)
+    private let isRewriteAllowed = Atomic<Bool>(false)
+    /// In nanoseconds of the node's clock; 0: none is under way.
+    private let writeBegan = Atomic<Int64>(0)
+    /// The same for a flush that clients wait for.
+    private let flushBegan = Atomic<Int64>(0)
+    private let isFlushPlanned = Atomic<Bool>(false)
+
+    /// - Parameter time: How long the recovery has taken.
+    init(
+        _ recovered: RecoveredKeyLog<Storage>, in time: Duration, on disk: Storage,
+        _ journal: GuardedBacklog, _ flushing: PersistenceStatus.Flushing,
+        _ settings: KeyLogSettings, _ progress: EffectProgress, ports: Ports, log: Logger
+    ) {
+        writer = Mutex(
+            KeyLogWriter(
+                recovered.log, at: journal.offset, on: disk, flushesFirst: flushing == .always,
+                settings))
+        recovery = (recovered.byteCount, time)
+        self.disk = disk
+        self.journal = journal
+        self.flushing = flushing
+        self.progress = progress
+        self.ports = ports
+        self.log = log
+        loop = group.next()
+    }
+
+    func start() {
+        if flushing == .always { progress.flush(through: journal.offset) }
+        tick()
+        loop.scheduleRepeatedTask(initialDelay: .seconds(1), delay: .seconds(1)) { _ in
+            self.tick()
+        }
+    }
+
+    func stop() async -> UInt64 {
+        let lost = try? await loop.submit { self.device.withLock { _ in self.flushForStop() } }
+            .get()
+        try? await group.shutdownGracefully()
+        return lost ?? 0
+    }
+
+    // MARK: KeyLogHost
+
+    var keyByteCount: Int { ports.keyByteCount() }
+
+    func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<Storage>) -> Result) -> Result {
+        writer.withLock { writer in
+            writeBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
+            defer { writeBegan.store(0, ordering: .relaxed) }
+            return body(&writer)
+        }
+    }
+
+    func publish(_ state: KeyDiskState, after old: KeyDiskState) {
+        writtenByteCount.store(state.written, ordering: .releasing)
+        flushedByteCount.store(state.flushed, ordering: .releasing)
+        isRewriteAllowed.store(state.mayRewrite, ordering: .relaxed)
+        progress.admit(state.admission, through: state.admittedOffset)
+        if flushing == .always, state.flushedOffset != old.flushedOffset {
+            progress.flush(through: state.flushedOffset)
+        }
+        if state.wakesDataThread(
+            after: old, awaitsEachFlush: flushing == .always && ports.isReplica())
+        {
+            ports.send(.changed)
+        }
+        logChanges(from: old, to: state)
+    }
+
+    private func logChanges(from old: KeyDiskState, to state: KeyDiskState) {
+        let (before, now) = (old.admission, state.admission)
+        if now.isStalled, !before.isStalled {
+            log.error("writes are refused: the disk takes no more of them")
+        } else if now.refusesWrites, !before.refusesWrites {
+            log.error("writes are refused: \(Self.shortage); delete keys, or free some space")
+        } else if before.refusesWrites, !now.refusesWrites {
+            log.notice("writes are accepted again: the disk takes them")
+        }
+        if state.isRewriteBlocked, !old.isRewriteBlocked {
+            log.warning("the key files cannot be compacted: the disk has no room for a new copy")
+        }
+    }
+
+    private static var shortage: String { "the disk's free space is needed to rewrite the keys" }
+
+    func scheduleFlush() {
+        guard !isFlushPlanned.exchange(true, ordering: .sequentiallyConsistent) else { return }
+        loop.execute { self.flush() }
+    }
+
+    private func flush() {
+        isFlushPlanned.store(false, ordering: .sequentiallyConsistent)
+        device.withLock { _ in
+            guard let flush = beginFlush() else { return }
+            if flushing == .always {
+                flushBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
+            }
+            complete(flush)
+            flushBegan.store(0, ordering: .relaxed)
+        }
+    }
+
+    func didSetAside(_ id: SetAsideID) {
+        log.warning(
+            "writes that the primary lacks are set aside; GET /v1/set_aside lists them",
+            metadata: ["id": "\(id)"])
+    }
+
+    // MARK: StoreDisk and KeyDiskPort
+
+    var kept: UInt64 { flushing == .always ? flushed : writtenByteCount.load(ordering: .acquiring) }
+    var flushed: UInt64 { flushedByteCount.load(ordering: .acquiring) }
+    var admission: DiskAdmission { progress.diskAdmission }
+    var mayRewrite: Bool { isRewriteAllowed.load(ordering: .relaxed) }
+
+    @discardableResult
+    func commit() -> Bool {
+        if writtenByteCount.load(ordering: .acquiring) == journal.journaled { return true }
+        return !admission.isStalled && writeJournal()
+    }
+
+    func requestRewriteStep() { ports.send(.rewriteMayContinue) }
+
+    func reload() {
+        log.notice("a copy of the primary has broken off; the former keys are read again")
+        device.withLock { _ in reload(by: ports.recover) }
+    }
+
+    func fail(_ message: String) { ports.fail(message) }
+
+    var writingSince: Instant? {
+        let (write, flush) = (
+            writeBegan.load(ordering: .relaxed), flushBegan.load(ordering: .relaxed)
+        )
+        guard write != 0 || flush != 0 else { return nil }
+        return [write, flush].filter { $0 != 0 }.min().map(Instant.init(nanoseconds:))
+    }
+
+    // MARK: KeyPersistence
+
+    var status: PersistenceStatus {
+        var status = PersistenceStatus(flushing)
+        writer.withLock { writer in
+            status.byteCount = writer.log.byteCount
+            status.isBaseUnderWay = writer.log.isBaseUnderWay
+            status.isFlushDue = writer.log.isFlushDue
+            status.failure =
+                writer.stall ?? (writer.state.admission.refusesWrites ? Self.shortage : nil)
+        }
+        (status.recoveredByteCount, status.recoveryTime) = recovery
+        return status
+    }
+
+    var isDamaged: Bool { journal.withBacklog { $0.journal?.isDamaged ?? false } }
+
+    func listSetAside() async throws(ClusterError) -> [SetAsideData] {
+        try await onDiskThread { [disk] in
+            try SetAsideFiles.list(on: disk).map { files in
+                SetAsideData(
+                    id: "\(files.id)", reason: files.id.reason.rawValue,
+                    files: files.names.map { "\(DataDirectory.keysName)/\($0)" },
+                    byteCount: files.byteCount)
+            }
+        }
+    }
+
+    func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
+        try await onDiskThread { [self] in
+            let found = try SetAsideFiles.list(on: disk).first { "\($0.id)" == id }
+            try found?.remove(from: disk)
+            tick()
+            return found != nil
+        }
+    }
+
+    private func onDiskThread<Value: Sendable>(
+        _ work: @escaping @Sendable () throws -> Value
+    ) async throws(ClusterError) -> Value {
+        do {
+            return try await loop.submit(work).get()
+        } catch {
+            throw .internal("the key files cannot be used: \(error)")
+        }
+    }
+}

@@ -1,0 +1,97 @@
+// Where a store stands in its shard's stream. The stream goes on over a failover, and each primary
+// writes a part of it, a history. A new primary begins its history at the offset that it had
+// reached: the fork. Whoever is beyond the fork has effects that the new history does not have.
+
+package import EmberCluster
+
+/// One primary's part of a shard's stream. Offsets compare within a history.
+package struct History: Hashable, Sendable {
+    package let shard: ShardID
+    /// Revision at which the shard got this primary.
+    package let since: Revision
+    /// The primary's process. One that comes back without its keys cannot go on with a history.
+    package let boot: Boot
+
+    package init(shard: ShardID, since: Revision, boot: Boot) {
+        self.shard = shard
+        self.since = since
+        self.boot = boot
+    }
+
+    /// Redis' replication id: 40 hexadecimal digits.
+    package var replicationID: String {
+        // An odd factor keeps different revisions different.
+        let factor: UInt64 = 0x9E37_79B9_7F4A_7C15
+        return ShardID(
+            high: shard.high ^ (since &+ 1) &* factor,
+            middle: shard.middle ^ boot.rawValue &* factor,
+            low: shard.low
+        ).description
+    }
+}
+
+/// Up to where somebody has the effects of a history and of those before it.
+package struct StreamPlace: Hashable, Sendable {
+    package let history: History
+    package let offset: UInt64
+
+    package init(history: History, offset: UInt64) {
+        self.history = history
+        self.offset = offset
+    }
+}
+
+/// The histories that a store's keys have gone through.
+package struct HistoryChain: Hashable, Sendable {
+    package struct Former: Hashable, Sendable {
+        package let history: History
+        /// The offset at which the next history began.
+        package fileprivate(set) var end: UInt64
+    }
+
+    /// A replica that was away for more failovers than this takes a full synchronisation.
+    package static let formerLimit = 32
+
+    /// Oldest first, with ends that never decrease.
+    package private(set) var former: [Former] = []
+    package private(set) var current: History
+
+    package init(_ history: History) { current = history }
+
+    init(former: [(history: History, end: UInt64)], current: History) {
+        self.former = former.map { Former(history: $0.history, end: $0.end) }
+        self.current = current
+    }
+
+    /// A new history begins at this offset.
+    package mutating func fork(to history: History, at offset: UInt64) {
+        guard history != current else { return }
+        // A replica can be promoted before it has reached the fork of its last primary.
+        for index in former.indices { former[index].end = min(former[index].end, offset) }
+        former.append(Former(history: current, end: offset))
+        // The oldest one stays: it tells whether this store had keys before another one.
+        if former.count > Self.formerLimit { former.remove(at: 1) }
+        current = history
+    }
+
+    /// Whether this store may never have had the keys of the history: its own lineage begins no
+    /// earlier, and does not have it. The store may have been restarted since.
+    func mayLackKeys(of history: History) -> Bool {
+        (former.map(\.history) + [current]).allSatisfy { $0.since >= history.since }
+    }
+
+    /// Up to which offset a store of the other lineage has the same effects as this one; nil when
+    /// the two have no history in common.
+    package func commonEnd(withAnyOf other: HistoryChain) -> UInt64? {
+        if let end = commonEnd(with: other.current) { return end }
+        return other.former.reversed().lazy.compactMap { part in
+            commonEnd(with: part.history).map { min($0, part.end) }
+        }.first
+    }
+
+    /// Up to which offset a store of that history has the same effects as this one; nil when that
+    /// is not known.
+    package func commonEnd(with history: History) -> UInt64? {
+        history == current ? .max : former.last { $0.history == history }?.end
+    }
+}

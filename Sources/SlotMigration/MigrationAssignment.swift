@@ -1,0 +1,154 @@
+package import EmberCluster
+
+/// The moves of slots that the log asks of a shard's primary.
+package struct MigrationAssignment: Hashable, Sendable {
+    /// Slots that go to another shard.
+    package struct Move: Hashable, Sendable {
+        package let job: JobID
+        /// The slots that have not moved yet.
+        package let slots: SlotSet
+        package let target: ShardID
+        /// ``Shard/primarySince`` of the target.
+        package let targetSince: Revision
+        /// The target's primary, and where clients reach it.
+        package let node: NodeID
+        package let address: String
+        package let options: MigrationOptions
+        /// Whether the job's record says that something is in the way.
+        package let isObstructed: Bool
+
+        package init(
+            job: JobID, slots: SlotSet, target: ShardID, targetSince: Revision, node: NodeID,
+            address: String, options: MigrationOptions, isObstructed: Bool
+        ) {
+            self.address = address
+            self.isObstructed = isObstructed
+            self.options = options
+            self.job = job
+            self.slots = slots
+            self.target = target
+            self.targetSince = targetSince
+            self.node = node
+        }
+    }
+
+    package let shard: ShardID
+    /// Revision at which this node became the primary of the shard.
+    package let since: Revision
+    /// All slots of the shard.
+    package let slots: SlotSet
+    /// In the order in which they are made.
+    package let moves: [Move]
+    /// The slots of this shard that are changing hands.
+    package let pauses: [SlotPause]
+    /// Slots that migrations have taken from this shard, or have failed to bring. Keys that are
+    /// still here are of no use.
+    package let abandoned: SlotSet
+    /// The open slots of which this shard is the source or the target, ascending.
+    package private(set) var openSlots: [OpenSlotAssignment] = []
+
+    /// The last entry that the threads of clients must have seen before keys may leave or come.
+    package var barrier: Revision? { (pauses.map(\.id) + openSlots.map(\.entry.opening)).max() }
+
+    package init(
+        of shard: ShardID, since: Revision, slots: SlotSet, moves: [Move] = [],
+        pauses: [SlotPause] = [], abandoned: SlotSet = SlotSet()
+    ) {
+        self.abandoned = abandoned
+        self.shard = shard
+        self.slots = slots
+        self.since = since
+        self.moves = moves
+        self.pauses = pauses
+    }
+
+    /// The duty of a node. Nil while it leads no shard, and for a new process of a
+    /// primary, until the log says that it is the primary.
+    package init?(of node: NodeID, _ boot: Boot, in state: ClusterState) {
+        guard let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
+            shard.primary == node, state.processes[node]?.boot == boot
+        else { return nil }
+        let moves = state.migrationQueue.flatMap { job, plan in
+            plan.moves.compactMap {
+                Move($0, of: job, state.options(of: job, plan), from: shard.id, in: state)
+            }
+        }
+        let slots = state.slots.slots(of: shard.id)
+        self.init(
+            of: shard.id, since: shard.primarySince, slots: slots, moves: moves,
+            pauses: state.pausedSlots.filter { $0.move.source == shard.id },
+            abandoned: state.migratedSlots(of: shard.id).subtracting(slots))
+        openSlots = OpenSlotAssignment.all(of: shard.id, in: state)
+    }
+}
+
+extension ClusterState {
+    /// The slots that migrations on record take from the shard, and those that aborted ones were to
+    /// bring.
+    fileprivate func migratedSlots(of shard: ShardID) -> SlotSet {
+        var slots = SlotSet()
+        for job in jobs {
+            guard case .migration(let plan) = job.kind else { continue }
+            let isAborted = job.status.isEnded && job.status != .succeeded
+            for move in plan.moves where move.source == shard || move.target == shard && isAborted {
+                slots = slots.union(move.slots)
+            }
+        }
+        return slots
+    }
+}
+
+extension MigrationAssignment.Move {
+    /// Nil if nothing is left to move.
+    fileprivate init?(
+        _ move: SlotMove, of job: JobID, _ options: MigrationOptions, from shard: ShardID,
+        in state: ClusterState
+    ) {
+        guard move.source == shard, let target = state.shards[move.target] else { return nil }
+        // The keys of an open slot move one by one.
+        let open = state.openSlots.reduce(into: SlotSet()) { $0.insert($1.slot) }
+        let rest = state.remaining(of: move).subtracting(open)
+        guard !rest.isEmpty else { return nil }
+        self.init(
+            job: job, slots: rest, target: target.id, targetSince: target.primarySince,
+            node: target.primary, address: state.nodes[target.primary]?.address.resp ?? "",
+            options: options, isObstructed: state.jobs[job]?.obstacles.isEmpty == false)
+    }
+}
+
+package struct MigrationSettings: Sendable {
+    /// How long clients may wait for slots that change hands. After that the source goes on with
+    /// them and tries again.
+    package var pauseLimit = Duration.seconds(1)
+    /// How often an unanswered question to the log is repeated.
+    package var repetitionInterval = Duration.milliseconds(500)
+    /// The slots are paused when the target lacks at most so many bytes. Lower: more rounds under
+    /// load. Higher: clients wait longer.
+    package var lagLimit: UInt64 = 256 << 10
+    /// After so many rounds the slots are paused, whatever the target lacks. Otherwise a migration
+    /// would not end while clients write as fast as the link carries.
+    package var roundLimit = 8
+    /// The first pause before a link is opened again; doubled with each failure in a row.
+    package var retryDelay = Duration.milliseconds(20)
+    package var retryDelayMax = Duration.seconds(5)
+    /// After so many failures in a row the job's record says what is in the way.
+    package var reportedFailureCount = 4
+    /// The record also says it when the target has the keys, and its replicas or its disk have not
+    /// taken them for so long.
+    package var reportedWait = Duration.seconds(5)
+    package var heartbeatInterval = Duration.seconds(1)
+    package var silenceLimit = Duration.seconds(10)
+    /// The source keeps moved keys for so long, because its replicas hear of the move a little
+    /// later and may be read meanwhile.
+    package var keepTime = Duration.seconds(1)
+    /// A job fails when its target has had no room for so long. It is longer than ``keepTime``,
+    /// because the target may be about to drop keys that it has given away.
+    package var memoryTimeout = Duration.seconds(2)
+    /// More than ``SlotPause/slotLimit`` slots change hands together, up to so many, while their
+    /// keys take at most ``lightByteLimit`` bytes. Lower: more entries in the log. Higher: clients
+    /// of more slots wait at the same time.
+    package var lightSlotLimit = 1_024
+    package var lightByteLimit: UInt64 = 256 << 10
+
+    package init() {}
+}
