@@ -41,7 +41,8 @@ extension RealProcesses {
                 let again = try await clients[2].send("POST", target, manifest)
                 #expect(again.status == 200, "\(again.text)")
                 #expect(try again.json["id"].string == id)
-                #expect(try await clients[1].get("/v1/operations").json["operations"].list.count == 1)
+                #expect(
+                    try await clients[1].get("/v1/operations").json["operations"].list.count == 1)
 
                 let less = Cluster.manifest(Array(clients[..<2]))
                 let other = try await clients[0].send("POST", target, less)

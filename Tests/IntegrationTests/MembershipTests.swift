@@ -73,7 +73,8 @@ extension RealProcesses {
                 }
                 // Without the overlap the slots come along.
                 #expect(try await clients[1].redis("cluster", "delslotsrange", "50", "60") == "OK")
-                #expect(try await clients[1].redis("cluster", "addslotsrange", "100", "199") == "OK")
+                #expect(
+                    try await clients[1].redis("cluster", "addslotsrange", "100", "199") == "OK")
                 try await joins(clients[1], through: clients[0], members: clients)
                 #expect(try await clients[0].get("/v1/cluster").json["slots_assigned"].int == 200)
             }

@@ -199,7 +199,8 @@ extension RealProcesses {
                 for node in nodes { try await waitUntilReady(node.client) }
                 // Only a listed replica takes over while a slot is open.
                 for client in nodes[..<2].map(\.client) {
-                    let path = "/v1/shards/\(try await Cluster.shard(of: client.id, seenFrom: client))"
+                    let path =
+                        "/v1/shards/\(try await Cluster.shard(of: client.id, seenFrom: client))"
                     try await eventually(
                         "the replica of node \(client.port) is in sync",
                         holds: {
@@ -247,7 +248,8 @@ extension RealProcesses {
             try await withThree { nodes in
                 let job = try await HalfMovedSlot(from: nodes[0].client, to: nodes[1].client).job
                 let (client, path) = (nodes[1 - gone].client, "/v1/operations/\(job)")
-                #expect(try await client.send("POST", path + "/cancel?unsafe").text.contains("alive"))
+                #expect(
+                    try await client.send("POST", path + "/cancel?unsafe").text.contains("alive"))
                 try await nodes[gone].kill()
                 try await eventually(
                     "the slot is closed",

@@ -103,7 +103,8 @@ extension RealProcesses {
             try await withNodes(2) { nodes in
                 let client = nodes[0].client
                 try await Cluster.bootstrap(nodes.map(\.client))
-                try await tool("import", client.address, "--cluster-from", "127.0.0.1:\(redis.port)")
+                try await tool(
+                    "import", client.address, "--cluster-from", "127.0.0.1:\(redis.port)")
                 #expect(try await tool("check", client.address).contains("200 keys in 2 masters"))
                 #expect(try await client.redisCluster("get", "k7") == "7")
                 #expect(Int(try await client.redisCluster("ttl", "k7")) ?? 0 > 0)

@@ -5,7 +5,8 @@ extension RealProcesses {
     @Suite struct SlotMoves {
         private static let path = "/v1/slots/assignments"
 
-        private func give(_ slot: Int, to client: NodeClient, through entry: NodeClient) async throws
+        private func give(_ slot: Int, to client: NodeClient, through entry: NodeClient)
+            async throws
             -> Loopback.Reply
         {
             let shard = try await Cluster.shard(of: client.id, seenFrom: entry)
@@ -30,7 +31,8 @@ extension RealProcesses {
                 #expect(try await give(5061, to: clients[1], through: clients[0]).status == 200)
                 #expect(try await clients[0].redisCluster("set", "bar", "new") == "OK")
                 #expect(try await clients[0].redisCluster("del", "bar") == "1")
-                #expect(try await clients[1].send("DELETE", Self.path + "?slots=5061").status == 200)
+                #expect(
+                    try await clients[1].send("DELETE", Self.path + "?slots=5061").status == 200)
                 #expect(try await give(5061, to: clients[0], through: clients[1]).status == 200)
                 #expect(try await clients[0].redis("get", "bar") == "")
                 #expect(try await clients[0].redis("cluster", "countkeysinslot", "5061") == "0")
@@ -41,7 +43,8 @@ extension RealProcesses {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(Array(clients[..<2]))
-                #expect(try await clients[1].send("DELETE", Self.path + "?slots=5061").status == 200)
+                #expect(
+                    try await clients[1].send("DELETE", Self.path + "?slots=5061").status == 200)
                 try await Cluster.waitUntilLed(clients[2])
                 #expect(try await clients[2].redis("cluster", "addslots", "5061", "1") == "OK")
                 #expect(try await clients[2].redis("set", "bar", "brought") == "OK")

@@ -2,7 +2,8 @@ import Testing
 
 @Suite struct CallRuleTests {
     private func ring(_ text: String) -> [Finding] {
-        CallRules.pureRing(SourceFile(path: "Sources/RaftConsensus/Sample.swift", text: text))
+        CallRules.pureRing(
+            SourceFile(path: "Sources/Control/RaftConsensus/Sample.swift", text: text))
     }
 
     @Test(arguments: [
@@ -29,7 +30,8 @@ import Testing
     }
 
     @Test func `outside the pure ring clocks and tasks are fine`() {
-        let file = SourceFile(path: "Sources/NodeRuntime/Clock.swift", text: "Task { Date() }")
+        let file = SourceFile(
+            path: "Sources/Server/NodeRuntime/Clock.swift", text: "Task { Date() }")
         #expect(CallRules.pureRing(file).isEmpty)
     }
 
@@ -37,24 +39,24 @@ import Testing
         let found = ring("// one\n\nlet x = Date()\n")
         #expect(
             found.map(\.description) == [
-                "Sources/RaftConsensus/Sample.swift:3: `Date()`: the pure ring has no clock, "
+                "Sources/Control/RaftConsensus/Sample.swift:3: `Date()`: the pure ring has no clock, "
                     + "use the Instant of the call"
             ])
     }
 
     @Test func `an error table has no default`() {
         let text = "switch error {\ncase .a: 1\ndefault: 2\n}"
-        let table = SourceFile(path: "Sources/HTTPAdapter/HTTPErrorTable.swift", text: text)
+        let table = SourceFile(path: "Sources/Server/HTTPAdapter/HTTPErrorTable.swift", text: text)
         #expect(CallRules.errorTables(table).map(\.line) == [3])
-        let other = SourceFile(path: "Sources/HTTPAdapter/Router.swift", text: text)
+        let other = SourceFile(path: "Sources/Server/HTTPAdapter/Router.swift", text: text)
         #expect(CallRules.errorTables(other).isEmpty)
     }
 
     @Test func `forced tries and casts are for tests`() {
         let text = "let a = try! make()\nlet b = a as! Int\nlet c = try? a as? Int\n"
-        let source = SourceFile(path: "Sources/Keyspace/A.swift", text: text)
+        let source = SourceFile(path: "Sources/Data/Keyspace/A.swift", text: text)
         #expect(CallRules.forcedCasts(source).map(\.line) == [1, 2])
-        let test = SourceFile(path: "Tests/KeyspaceTests/A.swift", text: text)
+        let test = SourceFile(path: "Tests/Data/KeyspaceTests/A.swift", text: text)
         #expect(CallRules.forcedCasts(test).isEmpty)
     }
 
@@ -64,7 +66,7 @@ import Testing
             let other = Mutex<(@Sendable () -> Void)?>(nil)
             let all = Mutex<[@Sendable () -> Void]>([])
             """
-        let source = SourceFile(path: "Sources/Keyspace/A.swift", text: text)
+        let source = SourceFile(path: "Sources/Data/Keyspace/A.swift", text: text)
         #expect(CallRules.closuresInMutexes(source).map(\.line) == [1, 2])
     }
 
@@ -77,7 +79,7 @@ import Testing
                 use(a as! Double)
             }
             """
-        let source = SourceFile(path: "Sources/Keyspace/A.swift", text: text)
+        let source = SourceFile(path: "Sources/Data/Keyspace/A.swift", text: text)
         #expect(CallRules.forcedCasts(source).map(\.line) == [5])
     }
 
@@ -87,7 +89,7 @@ import Testing
         "struct A {\n    nonisolated(unsafe) let pointer: Pointer",
     ])
     func `an unchecked claim needs a comment`(text: String) {
-        let file = SourceFile(path: "Sources/NodeRuntime/Box.swift", text: text)
+        let file = SourceFile(path: "Sources/Server/NodeRuntime/Box.swift", text: text)
         #expect(CallRules.uncheckedClaims(file).count == 1)
     }
 
@@ -99,7 +101,7 @@ import Testing
         "let text = \"@unchecked Sendable\"",
     ])
     func `an unchecked claim with its reason is fine`(text: String) {
-        let file = SourceFile(path: "Sources/NodeRuntime/Box.swift", text: text)
+        let file = SourceFile(path: "Sources/Server/NodeRuntime/Box.swift", text: text)
         #expect(CallRules.uncheckedClaims(file).isEmpty)
     }
 

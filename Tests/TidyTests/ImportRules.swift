@@ -5,7 +5,7 @@ enum ImportRules {
     static let pureRing: Set<String> = [
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
-        "ClusterEngine", "NodeStore",
+        "ClusterEngine",
     ]
 
     /// The rules for calls hold here, too. These targets know the service layer's board, which has
@@ -33,11 +33,9 @@ enum ImportRules {
             "Keyspace", "WireCodec", "DurableLog",
         ],
 
-        "NodeStore": ["EmberCluster", "RaftConsensus", "WireCodec", "DurableLog", "ClusterEngine"],
-
         "NodeDriver": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
-            "SlotMigration", "WireCodec", "ClusterEngine", "ClusterService", "NodeStore",
+            "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine", "ClusterService",
         ],
 
         // Use cases speak the words of the machines, and know no wire, no disk and no adapter.
@@ -75,7 +73,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage", "ClusterEngine",
             "ClusterService",
-            "NodeStore", "NodeDriver", "BusSecurity", "HostSystem", "NIOCore", "NIOPosix",
+            "NodeDriver", "BusSecurity", "HostSystem", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization",
         ],
         "BusSecurity": ["EmberCluster", "CSodium"],

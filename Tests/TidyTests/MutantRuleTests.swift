@@ -8,11 +8,13 @@ import Testing
     @Test func `a manifest, a script or a source that plants bugs is found`() {
         #expect(findings("Package.swift", ".define(\"EMBER_MUTANTS\")\n") == 1)
         #expect(findings("deploy/local-cluster", "swift build -Xswiftc -DEMBER_MUTANTS\n") == 1)
-        #expect(findings("Sources/RaftConsensus/A.swift", "#if EMBER_MUTANTS\n#endif\n") == 1)
+        #expect(
+            findings("Sources/Control/RaftConsensus/A.swift", "#if EMBER_MUTANTS\n#endif\n") == 1)
     }
 
     @Test func `asking whether a bug is planted is fine`() {
-        #expect(findings("Sources/RaftConsensus/A.swift", "if Mutant.a.isPlanted {}\n") == 0)
+        #expect(
+            findings("Sources/Control/RaftConsensus/A.swift", "if Mutant.a.isPlanted {}\n") == 0)
         #expect(findings("Tests/Mutants/run", "swift build -D EMBER_MUTANTS\n") == 0)
     }
 
@@ -21,7 +23,7 @@ import Testing
             path: "Sources/EmberCluster/Support/Mutant.swift",
             text: "case a = \"1\"\ncase b = \"2\"\n")
         let code = SourceFile(
-            path: "Sources/RaftConsensus/A.swift", text: "if Mutant.a.isPlanted {}\n")
+            path: "Sources/Control/RaftConsensus/A.swift", text: "if Mutant.a.isPlanted {}\n")
         #expect(MutantRules.unplanted(in: [list, code]).map(\.reason) == ["b is planted nowhere"])
     }
 }

@@ -6,7 +6,7 @@ enum MutantRules {
 
     /// Where the condition may be named: its definition, and the command that builds with it.
     private static let places = [
-        definition, "Sources/ember-sim/", "Tests/Mutants/",
+        definition, "Sources/Simulation/ember-sim/", "Tests/Mutants/",
         "Tests/TidyTests/MutantRule",
     ]
 

@@ -2,7 +2,7 @@ import Testing
 
 @Suite struct SizeRuleTests {
     private func file(_ text: String) -> SourceFile {
-        SourceFile(path: "Sources/Keyspace/Sample.swift", text: text)
+        SourceFile(path: "Sources/Data/Keyspace/Sample.swift", text: text)
     }
 
     private func function(lines: Int, head: String = "func step() {") -> String {
@@ -49,7 +49,7 @@ import Testing
     @Test func `only functions over 70 lines are long`() {
         #expect(SizeRules.longFunctions(file(function(lines: 70))).isEmpty)
         let long = SizeRules.longFunctions(file(function(lines: 71)))
-        #expect(long.mapValues(\.length) == ["Sources/Keyspace/Sample.swift step": 71])
+        #expect(long.mapValues(\.length) == ["Sources/Data/Keyspace/Sample.swift step": 71])
     }
 
     @Test(arguments: [

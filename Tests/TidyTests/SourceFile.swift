@@ -49,10 +49,11 @@ struct SourceFile: Sendable {
         String(path[(path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex)...])
     }
 
-    /// The target of a file of Sources, that is the folder below it.
+    /// The target of a file in `Sources/LAYER/TARGET/` or in `Sources/EmberCluster/`.
     var sourceTarget: String? {
-        let parts = path.split(separator: "/")
-        return parts.count > 2 && parts[0] == "Sources" ? String(parts[1]) : nil
+        let folders = path.split(separator: "/").dropLast()
+        guard folders.count > 1, folders[0] == "Sources" else { return nil }
+        return String(folders.count > 2 && folders[1] != "EmberCluster" ? folders[2] : folders[1])
     }
 
     var isSwift: Bool { path.hasSuffix(".swift") }

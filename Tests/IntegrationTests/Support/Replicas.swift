@@ -6,7 +6,9 @@ func withReplicas(_ body: ([TestNode]) async throws -> Void) async throws {
     try await withNodes(6) { nodes in
         let clients = nodes.map(\.client)
         try await Cluster.bootstrap(Array(clients[..<3]))
-        for (client, primary) in zip(clients[3...], clients) { try await add(client, asReplicaOf: primary) }
+        for (client, primary) in zip(clients[3...], clients) {
+            try await add(client, asReplicaOf: primary)
+        }
         try await body(nodes)
     }
 }
@@ -19,7 +21,9 @@ func withShard(
         let clients = nodes.map(\.client)
         #expect(try await clients[0].redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
         for client in clients[1...replicaCount] { try await add(client, asReplicaOf: clients[0]) }
-        for client in clients.dropFirst(1 + replicaCount) { try await add(client, through: clients[0]) }
+        for client in clients.dropFirst(1 + replicaCount) {
+            try await add(client, through: clients[0])
+        }
         try await Cluster.waitUntilHealthy(clients)
         for client in clients { try await waitUntilReady(client) }
         try await eventually(

@@ -1,0 +1,352 @@
+@_spi(Mutants) import EmberCluster
+import RaftConsensus
+import WireCodec
+
+/// Changes and reads that wait for the log. Each of them gets exactly one answer.
+///
+/// The book decides when an attempt is due, what it consists of, and what the outcome is. The
+/// engine makes the attempt and reports back with ``proposed(_:at:)``, ``reading(_:with:)`` or
+/// ``postpone(_:by:because:at:)``.
+///
+/// A change that had to be handed in twice is made once: every attempt carries the same stamp
+/// (Raft thesis, 6.3).
+struct CallBook: Sendable {
+    /// The node that can decide, as far as this node knows.
+    enum Leadership: Equatable, Sendable {
+        case here
+        /// A member whose address is known.
+        case elsewhere(RaftID)
+        case unknown
+    }
+
+    /// How the engine gets a call decided.
+    enum Attempt: Equatable, Sendable {
+        /// Append the command to this node's log.
+        case propose(ClusterCommand)
+        /// Confirm that this node still leads.
+        case confirmLeadership
+        case forward(BusRequest, to: RaftID)
+        /// The request may not be forwarded.
+        case giveUp(Answer)
+    }
+
+    /// A due step of a call.
+    enum Step: Equatable, Sendable {
+        /// Ask ``nextAttempt(for:with:applied:at:)``.
+        case attempt(UInt64)
+        case answer(Answer)
+    }
+
+    /// The result of a call that has ended.
+    struct Answer: Equatable, Sendable {
+        let origin: PendingCall.Origin
+        let request: PendingCall.Request
+        let result: Result<EngineAnswer, ClusterError>
+    }
+
+    /// The name of this process in the stamps of its changes.
+    let client: ProposalClient
+    private let timeout: Duration
+    private let retryInterval: Duration
+    private var calls = PendingCalls()
+
+    init(client: ProposalClient, settings: EngineSettings) {
+        self.client = client
+        timeout = settings.callTimeout
+        retryInterval = settings.retryInterval
+    }
+
+    var count: Int { calls.count }
+    var isEmpty: Bool { calls.isEmpty }
+
+    func contains(_ id: UInt64) -> Bool { calls[id] != nil }
+
+    /// Whether the engine waits for a change of its own. It makes one at a time, because the next
+    /// one depends on the outcome.
+    var hasEngineChange: Bool { calls.engineChangeCount > 0 }
+
+    func hasEngineChange(of command: ClusterCommand) -> Bool {
+        hasEngineChange && calls.contains { $0.isEngineChange && $0.request.command == command }
+    }
+
+    /// The change that the call is about; nil for a read, and for a call that has ended.
+    func command(of id: UInt64) -> ClusterCommand? { calls[id]?.request.command }
+
+    func endsWithLeadership(_ id: UInt64) -> Bool { calls[id]?.endsWithLeadership ?? false }
+
+    /// Whether the engine waits for the shard to get another primary.
+    func isFailingOver(_ shard: ShardID) -> Bool {
+        hasEngineChange
+            && calls.contains { call in
+                guard call.isEngineChange, case .failOver(let failover)? = call.request.command
+                else {
+                    return false
+                }
+                return failover.shard == shard
+            }
+    }
+
+    /// Whether the engine waits for the end of the job to be recorded.
+    func isEnding(_ job: JobID) -> Bool {
+        hasEngineChange
+            && calls.contains { call in
+                guard call.isEngineChange, case .endJob(job, _, _)? = call.request.command else {
+                    return false
+                }
+                return true
+            }
+    }
+
+    /// Whether this node is about to seal itself, or to remove its seal.
+    var isSealing: Bool {
+        calls.contains { call in
+            switch call.request {
+            case .change(.seal), .change(.unseal): true
+            case .change, .admission, .read: false
+            }
+        }
+    }
+
+    // MARK: Attempts
+
+    /// Takes a request up under a new number. The engine then makes the first attempt.
+    mutating func begin(
+        _ request: PendingCall.Request, as id: UInt64, for origin: PendingCall.Origin,
+        at now: Instant
+    ) {
+        calls.add(
+            PendingCall(
+                id: id, origin: origin, request: request, deadline: now.advanced(by: timeout)))
+    }
+
+    /// The next attempt of a call; nil unless it waits for one and there is somebody to turn to.
+    mutating func nextAttempt(
+        for id: UInt64, with leadership: Leadership, applied: LogIndex, at now: Instant
+    ) -> Attempt? {
+        guard let call = calls[id], case .waiting = call.stage else { return nil }
+        if leadership == .here {
+            return call.request.command.map { .propose(stamped($0, of: call, applied)) }
+                ?? .confirmLeadership
+        }
+        guard call.mayBeForwarded else {
+            return end(id, .failure(call.mayBeInLog ? .outcomeUnknown : .noLeader)).map(
+                Attempt.giveUp)
+        }
+        guard case .elsewhere(let leader) = leadership else {
+            postpone(id, at: now)
+            return nil
+        }
+        let request = call.request.command.map {
+            BusRequest.propose(stamped($0, of: call, applied))
+        }
+        calls[id]?.stage = .forwarded(to: leader, at: now)
+        return .forward(request ?? .readIndex, to: leader)
+    }
+
+    /// The command as the log takes it. What a peer forwards has that peer's stamp.
+    private mutating func stamped(
+        _ command: ClusterCommand, of call: PendingCall, _ applied: LogIndex
+    ) -> ClusterCommand {
+        if command.stamp != nil { return command }
+        let since = call.firstHandedIn ?? applied.rawValue
+        calls[call.id]?.firstHandedIn = since
+        return .once(
+            ProposalStamp(
+                client: client, sequence: call.id, answeredBelow: calls.oldest ?? call.id,
+                since: since),
+            command)
+    }
+
+    /// The change stands in this node's log.
+    mutating func proposed(_ id: UInt64, at position: LogPosition) {
+        calls[id]?.stage = .proposed(position)
+        calls.notePosition(position.index, of: id)
+    }
+
+    /// The read waits for this confirmation of leadership.
+    mutating func reading(_ id: UInt64, with token: ReadToken) {
+        calls[id]?.stage = .reading(token)
+        calls.noteRead(token, of: id)
+    }
+
+    /// The attempt was not possible.
+    mutating func postpone(
+        _ id: UInt64, by delay: Duration? = nil, because refusal: ClusterError? = nil,
+        at now: Instant
+    ) {
+        if let refusal { calls[id]?.lastRefusal = refusal }
+        calls[id]?.stage = .waiting(until: now.advanced(by: delay ?? retryInterval))
+    }
+
+    /// A leader with a full disk hands leadership over at once if another member can lead. If it
+    /// still leads after a while, the caller need not wait until somebody frees space.
+    mutating func endIfDiskStaysFull(_ id: UInt64, at now: Instant) -> Answer? {
+        guard let call = calls[id] else { return nil }
+        let age = timeout - now.duration(to: call.deadline)
+        // A node that has forwarded the call repeats it after three intervals without an answer.
+        guard age >= retryInterval * 2 else { return nil }
+        return end(id, .failure(call.hasLostAttempt ? .outcomeUnknown : .leaderDiskFull))
+    }
+
+    // MARK: Time
+
+    /// Returns the steps that are due now. Late calls are answered, and the others are tried again.
+    mutating func dueSteps(leader: RaftID?, at now: Instant) -> [Step] {
+        var steps: [Step] = []
+        for call in calls {
+            if call.deadline <= now {
+                steps += end(call.id, call.lateResult).map { [.answer($0)] } ?? []
+                continue
+            }
+            switch call.stage {
+            case .forwarded(let receiver, let since):
+                let isLate = since.advanced(by: retryInterval * 3) <= now
+                if isLate || leader != receiver { wake(call.id) }
+            case .waiting(let until) where until <= now: steps.append(.attempt(call.id))
+            case .waiting, .proposed, .reading, .decided: break
+            }
+        }
+        return steps
+    }
+
+    /// A new leader is known, or the old one is lost: calls that wait for a leader try again.
+    mutating func leaderChanged() {
+        for call in calls {
+            switch call.stage {
+            case .forwarded, .waiting: wake(call.id)
+            case .proposed, .reading, .decided: break
+            }
+        }
+    }
+
+    /// Another attempt is due, and the result of the last one is unknown.
+    private mutating func wake(_ id: UInt64) {
+        if calls[id]?.mayBeInLog == true { calls[id]?.hasLostAttempt = true }
+        calls[id]?.stage = .waiting(until: .zero)
+        calls.wake(id)
+    }
+
+    /// Calls that can move since the last input.
+    mutating func readySteps(applied: LogIndex) -> [Step] {
+        var steps: [Step] = []
+        for id in calls.takeWoken() {
+            if case .waiting = calls[id]?.stage { steps.append(.attempt(id)) }
+        }
+        for id in calls.takeDecided(upTo: applied) {
+            guard case .decided(let answer, _) = calls[id]?.stage else { continue }
+            steps += end(id, .success(answer)).map { [.answer($0)] } ?? []
+        }
+        return steps
+    }
+
+    // MARK: Outcomes
+
+    /// This node has lost leadership. Its proposals may or may not survive, so they are handed to
+    /// the next leader under the same stamp. What only this leader could decide ends.
+    mutating func lostLeadership(of term: Term) -> [Answer] {
+        if !Mutant.indexAloneAnswers.isPlanted { calls.forgetPositions() }
+        var answers: [Answer] = []
+        for call in calls {
+            if call.endsWithLeadership {
+                answers += end(call.id, .failure(.outcomeUnknown)).map { [$0] } ?? []
+                continue
+            }
+            guard case .proposed(let position) = call.stage, position.term == term else { continue }
+            if call.isFromPeer {
+                answers += end(call.id, .failure(.outcomeUnknown)).map { [$0] } ?? []
+            } else {
+                wake(call.id)
+            }
+        }
+        return answers
+    }
+
+    /// The round of heartbeats for a read has ended.
+    mutating func readEnded(_ outcome: ReadOutcome, applied: LogIndex) -> Answer? {
+        switch outcome {
+        case .ready(let token, let index):
+            return calls.takeRead(token).flatMap {
+                decided($0, .readable(index.rawValue), at: index, applied: applied)
+            }
+        case .lost(let token):
+            if let id = calls.takeRead(token), calls[id] != nil { wake(id) }
+            return nil
+        }
+    }
+
+    /// An entry was applied. It may decide two calls: the one whose proposal this node put at the
+    /// position, and the one that the stamp names.
+    ///
+    /// - Parameter maker: Index of the entry that made the change; a repeat has the outcome of the
+    ///   first entry.
+    mutating func applied(
+        _ position: LogPosition, _ stamp: ProposalStamp?, _ outcome: ApplyOutcome,
+        madeAt maker: LogIndex
+    ) -> [Answer] {
+        let answer = EngineAnswer.applied(outcome, revision: maker.rawValue)
+        var answers: [Answer] = []
+        if let id = calls.takePosition(position.index),
+            calls[id]?.stage == .proposed(position) || Mutant.indexAloneAnswers.isPlanted,
+            let ended = decided(id, answer, at: maker, applied: position.index)
+        {
+            answers.append(ended)
+        }
+        if let stamp, stamp.client == client,
+            let ended = decided(stamp.sequence, answer, at: maker, applied: position.index)
+        {
+            answers.append(ended)
+        }
+        return answers
+    }
+
+    /// The result is known. The caller gets it when the change is visible here.
+    mutating func decided(
+        _ id: UInt64, _ answer: EngineAnswer, at index: LogIndex, applied: LogIndex
+    ) -> Answer? {
+        guard calls[id] != nil else { return nil }
+        if index <= applied || Mutant.readBeforeApplied.isPlanted {
+            return end(id, .success(answer))
+        }
+        calls[id]?.stage = .decided(answer, at: index)
+        calls.awaitApplication(of: id)
+        return nil
+    }
+
+    /// The leader has refused what was forwarded to it.
+    mutating func refused(_ id: UInt64, _ error: ClusterError, at now: Instant) -> Answer? {
+        guard let call = calls[id] else { return nil }
+        guard error.isRetryable else { return end(id, .failure(error)) }
+        if error != .noLeader, error != .outcomeUnknown { calls[id]?.lastRefusal = error }
+        // This node may have become the leader since then. A former leader cannot undo what it has
+        // proposed.
+        guard case .forwarded = call.stage else { return nil }
+        // The leader has waited for a better one already.
+        if error == .leaderDiskFull, !call.hasLostAttempt { return end(id, .failure(error)) }
+        if error == .outcomeUnknown { calls[id]?.hasLostAttempt = true }
+        postpone(id, at: now)
+        return nil
+    }
+
+    /// Ends a call; nil when it has ended before.
+    mutating func end(_ id: UInt64, _ result: Result<EngineAnswer, ClusterError>) -> Answer? {
+        calls.take(id).map { Answer(origin: $0.origin, request: $0.request, result: result) }
+    }
+
+    /// Calls of the service layer, when this node changes to another cluster.
+    var servicedCalls: [PendingCall] {
+        calls.filter { if case .service = $0.origin { true } else { false } }
+    }
+
+    /// Stops the process if the book contradicts itself.
+    func checkInvariants() {
+        calls.checkInvariants()
+        for call in calls {
+            if case .admission = call.request {
+                precondition(call.isFromPeer, "call \(call.id) admits a node unasked")
+            }
+            if case .forwarded = call.stage {
+                precondition(call.mayBeForwarded, "call \(call.id) was forwarded twice")
+            }
+        }
+    }
+}

@@ -1,0 +1,113 @@
+import RaftConsensus
+
+/// The calls under way, by number.
+///
+/// Every input touches a few of them and must not pay for the others, of which there may be ten
+/// thousand: look-ups are constant, and what has to move is listed. Walks go in the order of the
+/// numbers, so that nothing follows from a hash.
+struct PendingCalls: Sendable {
+    private var table: [UInt64: PendingCall] = [:]
+    /// Ascending; with numbers of calls that are gone, from `head` on.
+    private var numbers: [UInt64] = []
+    private var head = 0
+    private(set) var engineChangeCount = 0
+
+    /// The call whose proposal is at an index of this node's log.
+    private var proposed: [LogIndex: UInt64] = [:]
+    /// The call that waits for a confirmation of leadership.
+    private var reads: [ReadToken: UInt64] = [:]
+    /// Calls that a new attempt is due for.
+    private var woken: [UInt64] = []
+    /// Decided, and not yet applied here.
+    private var decided: [UInt64] = []
+
+    var count: Int { table.count }
+    var isEmpty: Bool { table.isEmpty }
+
+    subscript(id: UInt64) -> PendingCall? {
+        get { table[id] }
+        _modify { yield &table[id] }
+    }
+
+    /// Calls come with ascending numbers.
+    mutating func add(_ call: PendingCall) {
+        precondition(numbers.last.map { $0 < call.id } ?? true, "call \(call.id) is out of order")
+        table[call.id] = call
+        numbers.append(call.id)
+        if call.isEngineChange { engineChangeCount += 1 }
+    }
+
+    /// Removes the call, and returns it.
+    mutating func take(_ id: UInt64) -> PendingCall? {
+        guard let call = table.removeValue(forKey: id) else { return nil }
+        if call.isEngineChange { engineChangeCount -= 1 }
+        while head < numbers.count, table[numbers[head]] == nil { head += 1 }
+        if numbers.count > 2 * table.count + 64 {
+            numbers = numbers[head...].filter { table[$0] != nil }
+            head = 0
+        }
+        return call
+    }
+
+    /// The lowest number of a call that is not answered; nil without calls.
+    var oldest: UInt64? { head < numbers.count ? numbers[head] : nil }
+
+    // MARK: Lists
+
+    mutating func notePosition(_ index: LogIndex, of id: UInt64) { proposed[index] = id }
+
+    /// The call whose proposal was put at the index; asked once.
+    mutating func takePosition(_ index: LogIndex) -> UInt64? {
+        proposed.isEmpty ? nil : proposed.removeValue(forKey: index)
+    }
+
+    mutating func forgetPositions() { proposed = [:] }
+
+    mutating func noteRead(_ token: ReadToken, of id: UInt64) { reads[token] = id }
+
+    mutating func takeRead(_ token: ReadToken) -> UInt64? { reads.removeValue(forKey: token) }
+
+    mutating func wake(_ id: UInt64) { woken.append(id) }
+
+    mutating func takeWoken() -> [UInt64] {
+        if woken.isEmpty { return [] }
+        defer { woken = [] }
+        return woken
+    }
+
+    mutating func awaitApplication(of id: UInt64) { decided.append(id) }
+
+    /// The calls whose decision is applied here now.
+    mutating func takeDecided(upTo applied: LogIndex) -> [UInt64] {
+        if decided.isEmpty { return [] }
+        var ready: [UInt64] = []
+        decided.removeAll { id in
+            guard case .decided(_, let index) = table[id]?.stage else { return true }
+            if index <= applied { ready.append(id) }
+            return index <= applied
+        }
+        return ready
+    }
+
+    /// Stops the process if the lists contradict the table.
+    func checkInvariants() {
+        precondition(
+            numbers[head...].count(where: { table[$0] != nil }) == table.count,
+            "\(table.count) calls, \(numbers.count - head) numbers")
+        precondition(
+            engineChangeCount == table.values.count(where: \.isEngineChange),
+            "\(engineChangeCount) duties are counted")
+        for (id, call) in table {
+            precondition(call.id == id, "call \(call.id) stands under \(id)")
+            if case .decided(_, let index) = call.stage {
+                precondition(decided.contains(id), "nobody waits for \(index) with call \(id)")
+            }
+        }
+    }
+}
+
+extension PendingCalls: Sequence {
+    func makeIterator() -> some IteratorProtocol<PendingCall> {
+        numbers[head...].lazy.compactMap { table[$0] }.makeIterator()
+    }
+}

@@ -1,0 +1,88 @@
+import EmberCluster
+import GossipProtocol
+import WireCodec
+
+extension ClusterEngine {
+    /// So many members beside its own keep the access of an import.
+    private static let accessHolderCount = 4
+
+    /// An import lives in one process, which ends the job itself. When that process is gone, the
+    /// leader takes the job over, or ends it.
+    mutating func watchImport(_ job: Job, _ order: ImportOrder, at now: Instant) {
+        guard let reason = endOfProcess(of: order) else { return }
+        let time = wallMilliseconds(at: now)
+        if job.phase == ImportOrder.cancelPhase {
+            return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
+        }
+        // A new process empties the cluster first, and has none of the former one's files.
+        if case .server = order.source, !order.merges, job.hasBegun, state.featureLevel >= .third {
+            let step = ImportStep.move(to: identity.node, boot)
+            return proposeInternally(
+                .steerImport(job.id, runner: order.node, order.boot, step), at: now)
+        }
+        let advice =
+            job.phase == ImportOrder.cutOverPhase
+            ? "; the source may still hold its writers back: CLIENT UNPAUSE there lets them go on"
+            : ""
+        let error = ClusterError.notReady(
+            "node \(order.node) \(reason); start the import again\(advice)")
+        proposeInternally(.endJob(job.id, .failed(error), at: time), at: now)
+    }
+
+    /// Nil while the process may be there.
+    private func endOfProcess(of order: ImportOrder) -> String? {
+        guard state.nodes[order.node] != nil else { return "has left the cluster" }
+        let newest = order.node == identity.node ? boot : newestBoot(of: order.node) ?? order.boot
+        if newest != order.boot, newest.epoch >= order.boot.epoch { return "has restarted" }
+        let health = order.node == identity.node ? .alive : gossip.health(of: order.node)
+        return health?.isPresent == false ? "has died" : nil
+    }
+}
+
+// MARK: The password of the source
+
+extension ClusterEngine {
+    mutating func shareImport(_ access: ImportAccess, for caller: CallID) {
+        keep(access)
+        for address in accessHolders(Self.accessHolderCount) {
+            emit(.request(id: nextRequestNumber(), .shareImport(access)), to: address)
+        }
+        respond(to: caller, .success(.importAccess(access)))
+    }
+
+    /// Answers at once. If this node has no access yet, a later call may find it.
+    mutating func findImport(_ job: JobID, for caller: CallID) {
+        let access = importAccess?.job == job ? importAccess : nil
+        // The former process did not count itself.
+        for address in access == nil ? accessHolders(Self.accessHolderCount + 1) : [] {
+            emit(.request(id: nextRequestNumber(), .findImport(job)), to: address)
+        }
+        respond(to: caller, .success(.importAccess(access)))
+    }
+
+    /// Only the process that runs the job gets its password.
+    mutating func accessAsked(of job: JobID, by peer: PeerIdentity) {
+        guard let access = importAccess, access.job == job,
+            case .keyImport(let order)? = state.jobs[job]?.kind, order.node == peer.node,
+            order.boot == peer.boot, state.nodes[peer.node]?.address == peer.address
+        else { return }
+        emit(.request(id: nextRequestNumber(), .shareImport(access)), to: peer.address)
+    }
+
+    mutating func keep(_ access: ImportAccess) {
+        if state.jobs[access.job]?.status == .running { importAccess = access }
+    }
+
+    mutating func forgetEndedImport() {
+        if let job = importAccess?.job, state.jobs[job]?.status != .running { importAccess = nil }
+    }
+
+    /// The first other members that are there. None while members may not know the messages.
+    private func accessHolders(_ count: Int) -> [NodeAddress] {
+        guard state.featureLevel >= .third else { return [] }
+        let others = state.nodes.filter {
+            $0.id != identity.node && gossip.health(of: $0.id)?.isPresent != false
+        }
+        return others.prefix(count).map(\.address)
+    }
+}

@@ -1,0 +1,68 @@
+// Jobs: ``JobController`` decides the steps, and the engine takes them. The log holds the part of a
+// job that every node sees.
+
+import EmberCluster
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// Refusals of younger meetings are not recorded, because each record costs a log entry.
+    private static let obstacleDelay = Duration.seconds(1)
+
+    mutating func driveJobs(at now: Instant) {
+        for id in controllers.jobs.removeEnded(in: state.jobs, at: now) {
+            meetings.removeAll(of: id)
+        }
+        watchMigrations(at: now)
+        if calls.hasEngineChange { return }
+        for job in state.jobs where !job.status.isEnded && !job.kind.isFailover {
+            if case .migration = job.kind { continue }
+            if case .keyImport(let order) = job.kind {
+                watchImport(job, order, at: now)
+                if calls.hasEngineChange { return }
+                continue
+            }
+            let nodes = controllers.jobs.takeUp(job, own: peerIdentity, at: now)
+            let view = JobController.View(
+                state: state, refusals: refusals(in: job, at: now),
+                lagging: nodes.first { !isServing($0) })
+            let steps = controllers.jobs.nextSteps(for: job, in: view, at: now)
+            for step in steps { take(step, for: job, at: now) }
+            if calls.hasEngineChange { return }
+        }
+    }
+
+    /// The refusals that the meetings of the job have heard, by the position of the target.
+    private func refusals(in job: Job, at now: Instant) -> [Int: ClusterError] {
+        var refusals: [Int: ClusterError] = [:]
+        let begun = now.advanced(by: settings.joinTimeout - Self.obstacleDelay)
+        for meeting in meetings where meeting.deadline <= begun {
+            guard case .job(job.id, let position) = meeting.origin else { continue }
+            refusals[position] = meeting.lastRefusal
+        }
+        return refusals
+    }
+
+    /// Whether the node has arrived, and has a lease with the latest changes if it is a primary.
+    /// Other nodes request no lease, so their progress is unknown.
+    private func isServing(_ id: NodeID) -> Bool {
+        guard let node = state.nodes[id] else { return true }
+        if state.arrivals[id] != nil { return false }
+        guard state.shards[node.shard]?.primary == id else { return true }
+        guard let report = granter.report(of: node.shard) else { return false }
+        return report.isGranted && report.applied >= state.revision
+    }
+
+    private mutating func take(_ step: JobStep, for job: Job, at now: Instant) {
+        switch step {
+        case .obstruct(let obstacles): proposeInternally(.obstructJob(job.id, obstacles), at: now)
+        case .setPhase(let phase):
+            if job.phase != phase { proposeInternally(.advanceJob(job.id, phase: phase), at: now) }
+        case .meet(let target, let position):
+            meet(target, .invite, for: .job(job.id, target: position), at: now)
+        case .assign(let assignments): proposeInternally(.assignSlots(assignments), at: now)
+        case .end(let status):
+            proposeInternally(.endJob(job.id, status, at: wallMilliseconds(at: now)), at: now)
+        }
+    }
+}

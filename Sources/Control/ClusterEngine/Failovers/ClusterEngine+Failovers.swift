@@ -1,0 +1,317 @@
+// How a shard gets another primary (DESIGN D5, D6). The leader decides with ``FailoverController``.
+// Every member tells it how far its data goes, and keeps the data still until the log has decided.
+
+package import EmberCluster
+import GossipProtocol
+import RaftConsensus
+package import WireCodec
+
+/// Names one standstill of this process. A report that comes after its end says nothing about the
+/// next one, because the data has gone on between them.
+package struct DataPauseID: Hashable, Sendable {
+    fileprivate let rawValue: UInt64
+
+    package init(rawValue: UInt64) { self.rawValue = rawValue }
+}
+
+/// A member's data stands still, because the leader chooses the next primary of its shard.
+struct DataPause: Sendable {
+    let id: DataPauseID
+    let request: QuiesceRequest
+    /// The last node that asked; nil for this node.
+    var asker: PeerIdentity?
+    var requestID: UInt64
+    /// Nil until the data stands still.
+    var report: StreamReport?
+    /// The leader may be gone, so the member goes on by itself then.
+    let until: Instant
+
+    static let length = Duration.seconds(2)
+}
+
+extension ClusterEngine {
+    // MARK: Leader
+
+    /// Looks at every shard that has replicas.
+    mutating func decideFailovers(at now: Instant) {
+        guard raft.isLeader, raft.leadsWithFullKnowledge else { return }
+        let state = state
+        controllers.failovers.forget { state.shards[$0]?.replicas.isEmpty ?? true }
+        for job in state.jobs where !job.status.isEnded { endIfDone(job, at: now) }
+        for shard in state.shards { decideFailover(of: shard, at: now) }
+    }
+
+    private mutating func decideFailover(of shard: Shard, at now: Instant) {
+        guard !shard.replicas.isEmpty else { return }
+        let leaseEnd = granter.latestEnd(of: shard.id)
+        if leaseEnd > now { scheduleTick(by: leaseEnd.advanced(by: .milliseconds(1))) }
+        var view = FailoverController.View(
+            shard: shard, leaseEnd: leaseEnd, hasEnded: hasEnded(shard.primary),
+            job: openFailover(of: shard.id), ready: readySuccessors(of: shard),
+            isAppended: calls.isFailingOver(shard.id), isSynchronous: isSynchronous(shard),
+            fork: state.failovers[shard.primarySince]?.fork, wallClock: wallMilliseconds(at: now))
+        view.restraint = state.restraint(on: shard.id, at: view.wallClock)
+        view.isSyncOrdered = state.settings.durability == .sync
+        view.nodes = state.nodes
+        view.endedAt = view.hasEnded ? gossip.report(of: shard.primary)?.since : nil
+        if controllers.failovers.isDeciding(shard.id, since: shard.primarySince) {
+            view.state = state
+        }
+        view.missingSince = missingSince(of: shard)
+        view.closing = closings[shard.id]
+        view.streamEnd = streamEnds[shard.id].flatMap {
+            $0.history == shard.primarySince ? $0 : nil
+        }
+        if let trail = trail(of: shard) {
+            // In `sync` the in-sync set alone decides.
+            if !isSynchronous(shard) {
+                view.leastOffset = trail.offset(before: state.settings.lagMax)
+            }
+            view.trail = trail
+        }
+        for step in controllers.failovers.nextSteps(for: view, at: now) { take(step, at: now) }
+        if let skip = controllers.failovers.skip(in: view, at: now) {
+            record(skip, in: view, at: now)
+        }
+    }
+
+    private mutating func record(
+        _ skip: FailoverController.Skip, in view: FailoverController.View, at now: Instant
+    ) {
+        let shard = view.shard
+        let forecast = FailoverForecast(
+            of: shard, among: presentReplicas(of: shard), in: view.nodes)
+        // Members of older levels could not read this cause.
+        let isTooNew = skip.cause == .processEnded && state.featureLevel < .third
+        let skipped = SkippedFailover(
+            shard: shard.id, primary: shard.primary, primarySince: shard.primarySince,
+            reason: skip.reason, cause: isTooNew ? .leaseExpired : skip.cause,
+            candidates: skip.rejected ?? forecast.candidates,
+            at: view.wallClock)
+        if !state.hasRecorded(skipped) { proposeInternally(.automate(.skip(skipped)), at: now) }
+    }
+
+    /// Whether the present primary acknowledges writes by the rule of `sync`. It may have served
+    /// until now without having heard of that rule.
+    private func isSynchronous(_ shard: Shard) -> Bool {
+        guard state.settings.durability == .sync else { return false }
+        guard let report = granter.report(of: shard.id) else { return true }
+        return report.applied >= state.settings.revision
+    }
+
+    /// See ``FailoverController/View/missingSince``.
+    private func missingSince(of shard: Shard) -> Instant? {
+        guard state.settings.durability == .async, state.featureLevel >= .third,
+            process(of: shard.primary) == nil,
+            shard.replicas.contains(where: { process(of: $0) != nil })
+        else { return nil }
+        return gossip.report(of: shard.primary)?.since
+    }
+
+    /// How far the data of the present primary was; nil if this leader has not heard it.
+    private func trail(of shard: Shard) -> StreamTrail? {
+        guard let report = granter.report(of: shard.id),
+            report.key.primarySince == shard.primarySince
+        else { return nil }
+        return report.trail
+    }
+
+    /// The operation that wants another primary for the shard. One whose failover is in the log is
+    /// over, also while the log does not say so yet.
+    func openFailover(of shard: ShardID) -> Job? {
+        state.jobs.first { job in
+            !job.status.isEnded && job.kind.isFailover(of: shard)
+                && !state.failovers.contains { $0.account.job == job.id }
+        }
+    }
+
+    /// The replicas that could take over now, as far as this node can tell without a question.
+    func readySuccessors(of shard: Shard) -> [NodeID] {
+        shard.inSync.filter { $0.node != shard.primary && process(of: $0.node) == $0.boot }
+            .map(\.node)
+    }
+
+    /// The processes of the replicas that are alive.
+    private func presentReplicas(of shard: Shard) -> [NodeID: Boot] {
+        Dictionary(
+            uniqueKeysWithValues: shard.replicas.compactMap { node in
+                process(of: node).map { (node, $0) }
+            })
+    }
+
+    /// Nil while the node is not alive.
+    func process(of node: NodeID) -> Boot? {
+        if node == identity.node { return boot }
+        return gossip.report(of: node).flatMap { $0.health == .alive ? $0.boot : nil }
+    }
+
+    /// The primary of the shard has come back as another process, which asks for the lease.
+    mutating func primaryReturned(to shard: Shard, hasProof: Bool, at now: Instant) {
+        guard raft.leadsWithFullKnowledge else { return }
+        controllers.failovers.returned(to: shard, hasProof: hasProof, at: now)
+        decideFailover(of: shard, at: now)
+    }
+
+    private mutating func endIfDone(_ job: Job, at now: Instant) {
+        guard case .failover(let order) = job.kind else { return }
+        let status: Job.Status
+        if let record = state.failovers.first(where: { $0.account.job == job.id }) {
+            let reason = "the primary has restarted with the best data, and keeps its shard"
+            let isKept = record.primary == record.formerPrimary && order.successor == nil
+            status = isKept ? .failed(.notReady(reason)) : .succeeded
+        } else if let shard = state.shards[order.shard] {
+            guard shard.replicas.isEmpty || shard.primary == order.successor else { return }
+            status =
+                shard.primary == order.successor
+                ? .succeeded : .failed(.notReady("the shard has no replica"))
+        } else {
+            status = .failed(.unknownShard(order.shard))
+        }
+        take(.end(job.id, status), at: now)
+    }
+
+    private mutating func take(_ step: FailoverStep, at now: Instant) {
+        switch step {
+        case .quiesce(let node, let request):
+            let id = nextRequestNumber()
+            controllers.failovers.asked(request.shard, under: id)
+            if node == identity.node {
+                quiesceRequested(request, as: id, by: nil, at: now)
+            } else if let address = state.nodes[node]?.address {
+                emit(.request(id: id, .quiesce(request)), to: address)
+            }
+        case .resume(let node, let shard):
+            if node == identity.node {
+                resumeAsked(shard, at: now)
+            } else if let address = state.nodes[node]?.address {
+                emit(.request(id: nextRequestNumber(), .resume(shard)), to: address)
+            }
+        case .inform(let node): inform(node, at: now)
+        case .append(let failover): proposeInternally(.failOver(failover), at: now)
+        case .end(let job, let status):
+            let isProposed = calls.isEnding(job)
+            if !isProposed {
+                proposeInternally(.endJob(job, status, at: wallMilliseconds(at: now)), at: now)
+            }
+        }
+    }
+
+    /// Tells a node how far the log is. Only members of the Raft group hear at once what is
+    /// committed.
+    mutating func inform(_ node: NodeID, at now: Instant) {
+        guard node != identity.node, let address = state.nodes[node]?.address else { return }
+        emit(.reply(id: nextRequestNumber(), .standing(standing(at: now))), to: address)
+    }
+
+    /// A member's data stands still.
+    ///
+    /// - Parameter id: Of the request that the member answers.
+    mutating func memberQuiesced(
+        _ quiesced: QuiescedMember, to id: UInt64, of node: NodeID, _ boot: Boot, at now: Instant
+    ) {
+        guard raft.isLeader, raft.leadsWithFullKnowledge,
+            controllers.failovers.isAnswer(to: id, in: quiesced.request.shard)
+        else { return }
+        let process = NodeProcess(id: node, boot: boot, place: quiesced.place)
+        controllers.failovers.quiesced(
+            FailoverPlan.Answer(process: process, report: quiesced.report), of: quiesced.request,
+            at: now)
+        if let shard = state.shards[quiesced.request.shard] { decideFailover(of: shard, at: now) }
+    }
+
+    // MARK: Members
+
+    /// The leader asks how far the data of this node goes, and wants it to stand still.
+    mutating func quiesceRequested(
+        _ request: QuiesceRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
+    ) {
+        // Until this node has applied the same entries, it does not know its role.
+        guard let shard = state.nodes[identity.node].flatMap({ state.shards[$0.shard] }),
+            shard.id == request.shard, shard.primarySince == request.primarySince
+        else { return }
+        if var current = dataPause, current.request == request {
+            (current.asker, current.requestID) = (peer, id)
+            dataPause = current
+            return answerQuiesced(at: now)
+        }
+        let dataPause = DataPause(
+            id: DataPauseID(rawValue: nextRequestNumber()), request: request, asker: peer,
+            requestID: id, until: now.advanced(by: DataPause.length))
+        // The leader may ask again with another target.
+        if self.dataPause == nil { clientDeadline.attemptBegan(at: now) }
+        self.dataPause = dataPause
+        actions.append(.quiesce(request, as: dataPause.id))
+        scheduleTick(by: now.advanced(by: DataPause.length))
+    }
+
+    /// The data of this node stands still, as the effect ``EngineAction/settle(_:as:)`` has asked.
+    package mutating func quiesced(
+        _ id: DataPauseID, _ report: StreamReport, at now: Instant
+    ) {
+        guard dataPause?.id == id, !isAdopting else { return }
+        dataPause?.report = report
+        // No thread executes anything for clients now, so the lease can be given back.
+        if leaseKey != nil, report.isComplete { holder.release() }
+        answerQuiesced(at: now)
+        markDirty(at: now)
+    }
+
+    private mutating func answerQuiesced(at now: Instant) {
+        guard let dataPause, let report = dataPause.report else { return }
+        let quiesced = QuiescedMember(request: dataPause.request, place: place, report: report)
+        if let asker = dataPause.asker {
+            emit(.reply(id: dataPause.requestID, .quiesced(quiesced)), to: asker.address)
+        } else {
+            memberQuiesced(
+                quiesced, to: dataPause.requestID, of: identity.node, boot, at: now)
+        }
+    }
+
+    mutating func resumeAsked(_ shard: ShardID, at now: Instant) {
+        if dataPause?.request.shard == shard { resumeData(at: now) }
+    }
+
+    /// The log has decided who leads the shard.
+    mutating func endDecidedPause(at now: Instant) {
+        guard let request = dataPause?.request,
+            state.shards[request.shard]?.primarySince != request.primarySince
+        else { return }
+        resumeData(at: now)
+        clientDeadline.primaryFound(at: now)
+    }
+
+    /// A primary without a lease gets one with the next round of heartbeats. Clients wait for it no
+    /// longer than this.
+    private static let newLeaseTime = Duration.seconds(1)
+
+    /// This node has just become a primary, or will be one when it gets slots.
+    mutating func expectLease(at now: Instant) {
+        expectsLeaseUntil = now.advanced(by: Self.newLeaseTime)
+        clientDeadline.primaryFound(at: now)
+    }
+
+    mutating func endLatePause(at now: Instant) {
+        if let until = dataPause?.until, until <= now { resumeData(at: now) }
+    }
+
+    /// Clients and replication go on, in whatever role this node has now. A new primary has no
+    /// lease yet, and one whose handover was given up has none any more.
+    mutating func resumeData(at now: Instant) {
+        guard dataPause != nil else { return }
+        dataPause = nil
+        clientDeadline.attemptEnded(at: now)
+        holder.forgetOldLease(at: now)
+        if leaseKey != nil { expectsLeaseUntil = now.advanced(by: Self.newLeaseTime) }
+        actions.append(.resume)
+        holder.askSoon()
+        nextHousekeeping = now
+    }
+}
+
+extension Job.Kind {
+    var isFailover: Bool { if case .failover = self { true } else { false } }
+
+    func isFailover(of shard: ShardID) -> Bool {
+        if case .failover(let order) = self { order.shard == shard } else { false }
+    }
+}

@@ -1,0 +1,103 @@
+import EmberCluster
+import WireCodec
+
+/// One attempt of the leader to give a shard another primary. ``FailoverController`` moves it on.
+struct FailoverAttempt: Identifiable, Sendable {
+    enum Phase: Equatable {
+        case releasing
+        case fencing
+        case collecting(FailoverAccount.Fence, since: Instant)
+    }
+
+    /// When the leader began to replace a primary.
+    struct Start {
+        let primarySince: Revision
+        let at: Instant
+        /// Wall-clock milliseconds since 1970.
+        let wallClock: Int64
+        var fencedAt: Instant?
+    }
+
+    let id: ShardID
+    let primarySince: Revision
+    let mode: FailoverAccount.Mode
+    let cause: FailoverAccount.Cause
+    let job: JobID?
+    let named: NodeID?
+    let since: Instant
+    /// That of the first attempt since the primary has served. The record has these times.
+    var start: Start
+    var phase: Phase
+    var fencedAt: Instant?
+    /// The end of the primary's stream, if it has told.
+    var target: UInt64?
+    var answers: [NodeID: FailoverPlan.Answer] = [:]
+    var asked: [NodeID] = []
+    var askedAt = Instant.zero
+    /// Number of the first request to a member. Answers to earlier ones belong to earlier
+    /// attempts, and the data of their members has gone on since.
+    var firstRequest: UInt64?
+    /// Whether the entry was proposed.
+    var isProposed = false
+
+    /// Whether the successor has everything that the primary had when it handed over.
+    func reaches(_ successor: FailoverPlan.Answer) -> Bool {
+        guard let target else { return true }
+        return successor.report.position.map { $0.offset >= target } ?? false
+    }
+
+    /// Nil without reports of the old primary, or if the successor has no whole copy of its data.
+    func estimate(
+        for successor: FailoverPlan.Answer, in view: FailoverController.View
+    ) -> FailoverEstimate? {
+        guard let trail = view.trail, successor.report.isComplete,
+            let position = successor.report.position, position.history == primarySince
+        else { return nil }
+        let end = min(start.fencedAt ?? start.at, view.leaseEnd)
+        // A death is detected by its notice, however old the last report is.
+        let lastHeartbeat = max(
+            trail.last, view.endedAt.flatMap { $0 <= start.at ? $0 : nil } ?? .zero)
+        let loss = trail.expectedLoss(behind: position.offset, at: end)
+        return FailoverEstimate(
+            silenceMilliseconds: UInt64(
+                max(0, lastHeartbeat.duration(to: start.at).wholeMilliseconds)),
+            lostBytes: loss.map { min($0, UInt64(WireLimit.peerCounter)) },
+            keptUntil: trail.lastTime(within: position.offset).map {
+                start.wallClock - $0.duration(to: start.at).wholeMilliseconds
+            })
+    }
+
+    func failover(
+        to successor: FailoverPlan.Answer, by plan: FailoverPlan,
+        behind fence: FailoverAccount.Fence, at now: Instant
+    ) -> Failover {
+        let fencedAt = start.fencedAt ?? start.at
+        return Failover(
+            shard: id, primarySince: primarySince, successor: successor.process,
+            inSync: plan.inSync,
+            account: FailoverAccount(
+                mode: mode, cause: cause, fence: fence, job: job,
+                candidates: plan.candidates + [plan.absentPrimary].compactMap(\.self),
+                beganAt: start.wallClock,
+                fencingMilliseconds: UInt64(
+                    max(0, start.at.duration(to: fencedAt).wholeMilliseconds)),
+                collectingMilliseconds: UInt64(
+                    max(0, fencedAt.duration(to: now).wholeMilliseconds)),
+                lostBytes: plan.lostBytes))
+    }
+
+    /// Stops the process if the attempt contradicts itself.
+    func checkInvariants() {
+        let isCollecting = if case .collecting = phase { true } else { false }
+        precondition(
+            isCollecting == (fencedAt != nil), "\(id) is \(phase), fenced at \(fencedAt as Any)")
+        precondition(fencedAt ?? since >= since, "\(id) was fenced before the attempt")
+        precondition(start.at <= since, "an attempt for \(id) began before the first one")
+        precondition(!isProposed || isCollecting, "\(id) gets a successor while it is \(phase)")
+        precondition((job != nil) == (cause == .requested), "the job does not fit \(cause)")
+        precondition(mode == .forced || job != nil, "nobody has asked for the mode \(mode)")
+        precondition(phase != .releasing || job != nil, "nobody has asked \(id) to hand over")
+        precondition(target == nil || mode == .graceful, "replicas catch up in the mode \(mode)")
+        precondition(answers.isEmpty || !asked.isEmpty, "members of \(id) answer no question")
+    }
+}

@@ -1,0 +1,161 @@
+// A node may not hear from the leader itself who leads.
+//
+// A member of the Raft group is *fed*: heartbeats reach it. Any other node takes the word of nodes
+// that are fed, and asks the members it knows whenever the leader is silent. Each answer also says
+// how far the other node has come. So a node without a lease to renew keeps up.
+
+@_spi(Mutants) import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// Whether the leader itself keeps this node up to date.
+    func isFed(at now: Instant) -> Bool {
+        guard readmission == nil else { return false }
+        if raft.isLeader { return true }
+        guard let heard = raft.lastHeardLeader else { return false }
+        return heard.advanced(by: settings.raft.electionTimeout) > now
+    }
+
+    /// Whom this node takes for the leader: itself, whom it follows, or whom others follow.
+    var leader: RaftID? {
+        if let own = raft.leader, raft.term >= guide.word?.term ?? .zero { return own }
+        return guide.word?.leader
+    }
+
+    /// The term in which ``leader`` leads.
+    var leaderTerm: Term {
+        guard raft.leader == nil, let word = guide.word else {
+            return max(raft.term, guide.word?.term ?? .zero)
+        }
+        return word.term
+    }
+
+    /// Whether nothing has been heard of a leader for so long that a lease would have run out.
+    func isLost(at now: Instant) -> Bool {
+        if isFed(at: now) { return false }
+        if raft.configuration.isVoter(identity.raftID), raft.leader != nil { return false }
+        let confirmed = guide.word?.confirmedAt ?? .zero
+        return confirmed.advanced(by: settings.leaseLength) <= now
+    }
+
+    mutating func forgetGuide(at now: Instant) {
+        guide.forget(isFed: isFed(at: now), after: settings.leaseLength, at: now)
+    }
+
+    // MARK: Standing
+
+    func standing(applied shown: LogIndex? = nil, at now: Instant) -> NodeStanding {
+        var hint = topologyHint
+        if Mutant.oldHashReported.isPlanted { hint.revision = state.revision }
+        let leader = isFed(at: now) ? raft.leader : nil
+        return NodeStanding(
+            leader: isForcedSoleVoter ? identity.raftID : leader, term: raft.term,
+            applied: shown ?? applied, hint: hint)
+    }
+
+    /// A forced node names itself only to its rivals once it knows one: others would follow it.
+    mutating func standingAsked(as id: UInt64, by peer: PeerIdentity, at now: Instant) {
+        guard secondLeaders.isEmpty || secondLeaders.contains(where: { $0.process == peer }) else {
+            return
+        }
+        // The other node would want entries up to the index. It gets none.
+        let shown = maySendRaft(to: peer.node, at: now) ? applied : .zero
+        emit(.reply(id: id, .standing(standing(applied: shown, at: now))), to: peer.address)
+    }
+
+    /// Another node says whom it follows, and how far it has come.
+    mutating func standingHeard(
+        _ standing: NodeStanding, from peer: PeerIdentity, at now: Instant
+    ) {
+        let speaker = state.nodes[peer.node]?.raftID
+        let isLeader = speaker != nil && speaker == standing.leader?.rawValue
+        // This node has the only vote, so another leader has another log.
+        if isForcedSoleVoter {
+            let namesOther = standing.leader != nil && standing.leader != identity.raftID
+            poll.answered(by: peer.node, namingOtherLeader: namesOther, at: now)
+            if isLeader { secondLeaderFound(peer, at: now) }
+            return
+        }
+        history.noteCommitted(through: standing.applied)
+        if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
+        guard !isFed(at: now) else { return }
+        if let leader = standing.leader { follow(leader, in: standing.term, at: now) }
+        // Other nodes than the leader are asked first, to spare it.
+        want(
+            standing.applied, from: isLeader ? nil : peer.address, isUrgent: areClientsWaiting,
+            at: now)
+    }
+
+    /// Whether clients of this node wait until the log has decided who the primary of its shard is,
+    /// or whose some slots are.
+    private var areClientsWaiting: Bool {
+        dataPause != nil || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
+            || state.openSlots.contains { $0.involves(leaseKey?.shard) }
+    }
+
+    private mutating func follow(_ leader: RaftID, in term: Term, at now: Instant) {
+        guard guide.named(leader, in: term, at: now) else { return }
+        note(.leaderChanged(addresses.node(of: leader), term: term.rawValue))
+        isViewStale = true
+        leaderChanged(at: now)
+    }
+
+    /// Another leader is known, or none.
+    mutating func leaderChanged(at now: Instant) {
+        calls.leaderChanged()
+        transfers.leaderChanged()
+        // A lease can be had now, which should not wait for the next round.
+        holder.askSoon()
+        nextHousekeeping = now
+    }
+
+    // MARK: Seeking
+
+    /// Without a leader this node asks every voter that its log names. A voter that has a leader
+    /// names it, the leader itself learns where this node is, and a node that was removed while it
+    /// was away is told so.
+    mutating func seekLeader(at now: Instant) {
+        guard isSeeking(at: now) || isForcedSoleVoter else { return }
+        let isVoter = raft.configuration.isVoter(identity.raftID)
+        let interval = isVoter ? settings.retryInterval : settings.retryInterval / 3
+        guard guide.isSearchDue(every: interval, at: now) else { return }
+        let members = knownMembers()
+        guide.seek(at: members, at: now)
+        for address in members { emit(.request(id: 0, .standing), to: address) }
+    }
+
+    func isSeeking(at now: Instant) -> Bool {
+        guard !isFed(at: now) else { return false }
+        guard let word = guide.word else { return true }
+        if let asked = holder.unansweredSince {
+            return asked.advanced(by: settings.raft.heartbeatInterval * 5 / 2) <= now
+        }
+        return word.confirmedAt.advanced(by: .seconds(1)) <= now
+    }
+
+    /// The voters, and one other node, in case this node has been away so long that no voter is
+    /// left.
+    private mutating func knownMembers() -> [NodeAddress] {
+        if isForcedSoleVoter { return state.nodes.filter { $0.id != identity.node }.map(\.address) }
+        let configuration = raft.configuration
+        var members = configuration.members
+            .filter { $0 != identity.raftID && configuration.isVoter($0) }
+            .compactMap { address(of: $0) }
+        if let other = anybody() { members.append(other) }
+        return members
+    }
+
+    /// Some other node that this one has heard of.
+    mutating func anybody() -> NodeAddress? {
+        let others = state.nodes.count - (state.nodes[identity.node] == nil ? 0 : 1)
+        if others > 0 {
+            let start = Int.random(in: 0..<state.nodes.count, using: &random)
+            let pick = state.nodes[start]
+            return pick.id == identity.node
+                ? state.nodes[(start + 1) % state.nodes.count].address : pick.address
+        }
+        return addresses.acquaintances.randomElement(using: &random) ?? identity.contact
+    }
+}

@@ -1,0 +1,210 @@
+// Leases (DESIGN D5): a primary serves only while it holds one. It renews the lease with the Raft
+// leader before half of it is over. The log names the shard's primary and the process that acts
+// for it.
+
+@_spi(Mutants) package import EmberCluster
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    /// Until when the data path may serve this node's slots.
+    package var leaseDeadline: Instant {
+        let isSealed = state.seal != nil && !Mutant.sealedServesOn.isPlanted
+        let isFit =
+            readmission == nil && follower.dispute == nil || Mutant.unfitServesOn.isPlanted
+        // Until the applied state names this process, it may lack older entries, too. So some slots
+        // may be of other shards by now.
+        let isNamed = state.processes[identity.node]?.boot == boot
+        guard !isSealed, !isAdopting, !isSilent, !hasLeft, isFit, isNamed, dataPause == nil else {
+            return .zero
+        }
+        return holder.deadline(for: leaseKey)
+    }
+
+    /// Until when clients' commands wait if there is no lease, and are not refused: the shard's
+    /// primary is being decided, or this node is the primary and will soon have a lease. Both take
+    /// milliseconds.
+    package var waitDeadline: Instant {
+        guard state.seal == nil, !isAdopting, !isSilent, !hasLeft else { return .zero }
+        if let dataPause { return clientDeadline.deadline(dataPause.until) }
+        return leaseKey != nil && holder.deadline(for: leaseKey) == .zero
+            ? clientDeadline.deadline(expectsLeaseUntil) : .zero
+    }
+
+    /// The lease that this process can hold; nil if this node is no primary.
+    var leaseKey: LeaseKey? { state.leaseKey(of: identity.node, boot: boot) }
+
+    // MARK: Holder
+
+    /// The keys of this node are not there yet. It asks for no lease until ``endLoading(at:)``:
+    /// otherwise the leader would wait for what this node has, and after a while take somebody with
+    /// less (DESIGN D6).
+    package mutating func beginLoading() { isLoading = true }
+
+    package mutating func endLoading(at now: Instant) {
+        isLoading = false
+        holder.askSoon()
+        nextHousekeeping = now
+    }
+
+    mutating func renewLease(at now: Instant) {
+        guard !isLoading, readmission == nil, dataPause == nil, let key = leaseKey,
+            holder.isRequestDue(for: key, at: now),
+            let leader, let shard = state.shards[key.shard]
+        else { return }
+        // A replica answers clients sooner than the disk.
+        if disk.holdsClients, shard.hasOtherInSync { return }
+        if mustYieldToReplica(in: shard) { return }
+        let id = nextRequestNumber()
+        holder.requested(key, as: id, at: now, wallClock: wallMilliseconds(at: now))
+        let request = LeaseRequest(
+            shard: key.shard, epoch: shard.epoch, place: place, applied: applied.rawValue,
+            seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : streamOffset,
+            isDiskFull: disk.isFullForKeys && state.hasInSyncSets)
+        if raft.isLeader {
+            leaseAsked(request, as: id, by: nil, at: now)
+        } else if let address = address(of: leader) {
+            emit(.request(id: id, .lease(request)), to: address)
+        }
+    }
+
+    /// The leader has granted this node's request.
+    mutating func leaseGranted(request id: UInt64, at now: Instant) {
+        let key = leaseKey
+        let wasHeld = holder.deadline(for: key) > now
+        guard holder.granted(id, for: key, at: now) else { return }
+        if !wasHeld, holder.deadline(for: key) > now {
+            // The end of the former lease may not have been reported yet.
+            watchLease(until: .zero, at: now)
+            holder.beganToServe(at: now)
+            clientDeadline.primaryFound(at: now)
+            note(.leaseGained)
+        }
+        scheduleTick(by: max(holder.nextRequest, now))
+    }
+
+    // MARK: Leader
+
+    /// A primary asks for a lease.
+    ///
+    /// - Parameter peer: Nil for the leader's own request.
+    mutating func leaseAsked(
+        _ lease: LeaseRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
+    ) {
+        // The answer says whom to ask instead.
+        guard raft.isLeader else { return reportStanding(to: peer, answering: id, at: now) }
+        let node = peer?.node ?? identity.node
+        guard let key = state.leaseKey(of: node, boot: peer?.boot ?? boot),
+            key.shard == lease.shard, state.shards[key.shard]?.epoch == lease.epoch
+        else { return keepIfEarly(lease, as: id, by: peer) }
+        let request = LeaseGranter.Request(id: id, key: key, lease: lease, peer: peer)
+        guard isUpToDate(request) else { return refuse(request, at: now) }
+        guard isNamed(request) else {
+            if isEarly(lease) { return keepIfEarly(lease, as: id, by: peer) }
+            return admitHolder(request, at: now)
+        }
+        guard !granter.isEnding(key),
+            !controllers.failovers.isDeciding(key.shard, since: key.primarySince)
+        else { return keepIfEarly(lease, as: id, by: peer) }
+        let isInTime = granter.round.map { raft.isRoundAhead(of: $0) } ?? false
+        let mustBegin = granter.add(
+            request, joinsRound: isInTime, remembering: state.settings.lagMax, at: now)
+        if Mutant.leaseUnconfirmed.isPlanted { return grant(request, at: now) }
+        if mustBegin {
+            beginLeaseRound()
+        } else if !granter.canWait {
+            raft.hurryReads()
+        }
+    }
+
+    /// A primary may have heard of its role before this leader, whose disk may be slower, applies
+    /// the same entry.
+    private mutating func keepIfEarly(
+        _ lease: LeaseRequest, as id: UInt64, by peer: PeerIdentity?
+    ) {
+        guard let peer, isEarly(lease), state.nodes[peer.node] != nil else { return }
+        granter.keepEarly(lease, as: id, by: peer)
+    }
+
+    private func isEarly(_ lease: LeaseRequest) -> Bool { lease.applied > applied.rawValue }
+
+    /// The leader has applied more of its log.
+    mutating func handleEarlyRequests(at now: Instant) {
+        for (lease, id, peer) in granter.takeEarly(appliedThrough: applied) {
+            leaseAsked(lease, as: id, by: peer, at: now)
+        }
+    }
+
+    private mutating func reportStanding(
+        to peer: PeerIdentity?, answering id: UInt64, at now: Instant
+    ) {
+        guard let peer else { return }
+        emit(.reply(id: id, .standing(standing(at: now))), to: peer.address)
+    }
+
+    private mutating func beginLeaseRound() {
+        let token = nextReadToken()
+        do {
+            try raft.readIndex(token, canWait: granter.canWait)
+            granter.began(token)
+        } catch {
+            granter.cannotBegin()
+        }
+    }
+
+    /// Whether the holder knows every change of its shard. A node that was away may not have heard
+    /// yet which slots were taken from it and given to others, or that writes wait for replicas.
+    private func isUpToDate(_ request: LeaseGranter.Request) -> Bool {
+        guard let shard = state.shards[request.key.shard] else { return false }
+        return request.lease.applied >= max(shard.revision, state.settings.revision)
+    }
+
+    /// Whether the log still gives the shard to the process that asks, and will go on to do so.
+    private func isCurrent(_ request: LeaseGranter.Request) -> Bool {
+        let node = request.peer?.node ?? identity.node
+        return state.leaseKey(of: node, boot: request.key.boot) == request.key
+            && isNamed(request) && !granter.isEnding(request.key)
+            && !controllers.failovers.isDeciding(request.key.shard, since: request.key.primarySince)
+    }
+
+    /// The round for some requests has ended. If it has confirmed leadership, nobody else can have
+    /// granted these leases to others.
+    mutating func leaseRoundEnded(_ outcome: ReadOutcome, at now: Instant) {
+        let requests = granter.endRound()
+        if case .ready = outcome {
+            for request in requests where isCurrent(request) {
+                if isUpToDate(request) { grant(request, at: now) } else { refuse(request, at: now) }
+            }
+        }
+        if granter.needsRound { beginLeaseRound() }
+    }
+
+    /// The shard has changed since the request. The holder must know that, and ask again.
+    private mutating func refuse(_ request: LeaseGranter.Request, at now: Instant) {
+        // The answer says which entries the holder lacks. It may have to fetch them itself.
+        if let peer = request.peer {
+            return reportStanding(to: peer, answering: request.id, at: now)
+        }
+        holder.askSoon()
+        nextHousekeeping = now
+    }
+
+    /// This node leads now. Its log may hold entries of earlier leaders that end leases.
+    mutating func beganToGrant(at now: Instant) {
+        granter.becameLeader(at: now)
+        for entry in raft.entries(from: applied.next, through: raft.lastIndex) {
+            if case .command(let command) = entry.payload { appended(command, at: entry.index) }
+        }
+    }
+
+    /// The leader's log has a new entry.
+    mutating func appended(_ command: ClusterCommand, at index: LogIndex) {
+        if let key = state.leaseEnded(by: command) { granter.appended(ending: key, at: index) }
+    }
+
+    private mutating func grant(_ request: LeaseGranter.Request, at now: Instant) {
+        granter.granted(request.key)
+        guard let peer = request.peer else { return leaseGranted(request: request.id, at: now) }
+        emit(.reply(id: request.id, .leased(standing(at: now))), to: peer.address)
+    }
+}

@@ -1,0 +1,144 @@
+// Meetings: a service call or a job names an address, and the node there is to become a member of
+// the same cluster.
+
+import EmberCluster
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    mutating func meet(
+        _ target: JoinTarget, _ intent: JoinIntent, for origin: Meeting.Origin, at now: Instant
+    ) {
+        let id = nextRequestNumber()
+        let meeting = Meeting(
+            id: id, origin: origin, target: target, intent: intent,
+            deadline: now.advanced(by: settings.joinTimeout), begunAt: applied.rawValue)
+        guard hasRoomForCalls else { return conclude(meeting, .failure(.overloaded)) }
+        meetings.add(meeting)
+        introduceSelf(in: meeting, at: now)
+        scheduleTick(by: now.advanced(by: .milliseconds(50)))
+    }
+
+    mutating func retryMeetings(at now: Instant) {
+        for meeting in meetings {
+            if meeting.deadline <= now {
+                // A connection that fails leaves a refusal.
+                let missing = ClusterError.notReached(bus: meeting.target.bus, .unanswered)
+                let error = meeting.lastRefusal ?? (isWithoutLeader ? .noLeader : missing)
+                endMeeting(meeting.id, .failure(error))
+            } else if meeting.askedAt.advanced(by: settings.retryInterval) <= now {
+                introduceSelf(in: meeting, at: now)
+            }
+        }
+    }
+
+    private mutating func introduceSelf(in meeting: Meeting, at now: Instant) {
+        // A new founder first writes itself into its log. This takes a few milliseconds.
+        guard state.nodes[identity.node] != nil || addresses.hasMembersOnDisk else {
+            return scheduleTick(by: now.advanced(by: .milliseconds(5)))
+        }
+        meetings.update(meeting.id) { $0.askedAt = now }
+        let target = meeting.target
+        let address = NodeAddress(
+            host: target.host, respPort: target.respPort, httpPort: 0, busPort: target.busPort)
+        let introduction = introduction(meeting.intent, at: now)
+        emit(.request(id: meeting.id, .introduce(introduction)), to: address)
+    }
+
+    /// The node at the address of a meeting has introduced itself.
+    mutating func targetIntroduced(
+        _ introduction: Introduction, in id: UInt64, at now: Instant
+    ) {
+        guard let intent = meetings[id]?.intent else { return }
+        meetings.update(id) { $0.introduced(introduction) }
+        switch JoinRule.verdict(left: self.introduction(intent, at: now), right: introduction) {
+        case .leftJoins: confirm(with: introduction.identity, at: now)
+        case .rightJoins: expect(introduction.identity, in: id)
+        case .alreadyTogether: break
+        case .refused(.sealed(let target)):
+            // It will be a member of that cluster in moments, and can be met there.
+            meetings.update(id) { $0.lastRefusal = .joinRefused(.sealed(target: target)) }
+        case .refused(let refusal):
+            let refusal = refusal.worded(for: state.featureLevel)
+            endMeeting(id, .failure(.joinRefused(refusal)))
+        }
+        if let meeting = meetings[id] { checkMeeting(meeting) }
+    }
+
+    /// The other node should join this cluster. If the state already forbids it, the meeting fails.
+    private mutating func expect(_ joiner: PeerIdentity, in id: UInt64) {
+        guard let refusal = obstacle(to: joiner) else { return }
+        let error = ClusterError.joinRefused(refusal)
+        // The node may have arrived after it sent its answer, so it is asked again.
+        if case .memberElsewhere = refusal, meetings[id]?.lastRefusal != error {
+            meetings.update(id) { $0.lastRefusal = error }
+        } else {
+            endMeeting(id, .failure(error))
+        }
+    }
+
+    // MARK: Ending
+
+    /// Ends the meeting if both nodes are in one cluster now.
+    mutating func checkMeeting(_ meeting: Meeting) {
+        let outcome = meeting.outcome(in: state, of: peerIdentity) { addresses.isOnDisk($0) }
+        if let outcome { endMeeting(meeting.id, outcome) }
+    }
+
+    /// A stream to the address could not be opened, or it broke. Meetings that need it record the
+    /// failure.
+    mutating func meetingsUnreachable(
+        _ address: NodeAddress, _ failure: ReachFailure, at now: Instant
+    ) {
+        for meeting in meetings {
+            let error = meetings.update(meeting.id) {
+                $0.unreachable(address, failure, timeout: settings.refusalTimeout, at: now)
+            }
+            if let error = error ?? nil { endMeeting(meeting.id, .failure(error)) }
+        }
+    }
+
+    /// The other side refuses a request of this meeting. A refusal that may pass ends nothing.
+    mutating func meetingRefused(_ id: UInt64, _ error: ClusterError) {
+        guard meetings[id] != nil else { return }
+        if !error.isRetryable { return endMeeting(id, .failure(error)) }
+        if error != .noLeader, error != .outcomeUnknown {
+            meetings.update(id) { $0.lastRefusal = error }
+        }
+    }
+
+    /// Reports to waiting meetings with that cluster why the join does not succeed.
+    mutating func notifyMeetings(with cluster: ClusterID, _ error: ClusterError) {
+        for meeting in meetings where meeting.peer?.identity.cluster == cluster {
+            // The other node may have applied an old state, so it is asked once more.
+            meetings.update(meeting.id) { $0.lastRefusal = error }
+            if !error.isRetryable, meeting.lastRefusal == error {
+                endMeeting(meeting.id, .failure(error))
+            }
+        }
+    }
+
+    /// The node was removed before it arrived. Meetings with it must end, or they would add it
+    /// again.
+    mutating func endMeetings(with node: NodeID) {
+        for meeting in meetings where meeting.peer?.identity.node == node {
+            endMeeting(meeting.id, .failure(.joinRefused(.removed)))
+        }
+    }
+
+    mutating func endAllMeetings(_ error: ClusterError) {
+        for meeting in meetings { endMeeting(meeting.id, .failure(error)) }
+    }
+
+    mutating func endMeeting(_ id: UInt64, _ result: Result<NodeID, ClusterError>) {
+        if let meeting = meetings.take(id) { conclude(meeting, result) }
+    }
+
+    private mutating func conclude(_ meeting: Meeting, _ result: Result<NodeID, ClusterError>) {
+        switch meeting.origin {
+        case .service(let caller): respond(to: caller, result.map { .met($0) })
+        case .job(let job, let target):
+            controllers.jobs.meetingEnded(of: job, target: target, result)
+        }
+    }
+}

@@ -1,0 +1,375 @@
+// A primary and a replica speak over a link. A link is a stream of bytes in each direction, made of
+// messages:
+//
+//     0  UInt32  number of bytes of the body, little-endian
+//     4  UInt8   kind
+//     5  body
+//
+// A body may grow at its end: what a reader does not know there it skips, as it skips messages of
+// unknown kinds. Numbers are little-endian. A history is a shard's id (8, 8 and 4 bytes), a
+// revision and a boot (8 each). A lineage is the number of former histories (1), each with its end
+// (8), and the current history.
+
+package import EmberCluster
+package import Keyspace
+
+/// The first message of a replica.
+package struct ReplicaRequest: Hashable, Sendable {
+    package let node: NodeID
+    package let boot: Boot
+    package let shard: ShardID
+    /// Revision at which the shard got the primary that the replica asks, by what it knows of the
+    /// log.
+    package let since: Revision
+    /// The place of the replica's data in the stream; nil if it has none, or only a part of a copy.
+    package let place: StreamPlace?
+}
+
+package enum LinkMessage {
+    // From the replica.
+    case request(ReplicaRequest)
+    /// Effects are executed up to this offset. Repeated while nothing happens. `hasRoom` says
+    /// that the replica's disk would take the writes of clients; older versions never say so.
+    case acknowledgement(UInt64, isComplete: Bool, hasRoom: Bool = false)
+    /// Answers `compare`.
+    case digest(HashSlot, SlotDigest)
+
+    // From the primary.
+    /// The effects from the replica's offset on follow.
+    case proceed(HistoryChain)
+    /// The replica must empty its store. A copy follows, mixed with the effects from this offset
+    /// on. `byteCount` is about the size of the copy; 0 if the primary does not say it.
+    case synchronise(HistoryChain, from: UInt64, byteCount: UInt64)
+    /// Bytes of the stream. Units may be cut anywhere.
+    case effects(UnsafeRawBufferPointer)
+    /// Bytes of the copy, as units of effects that are not part of the stream.
+    case copy(UnsafeRawBufferPointer)
+    /// The copy is whole.
+    case complete
+    /// The end of the primary's stream.
+    case alive(end: UInt64, wantsAnswer: Bool)
+    /// Asks for the digest of a slot at this place of the stream.
+    case compare(HashSlot)
+    /// The last message.
+    case refusal(String)
+
+    enum Kind: UInt8 {
+        case request = 1
+        case acknowledgement = 2
+        case digest = 3
+        case proceed = 16
+        case synchronise = 17
+        case effects = 18
+        case copy = 19
+        case complete = 20
+        case alive = 21
+        case compare = 22
+        case refusal = 23
+    }
+
+    var kind: Kind {
+        switch self {
+        case .request: .request
+        case .acknowledgement: .acknowledgement
+        case .digest: .digest
+        case .proceed: .proceed
+        case .synchronise: .synchronise
+        case .effects: .effects
+        case .copy: .copy
+        case .complete: .complete
+        case .alive: .alive
+        case .compare: .compare
+        case .refusal: .refusal
+        }
+    }
+
+    package static let headByteCount = 5
+    /// Bodies are cut to this size, so that a link needs little memory and no message waits long
+    /// behind another one.
+    package static let bodyByteLimit = 64 << 10
+}
+
+// MARK: Writing
+
+extension [UInt8] {
+    /// Cuts nothing: the body must be within the limit.
+    mutating func add(_ kind: LinkMessage.Kind, _ body: UnsafeRawBufferPointer) {
+        add(kind: kind.rawValue, body)
+    }
+
+    /// Adds a message of a dialogue that has its own kinds.
+    package mutating func add(kind: UInt8, _ body: UnsafeRawBufferPointer) {
+        precondition(body.count <= LinkMessage.bodyByteLimit, "\(kind) of \(body.count) bytes")
+        add(UInt32(body.count))
+        append(kind)
+        self += body
+    }
+
+    private mutating func add(_ kind: LinkMessage.Kind, _ write: (inout [UInt8]) -> Void) {
+        var body: [UInt8] = []
+        write(&body)
+        body.withUnsafeBytes { add(kind, $0) }
+    }
+
+    mutating func add(_ message: LinkMessage) {
+        switch message {
+        case .request(let request): add(.request) { $0.add(request) }
+        case .acknowledgement(let offset, let isComplete, let hasRoom):
+            add(.acknowledgement) {
+                $0.add(offset)
+                $0.add(isComplete ? 1 : 0 as UInt8)
+                if hasRoom { $0.add(1 as UInt8) }
+            }
+        case .digest(let slot, let digest):
+            add(.digest) {
+                $0.add(slot.rawValue)
+                $0.add(UInt64(digest.keyCount))
+                $0.add(digest.sum)
+            }
+        case .proceed(let histories): add(.proceed) { $0.add(histories) }
+        case .synchronise(let histories, let offset, let byteCount):
+            add(.synchronise) {
+                $0.add(histories)
+                $0.add(offset)
+                if byteCount > 0 { $0.add(byteCount) }
+            }
+        case .effects(let bytes): add(.effects, bytes)
+        case .copy(let bytes): add(.copy, bytes)
+        case .complete: add(.complete) { _ in }
+        case .alive(let end, let wantsAnswer):
+            add(.alive) {
+                $0.add(end)
+                $0.add(wantsAnswer ? 1 : 0 as UInt8)
+            }
+        case .compare(let slot): add(.compare) { $0.add(slot.rawValue) }
+        case .refusal(let reason): add(.refusal) { $0 += reason.utf8.prefix(1_000) }
+        }
+    }
+
+    package mutating func add(_ value: some FixedWidthInteger) {
+        Swift.withUnsafeBytes(of: value.littleEndian) { self += $0 }
+    }
+
+    private mutating func add(_ request: ReplicaRequest) {
+        add(request.node.high)
+        add(request.node.middle)
+        add(request.node.low)
+        add(request.boot.rawValue)
+        add(request.shard)
+        add(request.since)
+        add(request.place == nil ? 0 : 1 as UInt8)
+        guard let place = request.place else { return }
+        add(place.history)
+        add(place.offset)
+    }
+
+    package mutating func add(_ shard: ShardID) {
+        add(shard.high)
+        add(shard.middle)
+        add(shard.low)
+    }
+
+    private mutating func add(_ history: History) {
+        add(history.shard)
+        add(history.since)
+        add(history.boot.rawValue)
+    }
+
+    private mutating func add(_ histories: HistoryChain) {
+        add(UInt8(histories.former.count))
+        for part in histories.former {
+            add(part.history)
+            add(part.end)
+        }
+        add(histories.current)
+    }
+
+    /// Layout: head of StoreJournal.swift.
+    mutating func add(_ place: JournalPlace) {
+        add(place.cluster == nil ? 0 : 1 as UInt8)
+        add(place.cluster?.high ?? 0)
+        add(place.cluster?.middle ?? 0)
+        add(place.cluster?.low ?? 0)
+        add(place.offset)
+        add(place.histories == nil ? 0 : 1 as UInt8)
+        if let histories = place.histories { add(histories) }
+        let hasMore = place.isDamaged || place.cutBefore != 0 || place.setAsideNumber != nil
+        guard place.writer != nil || hasMore else { return }
+        add(place.writer == nil ? 0 : 1 as UInt8)
+        if let writer = place.writer {
+            add(writer.boot.rawValue)
+            add(writer.place.rawValue)
+            add(writer.flushesFirst ? 1 : 0 as UInt8)
+        }
+        guard hasMore else { return }
+        add(place.isDamaged ? 1 : 0 as UInt8)
+        add(place.cutBefore)
+        add(place.setAsideNumber ?? 0)
+    }
+}
+
+// MARK: Reading
+
+extension LinkMessage {
+    /// - Returns: Nil for a message of a later version.
+    /// - Throws: ``LinkEnd/malformed(_:)``.
+    static func read(
+        kind: UInt8, _ body: UnsafeRawBufferPointer
+    ) throws(LinkEnd) -> LinkMessage? {
+        var reader = BodyReader(body)
+        switch Kind(rawValue: kind) {
+        case nil: return nil
+        case .request: return .request(try reader.request())
+        case .acknowledgement:
+            return .acknowledgement(
+                try reader.next(), isComplete: try reader.next(UInt8.self) != 0,
+                hasRoom: reader.rest.first == 1)
+        case .digest:
+            let (slot, count) = (try reader.slot(), try reader.next(UInt64.self))
+            return .digest(
+                slot,
+                SlotDigest(keyCount: Int(truncatingIfNeeded: count), sum: try reader.next()))
+        case .proceed: return .proceed(try reader.histories())
+        case .synchronise:
+            return .synchronise(
+                try reader.histories(), from: try reader.next(),
+                byteCount: reader.rest.isEmpty ? 0 : try reader.next())
+        case .effects: return .effects(body)
+        case .copy: return .copy(body)
+        case .complete: return .complete
+        case .alive:
+            return .alive(end: try reader.next(), wantsAnswer: try reader.next(UInt8.self) != 0)
+        case .compare: return .compare(try reader.slot())
+        case .refusal: return .refusal(String(decoding: body, as: UTF8.self))
+        }
+    }
+}
+
+/// Reads the body of a message, field by field.
+package struct BodyReader {
+    package var rest: UnsafeRawBufferPointer
+
+    package init(_ body: UnsafeRawBufferPointer) { rest = body }
+
+    package mutating func next<Value: FixedWidthInteger & BitwiseCopyable>(
+        _: Value.Type = Value.self
+    ) throws(LinkEnd) -> Value {
+        let count = MemoryLayout<Value>.size
+        guard rest.count >= count else { throw .malformed("a message ends early") }
+        defer { rest = UnsafeRawBufferPointer(rebasing: rest[count...]) }
+        return Value(littleEndian: rest.loadUnaligned(as: Value.self))
+    }
+
+    package mutating func slot() throws(LinkEnd) -> HashSlot {
+        guard let slot = HashSlot(rawValue: try next()) else { throw .malformed("no such slot") }
+        return slot
+    }
+
+    package mutating func shard() throws(LinkEnd) -> ShardID {
+        ShardID(high: try next(), middle: try next(), low: try next())
+    }
+
+    mutating func history() throws(LinkEnd) -> History {
+        History(shard: try shard(), since: try next(), boot: Boot(rawValue: try next()))
+    }
+
+    mutating func request() throws(LinkEnd) -> ReplicaRequest {
+        let node = NodeID(high: try next(), middle: try next(), low: try next())
+        let boot = Boot(rawValue: try next())
+        let (shard, since) = (try shard(), try next(Revision.self))
+        let hasPlace = try next(UInt8.self) != 0
+        let place =
+            hasPlace ? StreamPlace(history: try history(), offset: try next()) : nil
+        return ReplicaRequest(node: node, boot: boot, shard: shard, since: since, place: place)
+    }
+
+    mutating func histories() throws(LinkEnd) -> HistoryChain {
+        let count = Int(try next(UInt8.self))
+        guard count <= HistoryChain.formerLimit else {
+            throw .malformed("\(count) former histories")
+        }
+        var former: [(History, UInt64)] = []
+        for _ in 0..<count { former.append((try history(), try next())) }
+        return HistoryChain(former: former, current: try history())
+    }
+
+    mutating func place() throws(LinkEnd) -> JournalPlace {
+        let hasCluster = try next(UInt8.self) != 0
+        let cluster = ClusterID(high: try next(), middle: try next(), low: try next())
+        let offset = try next(UInt64.self)
+        let histories = try next(UInt8.self) != 0 ? try histories() : nil
+        let hasWriter = rest.isEmpty ? false : try next(UInt8.self) != 0
+        var place = JournalPlace(
+            cluster: hasCluster ? cluster : nil, histories: histories, offset: offset,
+            writer: hasWriter ? try writer() : nil)
+        guard !rest.isEmpty else { return place }
+        place.isDamaged = try next(UInt8.self) != 0
+        place.cutBefore = try next()
+        let number = try next(UInt64.self)
+        place.setAsideNumber = number == 0 ? nil : number
+        return place
+    }
+
+    private mutating func writer() throws(LinkEnd) -> JournalWriter {
+        JournalWriter(
+            boot: Boot(rawValue: try next()), place: BootPlace(rawValue: try next()),
+            flushesFirst: try next(UInt8.self) != 0)
+    }
+}
+
+extension JournalPlace {
+    package init(_ bytes: UnsafeRawBufferPointer) throws(LinkEnd) {
+        var reader = BodyReader(bytes)
+        self = try reader.place()
+    }
+}
+
+/// Cuts a stream of bytes into messages.
+package struct LinkInput: Sendable {
+    private var bytes: [UInt8] = []
+    private var position = 0
+
+    package init() {}
+
+    package mutating func receive(_ more: some Collection<UInt8>) {
+        bytes.removeFirst(position)
+        position = 0
+        bytes += more
+    }
+
+    /// Calls `body` with the next whole message. Messages of unknown kinds are skipped.
+    ///
+    /// - Returns: False when no message is whole.
+    mutating func next(
+        _ body: (LinkMessage) throws(LinkEnd) -> Void
+    ) throws(LinkEnd) -> Bool {
+        try nextMessage { (kind, content) throws(LinkEnd) in
+            if let message = try LinkMessage.read(kind: kind, content) { try body(message) }
+        }
+    }
+
+    /// Calls `body` with kind and content of the next whole message.
+    ///
+    /// - Returns: False when no message is whole.
+    package mutating func nextMessage(
+        _ body: (UInt8, UnsafeRawBufferPointer) throws(LinkEnd) -> Void
+    ) throws(LinkEnd) -> Bool {
+        let start = position + LinkMessage.headByteCount
+        guard start <= bytes.count else { return false }
+        let count = bytes.withUnsafeBytes {
+            Int(UInt32(littleEndian: $0.loadUnaligned(fromByteOffset: position, as: UInt32.self)))
+        }
+        guard count <= LinkMessage.bodyByteLimit else {
+            throw .malformed("a message of \(count) bytes")
+        }
+        guard start + count <= bytes.count else { return false }
+        position = start + count
+        let kind = bytes[start - 1]
+        try bytes.withUnsafeBufferPointer { buffer throws(LinkEnd) in
+            let content = UnsafeRawBufferPointer(
+                UnsafeBufferPointer(rebasing: buffer[start..<start + count]))
+            try body(kind, content)
+        }
+        return true
+    }
+}

@@ -1,0 +1,154 @@
+// The last good copy is never destroyed (DESIGN D15). A replica empties its memory for a copy of
+// its primary, and keeps its files until that copy is whole:
+//
+//     whole → emptied     it follows another shard, or an effect could not be executed
+//     whole → copying     the primary sends a copy; also from emptied
+//     copying → whole     the copy is whole, or its link has ended and the files are read again
+//
+// Meanwhile the store stands for what its files hold. Writes that the primary lacks are set aside.
+
+@_spi(Mutants) package import EmberCluster
+import Keyspace
+
+/// The state of a store when its memory was emptied.
+struct Fallback {
+    /// Nil if there are no files, or they are of no history.
+    let histories: HistoryChain?
+    let offset: UInt64
+    let isRecovered: Bool
+    let keptBoot: Boot
+    let keyCount: Int
+    /// The files are set aside under this number when a copy replaces them; nil: they are removed.
+    var setAsideNumber: UInt64?
+
+    init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
+        histories = store.disk == nil ? nil : store.histories
+        offset = store.offset
+        keyCount = store.disk == nil ? 0 : store.keyspace.storedKeyCount()
+        (isRecovered, keptBoot) = (store.isRecovered, store.keptBoot)
+        // The shard that the store leaves may lack these keys.
+        if keyCount > 0, !store.isConfirmed { setAsideNumber = number }
+    }
+
+    /// The same data has the same number.
+    var number: UInt64 {
+        let history = histories?.current
+        let parts = [history?.boot.rawValue ?? 0, history?.since ?? 0, offset, UInt64(keyCount)]
+        return parts.reduce(0) { sum, part in
+            var mixer = SplitMix64(seed: sum ^ part)
+            return mixer.next()
+        } | 1
+    }
+}
+
+/// The complete data of a member, in its memory or in its files.
+package struct CompleteData: Hashable, Sendable {
+    package let place: StreamPlace
+    /// ``ReplicatedStore/isRecovered``.
+    package let isRecovered: Bool
+    /// ``ReplicatedStore/keptBoot``.
+    package let keptBoot: Boot
+}
+
+extension ReplicatedStore {
+    /// What this member would have as the primary of the shard; nil: nothing.
+    package func completeData(of shard: ShardID) -> CompleteData? {
+        if let place, place.history.shard == shard {
+            return CompleteData(place: place, isRecovered: isRecovered, keptBoot: keptBoot)
+        }
+        guard let fallback, let history = fallback.histories?.current, history.shard == shard else {
+            return nil
+        }
+        if Mutant.completeFilesForgotten.isPlanted { return nil }
+        return CompleteData(
+            place: StreamPlace(history: history, offset: fallback.offset),
+            isRecovered: fallback.isRecovered, keptBoot: fallback.keptBoot)
+    }
+
+    /// The place that a replica names to its primary. Offset 0 asks for a copy, because each stream
+    /// begins at 1. The history still tells an empty primary not to send one.
+    func placeToContinue(in shard: ShardID) -> StreamPlace? {
+        guard let place = completeData(of: shard)?.place else { return nil }
+        return needsCopy || histories == nil
+            ? StreamPlace(history: place.history, offset: 0) : place
+    }
+
+    // MARK: Before a copy
+
+    /// Makes sure that a copy of the primary fits, and destroys nothing that the primary lacks.
+    ///
+    /// - Parameter byteCount: About the size of the copy; 0 if it is not known.
+    /// - Throws: The copy must not begin, and the store is as it was.
+    func prepareCopy(from primary: HistoryChain, byteCount: UInt64) throws(LinkEnd) {
+        guard let disk else { return }
+        if disk.admission.isStalled { throw .diskFull(waiting: waitingByteCount) }
+        guard disk.hasRoom(for: Int(clamping: byteCount)) else { throw .noRoom(for: byteCount) }
+        var files = fallback ?? Fallback(self)
+        if let own = files.histories, own.current.shard == primary.current.shard {
+            files.setAsideNumber = files.keyCount > 0 ? files.number : nil
+            if let common = primary.commonEnd(withAnyOf: own) {
+                let commands = files.offset > common ? commands(after: common) : []
+                if let commands, !commands.isEmpty,
+                    !disk.setAside(commands: commands, as: files.number)
+                {
+                    throw .noRoom(for: byteCount)
+                }
+                if commands != nil { files.setAsideNumber = nil }
+            }
+        }
+        forget()
+        fallback = files
+    }
+
+    /// The writes behind this offset, as clients send them; nil if the backlog lacks some.
+    private func commands(after start: UInt64) -> [UInt8]? {
+        if Mutant.divergedWritesDropped.isPlanted { return [] }
+        guard histories != nil else { return nil }
+        var units: [UInt8] = []
+        while start + UInt64(units.count) < offset {
+            let next = start + UInt64(units.count)
+            guard let slice = log.withBacklog({ $0.read(from: next) }) else { return nil }
+            slice.withUnsafeBytes { units += $0 }
+        }
+        var commands: [UInt8] = []
+        units.withUnsafeBytes { units in
+            EffectHead.forEachUnit(in: units) { head, body in
+                if head.kind == .commands { commands += body }
+            }
+        }
+        return commands
+    }
+
+    // MARK: After a copy that did not reach its end
+
+    /// A replica has no link. If that was bringing a copy, the replica goes back to its files.
+    func abandonCopy(in shard: ShardID) {
+        guard isCopying, disk != nil else { return }
+        reload()
+        follow(primaryOf: shard)
+    }
+
+    /// Gives a new primary whole data: that of its files if they are of this shard, or else none.
+    ///
+    /// - Returns: Whether the store is empty, and its journal has begun anew.
+    func replacePartialCopy(in shard: ShardID) -> Bool {
+        guard fallback != nil else { return false }
+        let hasFiles = completeData(of: shard) != nil
+        if disk != nil, hasFiles || isCopying { reload() }
+        if hasFiles, histories != nil { return false }
+        beginCopy(at: offset)
+        return true
+    }
+
+    private func reload() {
+        guard let before = fallback else { return }
+        disk?.reload()
+        isConfirmed = before.setAsideNumber == nil
+        // The disk may have refused the last records, or lost some.
+        guard histories == before.histories, offset == before.offset, !isDamaged else {
+            keptBoot = .none
+            return
+        }
+        (isRecovered, keptBoot) = (before.isRecovered, before.keptBoot)
+    }
+}

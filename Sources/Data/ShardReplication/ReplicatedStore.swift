@@ -1,0 +1,352 @@
+package import EmberCluster
+package import Keyspace
+
+/// A node's store with the stream of its effects, and the histories of its keys.
+///
+/// Owner: the ``Replicator``. Threads of clients use the keyspace and the log meanwhile, which have
+/// their own locks.
+package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAccess> {
+    /// Memory for what a full disk does not take.
+    private static var waitingByteLimit: Int { 64 << 20 }
+    /// More than the largest value of a client.
+    private static var valueByteLimit: Int { 600 << 20 }
+
+    package let keyspace: EmbeddedKeyspace<Partitions>
+    package let log: Log
+    /// Nil when the keys are of no history: there are none, or a part of a copy.
+    package internal(set) var histories: HistoryChain?
+    /// Whether the keys are from this node's disk, and have not caught up with a primary since.
+    /// Other members may have more.
+    package internal(set) var isRecovered = false
+    /// The newest process of this node that has lost nothing it acknowledged. ``Boot/none``: each
+    /// may have lost something.
+    package internal(set) var keptBoot = Boot.none
+    /// The process that has the store. Its ``Replicator`` sets this.
+    package var boot = Boot.none
+    /// Clients of a partition wait while about so many bytes of its keys are copied: for a replica,
+    /// another shard or the disk.
+    package var partByteLimit = LinkMessage.bodyByteLimit
+    /// Nil when the keys are in memory only.
+    package var disk: (any StoreDisk)?
+    /// Whether damage has cut the log, and neither a primary nor an operator has vouched for the
+    /// keys since. Such a store does not lead unless an operator wants it to.
+    package internal(set) var isDamaged = false
+    /// Whether the process has found no keys of any history on its disk, and no operator has
+    /// accepted that. For a primary that comes back, its files are missing then.
+    package internal(set) var hasFoundNothing = false
+    /// Damage may have cut histories that began before this revision; 0 without damage. A replica
+    /// that has more of one keeps its keys.
+    package internal(set) var cutBefore: Revision = 0
+    /// This process, as the next one will judge it; nil: nobody does.
+    var writer: JournalWriter?
+    /// What the records that were read so far say; nil outside of a recovery.
+    var recovery: Recovery? = Recovery()
+    /// What the files hold, while the memory is emptied for a copy; nil otherwise.
+    var fallback: Fallback?
+    /// Whether the memory has a part of another store's keys.
+    var isCopying = false
+    /// Copies of another store that have begun.
+    package private(set) var copyCount = 0
+    /// Whether an effect of the primary could not be executed, so that only a copy helps.
+    var needsCopy = false
+    /// Whether the present primary is known to have all that this store has.
+    var isConfirmed = false
+    /// Whether the keys may have changed without an effect in the log.
+    var hasUnloggedChanges = true
+    /// The role of the last call of ``lead(_:isFollowed:)``; nil while the store follows.
+    private var isFollowed: Bool?
+    /// Whether slots go to another shard, which needs the effects on them.
+    private var feedsMoves = false
+    private var reader = EffectReader()
+    /// Whose generations the slots have, by the records of a former process.
+    package internal(set) var cluster: ClusterID?
+    /// Where the next copy for the disk begins; nil when none is being made.
+    var nextCopy: (slot: Int, cursor: SlotCursor)?
+
+    package init(keyspace: EmbeddedKeyspace<Partitions>, log: Log) {
+        self.keyspace = keyspace
+        self.log = log
+    }
+
+    /// Up to where the keys contain the stream. On a replica this changes by whole units.
+    package var offset: UInt64 { log.offset }
+
+    package var place: StreamPlace? {
+        histories.map { StreamPlace(history: $0.current, offset: offset) }
+    }
+
+    /// Bytes that the journal has had so far.
+    package var journaled: UInt64 { log.withBacklog { $0.journal?.byteCount ?? 0 } }
+
+    /// ``StoreDisk/kept``. What is in memory only is as safe as it gets.
+    var kept: UInt64 { disk?.kept ?? .max }
+
+    // MARK: Roles
+
+    /// The store is that of the primary from now on, and what it has is the shard's.
+    ///
+    /// - Parameter isFollowed: Whether there are replicas. Without them the effects are told to the
+    ///   disk only, if to anybody: a later replica needs a copy first.
+    package func lead(_ history: History, isFollowed: Bool) {
+        if isDamaged, !isFollowed, let disk { return disk.fail(Self.loneDamageMessage) }
+        let wasIntact = !isDamaged && completeData(of: history.shard) != nil
+        let isEmptied = replacePartialCopy(in: history.shard)
+        // The node was chosen for whole files. The next process reports what is left of them.
+        if wasIntact, isDamaged, let disk { return disk.fail(Self.lateDamageMessage) }
+        // The log lacks some changes. No replica can continue from here if one offset is skipped.
+        if hasUnloggedChanges || histories == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
+        // Writes that are told from now on belong to the new history, so the fork comes first.
+        if histories == nil { histories = HistoryChain(history) }
+        histories?.fork(to: history, at: offset)
+        // Offset 0 is no place in a stream; see ``placeToContinue(in:)``.
+        if offset == 0 { log.withBacklog { $0.restart(at: 1) } }
+        let cut = min(cutBefore, history.since)
+        haveEverything()
+        (cutBefore, self.isFollowed) = (cut, isFollowed)
+        log.withBacklog { $0.journal?.hasPeers = isFollowed }
+        if isEmptied { noteEndOfCopy() } else { note(.place) }
+        hasUnloggedChanges = !attachLog()
+        keyspace.take(.primary)
+        journalCluster()
+    }
+
+    /// - Returns: Whether the log hears of all effects from now on.
+    private func attachLog() -> Bool {
+        let isAttached = log.withBacklog { backlog in
+            backlog.isKept = isFollowed == true || feedsMoves
+            return backlog.isKept || backlog.journal != nil
+        }
+        keyspace.setSink(isAttached ? log : nil)
+        return isAttached
+    }
+
+    /// A primary keeps its effects for other shards from now on, or does not any more.
+    package func feedMoves(_ isNeeded: Bool) {
+        guard isNeeded != feedsMoves else { return }
+        feedsMoves = isNeeded
+        if isFollowed != nil, !attachLog() { hasUnloggedChanges = true }
+    }
+
+    /// The store follows a primary from now on. What it has of the same shard stays until the
+    /// primary has judged it.
+    package func follow(primaryOf shard: ShardID) {
+        isFollowed = nil
+        defer { isConfirmed = false }
+        log.withBacklog { $0.journal?.hasPeers = true }
+        // At offset 0 the store has what damage has left of a base, and clients must not read that.
+        let isOfShard = histories?.current.shard == shard && !hasUnloggedChanges && offset > 0
+        guard isOfShard else { return forget() }
+        keyspace.take(.replica)
+        keyspace.setSink(nil)
+        log.withBacklog { $0.isKept = true }
+    }
+
+    /// Empties the memory. The files stay as they are.
+    func forget() {
+        // Writes are refused before the sink is removed, so that it gets all their effects.
+        keyspace.take(.loading)
+        keyspace.setSink(nil)
+        if fallback == nil { fallback = Fallback(self) }
+        nextCopy = nil
+        isRecovered = false
+        keptBoot = .none
+        histories = nil
+        hasUnloggedChanges = false
+        keyspace.beginLoading()
+        log.withBacklog { $0.isKept = true }
+    }
+
+    /// Tells the disk whose generations the slots have. A replica's store does not tell it itself.
+    package func journalCluster() {
+        guard let cluster = keyspace.entered else { return }
+        log.withBacklog { $0.enter(cluster) }
+    }
+
+    /// Tells the disk where the store stands.
+    func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
+        var place = journalPlace
+        place.setAsideNumber = number
+        let cluster = keyspace.entered
+        log.withBacklog { [place] in $0.note(kind, place, in: cluster) }
+    }
+
+    var journalPlace: JournalPlace {
+        var place = JournalPlace(
+            cluster: cluster, histories: histories, offset: offset, writer: writer)
+        place.writer?.boot = keptBoot
+        (place.isDamaged, place.cutBefore) = (isDamaged, cutBefore)
+        return place
+    }
+
+    /// All that this process has acknowledged so far is in the store.
+    private func haveEverything() {
+        (isRecovered, keptBoot, isConfirmed) = (false, boot, true)
+        (isDamaged, cutBefore, needsCopy) = (false, 0, false)
+    }
+
+    // MARK: What the primary says
+
+    /// The primary has what this store has, and goes on from there.
+    func proceed(_ histories: HistoryChain) {
+        (self.histories, isDamaged) = (histories, false)
+        note(.place)
+    }
+
+    /// The store has had everything that the primary had.
+    func noteCaughtUp() {
+        isConfirmed = true
+        guard keptBoot != boot else { return }
+        haveEverything()
+        note(.place)
+    }
+
+    /// Whether the disk would take the writes of clients.
+    var hasRoom: Bool { disk?.admission.refusesWrites != true }
+
+    /// Memory of what the disk has not taken.
+    var waitingByteCount: Int { log.withBacklog { $0.journal?.waitingByteCount ?? 0 } }
+
+    /// Empties the store. Clients read nothing until ``endCopy(_:)``.
+    func beginCopy(at offset: UInt64) {
+        forget()
+        isCopying = true
+        copyCount += 1
+        log.withBacklog { $0.restart(at: offset) }
+        note(.restart)
+    }
+
+    func endCopy(_ histories: HistoryChain) {
+        self.histories = histories
+        haveEverything()
+        keyspace.take(.replica)
+        noteEndOfCopy()
+    }
+
+    /// The former files are given up with this record.
+    private func noteEndOfCopy() {
+        note(.whole, settingAside: fallback?.setAsideNumber)
+        (fallback, isCopying) = (nil, false)
+    }
+
+    /// Executes the whole units of a part of the stream.
+    ///
+    /// - Returns: Their number of bytes.
+    func apply(effects: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
+        try checkRoom()
+        let count = try execute(effects)
+        guard count > 0 else { return 0 }
+        _ = log.withBacklog { $0.append(UnsafeRawBufferPointer(rebasing: effects[..<count])) }
+        return count
+    }
+
+    /// Executes the whole units of a part of the copy.
+    ///
+    /// - Returns: Their number of bytes.
+    func apply(copy: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
+        try checkRoom()
+        let count = try execute(copy)
+        guard count > 0 else { return 0 }
+        let units = UnsafeRawBufferPointer(rebasing: copy[..<count])
+        log.withBacklog { $0.journal?.append(.copy, units) }
+        return count
+    }
+
+    /// Executes the whole units that another shard sends with its keys. They may touch these slots
+    /// only.
+    ///
+    /// - Returns: Their number of bytes.
+    package func apply(
+        arriving units: UnsafeRawBufferPointer, in slots: SlotSet
+    ) throws(LinkEnd) -> Int {
+        try checkRoom()
+        if disk?.admission.requestByteLimit == 0 {
+            throw .refused("the target's disk has no room for more keys")
+        }
+        do throws(EffectError) {
+            return try reader.apply(units, arrivingIn: slots, to: keyspace)
+        } catch {
+            throw .refused("\(error)")
+        }
+    }
+
+    /// Whether nothing more should be read from a link: much waits for the disk, or a rewrite needs
+    /// the room that is left.
+    package var isCongested: Bool {
+        waitingByteCount >= Self.waitingByteLimit || disk?.admission.delaysWrites == true
+    }
+
+    /// A replica cannot refuse writes, so it stops to follow when too much waits for its disk. A
+    /// value can be larger than all that may wait, and what follows it may be there already.
+    private func checkRoom() throws(LinkEnd) {
+        let count = waitingByteCount
+        guard count < Self.waitingByteLimit + Self.valueByteLimit else {
+            throw .diskFull(waiting: count)
+        }
+    }
+
+    func execute(_ units: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
+        do throws(EffectError) {
+            return try reader.apply(units, to: keyspace)
+        } catch {
+            // Some units may be executed, and nobody knows which.
+            forget()
+            needsCopy = true
+            throw .storesDiffer("\(error)")
+        }
+    }
+
+    // MARK: The disk
+
+    /// The process ends in order: no effect follows, and it waits until the disk has all of them.
+    /// So the next process has everything, whatever happens to the machine meanwhile.
+    package func noteStop() {
+        // Without a lineage there is a part of a copy, or nothing.
+        guard histories != nil else { return }
+        writer?.flushesFirst = true
+        note(.place)
+    }
+
+    /// Whether a base has begun, in this process or a former one, and is not whole.
+    package var isRewriting: Bool { nextCopy != nil }
+
+    /// Begins to copy all keys into the journal, between the effects of clients. What is older is
+    /// not needed when the copy is whole.
+    ///
+    /// - Returns: False when the keys are not whole now.
+    package func beginBase() -> Bool {
+        guard histories != nil, nextCopy == nil else { return false }
+        note(.base)
+        nextCopy = (0, SlotCursor())
+        return true
+    }
+
+    /// Copies the next keys of one slot. Clients of its partition wait while about `byteLimit`
+    /// bytes are copied.
+    ///
+    /// - Returns: False when there is nothing more to copy.
+    package func copyNext(byteLimit: Int) -> Bool {
+        guard var (number, cursor) = nextCopy else { return false }
+        guard let slot = HashSlot(number) else {
+            nextCopy = nil
+            note(.whole)
+            return false
+        }
+        keyspace.copyKeys(of: slot, from: &cursor, byteLimit: byteLimit) { units in
+            log.withBacklog { $0.journal?.append(.copy, units) }
+        }
+        if cursor.isAtEnd { (number, cursor) = (number + 1, SlotCursor()) }
+        nextCopy = (number, cursor)
+        return true
+    }
+
+    /// Stops the process if the store claims more than it has.
+    func checkInvariants() {
+        log.withBacklog { $0.checkInvariants() }
+        precondition(histories != nil || !isRecovered, "keys of no history count as recovered")
+        precondition(histories != nil || nextCopy == nil, "a part of a copy becomes a base")
+        precondition(fallback == nil || histories == nil, "an emptied store has a history")
+        precondition(!isCopying || fallback != nil, "a copy has begun in a store with keys")
+        precondition(!isDamaged || cutBefore == .max, "a damaged log is cut at \(cutBefore)")
+        precondition(!isDamaged || keptBoot == .none, "a damaged log has lost nothing")
+    }
+}

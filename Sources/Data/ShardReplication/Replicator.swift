@@ -1,0 +1,413 @@
+// The replication of one node: it leads its shard or follows the shard's primary, as the log says.
+//
+// No I/O in here. Whoever owns a replicator opens and closes connections as it asks, hands in what
+// comes, and sends what `write` gives as fast as the connection takes it.
+
+@_spi(Mutants) package import EmberCluster
+package import Keyspace
+
+/// The role of a node in its shard, by the log.
+package struct ReplicationAssignment: Hashable, Sendable {
+    package enum Role: Hashable, Sendable {
+        /// - isFollowed: Whether the shard has replicas.
+        case primary(isFollowed: Bool)
+        case replica(of: NodeID)
+    }
+
+    package let role: Role
+    package let shard: ShardID
+    /// Revision at which the shard got its primary.
+    package let since: Revision
+    /// The process of this node, as the others know it. A node that is readmitted gets another one.
+    package let boot: Boot
+
+    package init(_ role: Role, of shard: ShardID, since: Revision, as boot: Boot) {
+        self.role = role
+        self.shard = shard
+        self.since = since
+        self.boot = boot
+    }
+
+    package var isPrimary: Bool { if case .primary = role { true } else { false } }
+}
+
+package enum ReplicatorAction: Hashable, Sendable {
+    /// Open a connection. ``Replicator/write(_:into:limit:at:)`` has its first bytes.
+    case connect(LinkID, to: NodeID)
+    /// Send these last bytes if the connection takes them at once, and close it.
+    case close(LinkID, farewell: [UInt8])
+}
+
+/// A link that has ended, for operators.
+package struct EndedLink: Hashable, Sendable {
+    /// The other end; nil when it has not said who it is.
+    package let node: NodeID?
+    package let end: LinkEnd
+    package let time: Instant
+}
+
+package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> {
+    package let store: ReplicatedStore<Partitions, Log>
+    package let node: NodeID
+    /// That of the last duty.
+    package var boot: Boot { store.boot }
+    package let settings: ReplicationSettings
+    package private(set) var assignment: ReplicationAssignment?
+    /// To replicas. Few, so a walk finds one fast.
+    package private(set) var replicas: [PrimaryLink] = []
+    /// To the primary.
+    package private(set) var primary: ReplicaLink?
+    /// When the store last had everything that its primary had; nil: never.
+    package private(set) var current: Instant?
+    /// The last end of the primary's stream that is known.
+    package private(set) var primaryOffset: UInt64 = 0
+    package private(set) var clock = OffsetClock()
+    package private(set) var totals = ReplicationTotals()
+    /// The newest last.
+    package private(set) var ended: [EndedLink] = []
+    /// A comparison of the stores that is under way, or the last one.
+    package var verification: Verification?
+    /// Clients wait until replicas have acknowledged their writes.
+    package var hasWaitingWrites = false
+
+    private static var endedLimit: Int { 16 }
+
+    private var actions: [ReplicatorAction] = []
+    private var lastLink: LinkID = 0
+    /// Links to the primary that ended before the store had everything, in a row.
+    private var failures = 0
+    private var nextAttempt = Instant.zero
+    private var ticked = Instant.zero
+    private struct Pause {
+        /// The effects up to here are still taken.
+        let target: UInt64
+        /// Without a target, what is on its way is taken until then.
+        let drainEnd: Instant
+        let end: Instant
+    }
+
+    /// Set while the leader compares the members of the shard, to choose a primary.
+    private var pause: Pause?
+
+    package init(
+        _ store: ReplicatedStore<Partitions, Log>, node: NodeID, boot: Boot,
+        settings: ReplicationSettings = ReplicationSettings()
+    ) {
+        self.store = store
+        self.node = node
+        self.settings = settings
+        store.boot = boot
+    }
+
+    /// Returns the tasks since the last call. Call this after each input.
+    package func takeActions() -> [ReplicatorAction] {
+        defer { actions = [] }
+        return actions
+    }
+
+    // MARK: The log
+
+    package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
+        guard assignment != self.assignment else { return }
+        self.assignment = assignment
+        store.boot = assignment.boot
+        // The links end before the new history begins, so that they carry nothing of it.
+        endAll(.roleChanged, at: now)
+        (failures, nextAttempt, pause) = (0, now, nil)
+        switch assignment.role {
+        case .primary(let isFollowed):
+            let history = History(shard: assignment.shard, since: assignment.since, boot: boot)
+            store.lead(history, isFollowed: isFollowed)
+        case .replica:
+            store.follow(primaryOf: assignment.shard)
+            connect(at: now)
+        }
+    }
+
+    private func endAll(_ reason: LinkEnd, at now: Instant) {
+        for link in replicas { end(link.id, reason, at: now) }
+        if let primary { end(primary.id, reason, at: now) }
+    }
+
+    private func connect(at now: Instant) {
+        guard let assignment, case .replica(let target) = assignment.role, primary == nil,
+            pause == nil
+        else { return }
+        store.abandonCopy(in: assignment.shard)
+        guard now >= nextAttempt else { return }
+        // Otherwise the request would wait for the disk, and the primary for the request.
+        if store.disk?.admission.isStalled == true {
+            return noteFullDisk(linkingTo: target, at: now)
+        }
+        let request = ReplicaRequest(
+            node: node, boot: boot, shard: assignment.shard, since: assignment.since,
+            place: store.placeToContinue(in: assignment.shard))
+        lastLink += 1
+        primary = ReplicaLink(
+            id: lastLink, to: target, asking: request, keptThrough: store.journaled, at: now)
+        actions.append(.connect(lastLink, to: target))
+    }
+
+    /// Operators want to know why there is no link. Once is enough.
+    private func noteFullDisk(linkingTo target: NodeID, at now: Instant) {
+        if case .diskFull? = ended.last?.end { return }
+        note(
+            EndedLink(
+                node: target, end: .diskFull(waiting: store.waitingByteCount), time: now))
+    }
+
+    // MARK: Standing still
+
+    /// Takes the effects up to `target`, and then nothing more from the primary, until the leader
+    /// says so or has not been heard for a while.
+    ///
+    /// - Parameter target: Zero if the primary did not say where its stream ends. The last effects
+    ///   of a process that has died are still on their way then, and the connection ends behind
+    ///   them. Call ``endTaking(at:)`` again after ``ReplicationSettings/drainLimit``.
+    package func quiesce(at target: UInt64 = 0, now: Instant) {
+        pause = Pause(
+            target: target, drainEnd: pause?.drainEnd ?? now.advanced(by: settings.drainLimit),
+            end: now.advanced(by: settings.pauseLimit))
+        // A thread may still execute a batch of commands. Writes are refused from now on, so that
+        // none follows the end that is reported.
+        if case .primary? = assignment?.role { store.keyspace.take(.quiesced) }
+        endTaking(at: now)
+    }
+
+    /// Whether the next primary is being chosen. What the last one has sent must be taken then.
+    package var isPaused: Bool { pause != nil }
+
+    /// Whether the data goes no further.
+    package var isQuiesced: Bool {
+        pause != nil && (primary == nil || Mutant.reportedDataMoves.isPlanted)
+    }
+
+    package func endTaking(at now: Instant) {
+        guard let pause, let link = primary else { return }
+        let isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
+        guard isDone || link.phase != .following else { return }
+        end(link.id, .roleChanged, at: now)
+    }
+
+    package func goOn(at now: Instant) {
+        guard pause != nil else { return }
+        (pause, nextAttempt) = (nil, now)
+        if case .primary? = assignment?.role { store.keyspace.take(.primary) }
+        connect(at: now)
+    }
+
+    // MARK: Connections
+
+    /// A node has opened a connection to this one.
+    package func accept(at now: Instant) -> LinkID {
+        lastLink += 1
+        replicas.append(PrimaryLink(id: lastLink, at: now))
+        return lastLink
+    }
+
+    package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
+        do throws(LinkEnd) {
+            if primary?.id == id {
+                // This process was stopped, and old heartbeats would make its data seem new.
+                if let heard = primary?.heard, heard.duration(to: now) > settings.silenceLimit {
+                    throw .silent(settings.silenceLimit)
+                }
+                let givenUp = primary?.givenUp ?? 0
+                defer { totals.givenUpBytes += (primary?.givenUp ?? givenUp) - givenUp }
+                try primary?.receive(bytes, into: store, at: now)
+                if primary?.phase == .following { failures = 0 }
+                current = primary?.current ?? current
+                primaryOffset = primary?.primaryOffset ?? primaryOffset
+                endTaking(at: now)
+            } else if let index = replicas.firstIndex(where: { $0.id == id }) {
+                let wasKnown = replicas[index].replica != nil
+                let wasCopying = replicas[index].isFull && !replicas[index].isComplete
+                try replicas[index].receive(bytes, for: store, at: now)
+                if wasCopying, replicas[index].isComplete {
+                    totals.fullTime += replicas[index].since.duration(to: now)
+                }
+                noteDigests(from: index, at: now)
+                // This may remove an older link. The index is not valid after that.
+                if !wasKnown { noteSynchronisation(on: replicas[index]) }
+            }
+        } catch {
+            end(id, error, at: now)
+        }
+    }
+
+    private func noteSynchronisation(on new: PrimaryLink) {
+        guard let replica = new.replica else { return }
+        if new.isFull { totals.fullCount += 1 } else { totals.partialCount += 1 }
+        // A replica has one link. The old one does not know yet that it is lost.
+        for link in replicas
+        where link.replica?.node == replica.node && link.id < new.id {
+            end(link.id, .disconnected("the replica has opened another link"), at: link.heard)
+        }
+    }
+
+    /// The connection is closed, or could not be opened.
+    package func closed(_ id: LinkID, _ reason: String, at now: Instant) {
+        end(id, .disconnected(reason), at: now)
+    }
+
+    /// Appends what the link shall carry next. Call it when the connection takes more, until it
+    /// appends nothing; then again after each input and when the log says that somebody waits.
+    package func write(
+        _ id: LinkID, into output: inout [UInt8], limit: Int, at now: Instant
+    ) {
+        if primary?.id == id {
+            output += primary?.takeOutput(kept: store.kept) ?? []
+        } else if let index = replicas.firstIndex(where: { $0.id == id }) {
+            do throws(LinkEnd) {
+                try replicas[index].write(
+                    into: &output, limit: limit, from: store, wantsAnswer: hasWaitingWrites)
+            } catch {
+                end(id, error, at: now)
+            }
+        }
+    }
+
+    /// The disk may have more. The primary may wait for that.
+    package func diskHasMore(at now: Instant) { primary?.answer(store, at: now) }
+
+    private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
+        var farewell: [UInt8] = []
+        if let link = primary, link.id == id {
+            if reason != .roleChanged { planRetry(after: link, at: now) }
+            primary = nil
+            note(EndedLink(node: link.primary, end: reason, time: now))
+        } else if let index = replicas.firstIndex(where: { $0.id == id }) {
+            let link = replicas.remove(at: index)
+            farewell.add(.refusal(reason.farewell))
+            if link.isFull, !link.isComplete { totals.failedCount += 1 }
+            if let node = link.replica?.node { verification?.lose(node, reason) }
+            note(EndedLink(node: link.replica?.node, end: reason, time: now))
+        } else {
+            return
+        }
+        actions.append(.close(id, farewell: farewell))
+    }
+
+    private func planRetry(after link: ReplicaLink, at now: Instant) {
+        failures += 1
+        let delay = settings.delay(after: failures, duringCopy: link.phase == .copying)
+        nextAttempt = now.advanced(by: delay)
+    }
+
+    private func note(_ link: EndedLink) {
+        ended.append(link)
+        ended.removeFirst(max(0, ended.count - Self.endedLimit))
+    }
+
+    // MARK: Time
+
+    /// Call this every ``ReplicationSettings/heartbeatInterval``.
+    package func tick(at now: Instant) {
+        excuseReplicas(at: now)
+        clock.note(store.offset, at: now)
+        if let pause, pause.end <= now { goOn(at: now) }
+        endTaking(at: now)
+        if let link = primary, link.heard.duration(to: now) > settings.silenceLimit {
+            // Nothing is read from the primary while too much waits for the disk.
+            let reason: LinkEnd =
+                store.isCongested
+                ? .diskFull(waiting: store.waitingByteCount) : .silent(settings.silenceLimit)
+            end(link.id, reason, at: now)
+        }
+        for link in replicas where link.heard.duration(to: now) > settings.silenceLimit {
+            end(link.id, .silent(settings.silenceLimit), at: now)
+        }
+        primary?.acknowledge(store, every: settings.heartbeatInterval, at: now)
+        verification?.loseSilent(at: now)
+        continueVerification()
+        connect(at: now)
+    }
+
+    /// A huge value can keep this node busy for a second. It hears nobody meanwhile.
+    private func excuseReplicas(at now: Instant) {
+        let last = ticked
+        ticked = now
+        let stall = last.duration(to: now) - settings.heartbeatInterval
+        guard stall > settings.heartbeatInterval else { return }
+        // One that was silent before may have stopped.
+        for index in replicas.indices
+        where replicas[index].heard.advanced(by: settings.heartbeatInterval * 3) >= last {
+            replicas[index].excuse(stall, end: store.offset, at: now)
+        }
+    }
+
+    /// Appends a sign of life. Call it every ``ReplicationSettings/heartbeatInterval`` for a link whose
+    /// connection has sent everything.
+    package func writeHeartbeat(_ id: LinkID, into output: inout [UInt8]) {
+        replicas.first { $0.id == id }?.writeHeartbeat(into: &output, end: store.offset)
+    }
+
+    /// Asks all replicas how far they are, because a client waits for that.
+    package func askReplicas() {
+        for index in replicas.indices { replicas[index].ask() }
+    }
+
+    // MARK: Comparing
+
+    /// Compares all slots with all replicas that are complete.
+    package func verify(at now: Instant) {
+        verification = Verification(
+            of: replicas.filter(\.isComplete).compactMap { $0.replica?.node }, at: now)
+        continueVerification()
+    }
+
+    private func noteDigests(from index: Int, at now: Instant) {
+        guard let node = replicas[index].replica?.node else { return }
+        for answer in replicas[index].takeDigests() {
+            verification?.receive(answer.digest, of: answer.slot, from: node, at: now)
+        }
+        continueVerification()
+    }
+
+    /// Each digest is asked for at the offset that the primary's own has.
+    private func continueVerification() {
+        while let slot = verification?.nextSlot {
+            let (digest, offset) = store.keyspace.digest(of: slot)
+            verification?.expect(digest, at: offset)
+            for index in replicas.indices {
+                guard let node = replicas[index].replica?.node,
+                    verification?.isOpen(for: node) == true
+                else { continue }
+                replicas[index].insert(.compare(slot), at: offset)
+            }
+        }
+    }
+
+    // MARK: Invariants
+
+    /// Stops the process if the links do not fit the role or the stream.
+    package func checkInvariants() {
+        store.checkInvariants()
+        let isPrimary = assignment?.isPrimary == true
+        precondition(isPrimary || replicas.isEmpty, "replicas follow a node that is no primary")
+        precondition(!isPrimary || store.histories != nil, "a primary has no history")
+        if let primary {
+            precondition(
+                assignment?.role == .replica(of: primary.primary), "a link to a former primary")
+            precondition(
+                primary.phase != .following || store.histories != nil, "a part of a copy follows")
+        }
+        let nodes = replicas.compactMap { $0.replica?.node }
+        precondition(Set(nodes).count == nodes.count, "a replica has two links")
+        for link in replicas { link.checkInvariants(end: store.offset) }
+    }
+}
+
+/// Counted since the start.
+package struct ReplicationTotals: Hashable, Sendable {
+    /// Copies of the store that were begun for replicas.
+    package internal(set) var fullCount = 0
+    /// Of these, the ones that did not reach their end.
+    package internal(set) var failedCount = 0
+    /// Replicas that went on where they were.
+    package internal(set) var partialCount = 0
+    /// Of the copies that came to their end.
+    package internal(set) var fullTime = Duration.zero
+    /// Effects that this node has dropped, because a new primary lacked them.
+    package internal(set) var givenUpBytes: UInt64 = 0
+}

@@ -1,0 +1,439 @@
+// Moves single keys between the primaries of an open slot (DESIGN D7). ``KeySender`` has the steps
+// and the reason why they are safe. This file has the links, and follows the log.
+//
+// No I/O in here. Whoever owns a mover opens and closes connections as it asks, hands in what
+// comes, and sends what `write` gives.
+
+@_spi(Mutants) package import EmberCluster
+package import Keyspace
+package import ShardReplication
+
+/// Names a caller who waits for the mover.
+package typealias KeyTicket = UInt64
+
+package enum KeyMoverAction: Sendable {
+    /// Open a connection. ``KeyMover/write(_:into:limit:)`` has its first bytes.
+    case connect(LinkID, to: NodeID)
+    /// Send these last bytes if the connection takes them at once, and close it.
+    case close(LinkID, farewell: [UInt8])
+    /// Hand the change in, and report ``KeyMover/proposalEnded(_:at:)``.
+    case propose(ClusterCommand)
+    /// The answer to ``KeyMover/transfer(_:for:at:)``.
+    case finish(KeyTicket, KeyTransfer.Outcome)
+    /// The answer to ``KeyMover/inquire(about:opening:for:at:)``.
+    case report(DrainReport, to: KeyTicket)
+}
+
+package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
+    private typealias Sender = KeySender<Partitions, Log>
+
+    /// The source's link to one target.
+    private struct Outbound: Identifiable {
+        let id: LinkID
+        let peer: OpenSlotAssignment.Peer
+        var link: KeyLink
+        var isAccepted = false
+        /// When a slot was last open with the peer.
+        var usedAt: Instant
+    }
+
+    private struct Query {
+        let ticket: KeyTicket
+        let slot: HashSlot
+        let opening: Revision
+        let deadline: Instant
+        /// False until this node has heard of the opening.
+        var isPassedOn = false
+    }
+
+    private let store: ReplicatedStore<Partitions, Log>
+    private let settings: KeyMoverSettings
+    private let wallClock: () -> Int64
+    private var assignment: MigrationAssignment?
+    /// All threads of clients know the openings up to this revision.
+    private var barrier: Revision = 0
+    /// By ascending slot.
+    private var senders: [Sender] = []
+    private var imports = OrderedTable<OpenSlotAssignment>()
+    private var outbound = OrderedTable<Outbound>()
+    private var receivers = OrderedTable<KeyReceiver>()
+    /// The newest offer of each source. Requests of older links must not overtake its requests.
+    private var offers: [ShardID: KeyOffer] = [:]
+    private var nextConnect: [ShardID: Instant] = [:]
+    private var queries: [Query] = []
+    private var lastLink: LinkID = 0
+    private var lastHeartbeat = Instant.zero
+    private var actions: [KeyMoverAction] = []
+
+    /// - Parameter wallClock: In Unix milliseconds.
+    package init(
+        _ store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings = KeyMoverSettings(),
+        wallClock: @escaping () -> Int64
+    ) {
+        self.store = store
+        self.settings = settings
+        self.wallClock = wallClock
+    }
+
+    /// Returns the tasks since the last call. Call this after each input.
+    package func takeActions() -> [KeyMoverAction] {
+        defer { actions = [] }
+        return actions
+    }
+
+    /// Whether there is anything that ``tick(at:)`` moves on.
+    package var isBusy: Bool {
+        !senders.isEmpty || !imports.isEmpty || !outbound.isEmpty || !receivers.isEmpty
+            || !queries.isEmpty
+    }
+
+    package var links: [LinkID] { outbound.map(\.id) + receivers.map(\.id) }
+
+    /// Whether this link was asked for by ``KeyMoverAction/connect(_:to:)``, and is still wanted.
+    package func wants(_ link: LinkID) -> Bool { outbound[link] != nil }
+
+    // MARK: The log
+
+    /// - Parameter duty: Nil for a node that is no primary.
+    package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
+        let isSamePrimary =
+            assignment?.shard == self.assignment?.shard
+            && assignment?.since == self.assignment?.since
+        if !isSamePrimary {
+            assign([], isInherited: false)
+            for id in links { end(id, .roleChanged, at: now) }
+            (barrier, offers, nextConnect) = (0, [:], [:])
+        }
+        self.assignment = assignment
+        assign(assignment?.openSlots ?? [], isInherited: !isSamePrimary)
+        for link in outbound {
+            let peer = senders.first { $0.assignment.peer.shard == link.peer.shard }?.assignment
+                .peer
+            if let peer, peer != link.peer { end(link.id, .roleChanged, at: now) }
+        }
+        advance(at: now)
+    }
+
+    /// - Parameter isInherited: Whether slots that are new here may have been open before.
+    private func assign(_ all: [OpenSlotAssignment], isInherited: Bool) {
+        let all = OrderedTable(all)
+        var kept: [HashSlot: Sender] = [:]
+        for sender in senders {
+            let old = sender.assignment
+            if all[old.id]?.entry.opening == old.entry.opening {
+                kept[old.id] = sender
+            } else {
+                sender.end()
+                collect(from: sender)
+            }
+        }
+        for old in imports where all[old.id]?.entry.opening != old.entry.opening {
+            store.keyspace.setRules(nil, of: old.id)
+        }
+        for open in all
+        where !open.isSource && imports[open.id]?.entry.opening != open.entry.opening {
+            // A former primary may have given keys back already.
+            let mode: OpenSlotRules.Mode = open.entry.isReturning ? .frozen : .importing
+            var rules = OpenSlotRules(opening: open.entry.opening, mode: mode)
+            rules.pinsAll = isInherited
+            store.keyspace.setRules(rules, of: open.id)
+        }
+        imports = OrderedTable(all.filter { !$0.isSource })
+        senders = all.filter(\.isSource).map { open in
+            kept[open.id]?.follow(open)
+            return kept[open.id]
+                ?? Sender(
+                    open, isInherited: isInherited, since: assignment?.since ?? 0, store: store,
+                    settings: settings, wallClock: wallClock)
+        }
+    }
+
+    /// All threads of clients know the slots that were opened up to this index.
+    package func passedBarrier(_ revision: Revision, at now: Instant) {
+        barrier = max(barrier, revision)
+        advance(at: now)
+    }
+
+    /// The log has decided, and ``follow(_:at:)`` has told the result; or nobody knows.
+    package func proposalEnded(_ command: ClusterCommand, at now: Instant) {
+        guard case .closeSlot(let closing) = command else { return }
+        sender(of: closing.slot, closing.opening)?.closingEnded(at: now)
+    }
+
+    // MARK: Callers
+
+    /// Moves keys to the target of their slot. ``KeyMoverAction/finish(_:_:)`` answers.
+    package func transfer(_ transfer: KeyTransfer, for ticket: KeyTicket, at now: Instant) {
+        guard let sender = sender(of: transfer.slot, transfer.opening) else {
+            let reason = "the slot is closed, or has another primary"
+            return actions.append(.finish(ticket, .interrupted(reason)))
+        }
+        sender.add(transfer, for: ticket, at: now)
+        advance(at: now)
+    }
+
+    /// Asks whether keys of a slot are left here. ``KeyMoverAction/report(_:to:)`` answers.
+    ///
+    /// - Parameter opening: 0 for a slot that is not open.
+    package func query(
+        about slot: HashSlot, opening: Revision, for ticket: KeyTicket, at now: Instant
+    ) {
+        guard opening == 0 else {
+            let deadline = now.advanced(by: settings.stallTimeout)
+            queries.append(
+                Query(ticket: ticket, slot: slot, opening: opening, deadline: deadline))
+            return advance(at: now)
+        }
+        guard let assignment, assignment.slots.contains(slot) else {
+            return actions.append(.report(.unknown, to: ticket))
+        }
+        let isEmpty = store.keyspace.keyCount(in: slot) == 0
+        actions.append(
+            .report(isEmpty ? .drained(primarySince: assignment.since) : .hasKeys, to: ticket))
+    }
+
+    // MARK: Safety
+
+    /// Up to where the owner should make the stream safe; nil when nobody waits for that.
+    package var awaitedOffset: UInt64? {
+        (senders.compactMap(\.awaitedOffset) + receivers.compactMap(\.awaitedOffset)).max()
+    }
+
+    /// The disk and all replicas in sync have the stream up to this offset. The mover may await a
+    /// later one, or the same one again, afterwards.
+    package func secured(through offset: UInt64, at now: Instant) {
+        repeat {
+            for sender in senders { sender.secured(through: offset, at: now) }
+            receivers.updateAll { $0.secured(through: offset) }
+            advance(at: now)
+        } while senders.contains(where: { $0.awaitedOffset.map { $0 <= offset } ?? false })
+    }
+
+    // MARK: Connections
+
+    /// A node has opened a connection to this one.
+    package func accept(at now: Instant) -> LinkID {
+        lastLink += 1
+        receivers[lastLink] = KeyReceiver(id: lastLink, at: now)
+        return lastLink
+    }
+
+    package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
+        do throws(LinkEnd) {
+            for message in try read(bytes, on: id, at: now) {
+                if outbound[id] != nil {
+                    try receive(fromTarget: message, on: id, at: now)
+                } else {
+                    try receive(fromSource: message, on: id, at: now)
+                }
+            }
+        } catch {
+            end(id, error, at: now)
+        }
+        advance(at: now)
+    }
+
+    private func read(
+        _ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant
+    ) throws(LinkEnd) -> [KeyMessage] {
+        var result = Result<[KeyMessage], LinkEnd>.success([])
+        withLink(id) { link in
+            do throws(LinkEnd) {
+                result = .success(try link.receive(bytes, at: now))
+            } catch {
+                result = .failure(error)
+            }
+        }
+        return try result.get()
+    }
+
+    private func receive(fromTarget message: KeyMessage, on id: LinkID, at now: Instant)
+        throws(LinkEnd)
+    {
+        switch message {
+        case .heartbeat: outbound.update(id) { $0.isAccepted = true }
+        case .refusal(let reason): throw .refused(reason)
+        case .reply(let reply, let slot, let opening):
+            // Without a sender, the slot was closed meanwhile.
+            try sender(of: slot, opening)?.receive(reply, at: now)
+        case .offer, .request: throw .malformed("a message that a target does not send")
+        }
+    }
+
+    private func receive(fromSource message: KeyMessage, on id: LinkID, at now: Instant)
+        throws(LinkEnd)
+    {
+        switch message {
+        case .heartbeat: break
+        case .refusal(let reason): throw .refused(reason)
+        case .offer(let offer):
+            guard offer.target == assignment?.shard, offer.targetSince == assignment?.since else {
+                throw .notPrimary
+            }
+            guard offers[offer.source].map(offer.isNewer) ?? true else {
+                throw .refused("the source has a newer link")
+            }
+            offers[offer.source] = offer
+            for other in receivers where other.offer?.source == offer.source {
+                end(other.id, .refused("the source has a newer link"), at: now)
+            }
+            receivers.update(id) { receiver in
+                receiver.offer = offer
+                receiver.link.send(.heartbeat)
+            }
+        case .request(let request, let slot, let opening):
+            receivers.update(id) { $0.add(request, for: slot, opening: opening) }
+        case .reply: throw .malformed("a message that a source does not send")
+        }
+    }
+
+    /// The connection is closed, or could not be opened.
+    package func closed(_ id: LinkID, _ reason: String, at now: Instant) {
+        end(id, .disconnected(reason), at: now)
+        advance(at: now)
+    }
+
+    /// Appends what the link shall carry next. Call it after each input, and when the connection
+    /// takes more, until it appends nothing.
+    package func write(_ id: LinkID, into output: inout [UInt8], limit: Int) {
+        withLink(id) { $0.write(into: &output, limit: limit) }
+    }
+
+    private func withLink(_ id: LinkID, _ body: (inout KeyLink) -> Void) {
+        outbound.update(id) { body(&$0.link) }
+        receivers.update(id) { body(&$0.link) }
+    }
+
+    private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
+        if let peer = outbound[id]?.peer {
+            for sender in senders where sender.assignment.peer.shard == peer.shard {
+                sender.linkEnded(reason)
+            }
+            nextConnect[peer.shard] =
+                reason == .roleChanged ? nil : now.advanced(by: settings.retryDelay)
+        } else if receivers[id] == nil {
+            return
+        }
+        (outbound[id], receivers[id]) = (nil, nil)
+        var (last, farewell) = (KeyLink(at: now), [UInt8]())
+        last.send(.refusal(reason.farewell))
+        last.write(into: &farewell, limit: .max)
+        actions.append(.close(id, farewell: farewell))
+    }
+
+    // MARK: Steps
+
+    private func sender(of slot: HashSlot, _ opening: Revision) -> Sender? {
+        senders.first { $0.assignment.id == slot && $0.assignment.entry.opening == opening }
+    }
+
+    private func advance(at now: Instant) {
+        for index in queries.indices where !queries[index].isPassedOn {
+            let query = queries[index]
+            guard let sender = sender(of: query.slot, query.opening) else { continue }
+            queries[index].isPassedOn = true
+            sender.query(for: query.ticket)
+        }
+        for sender in senders { advance(sender, at: now) }
+        for id in receivers.map(\.id) { advanceReceiver(id, at: now) }
+    }
+
+    private func advance(_ sender: Sender, at now: Instant) {
+        let entry = sender.assignment.entry
+        let id = link(to: sender.assignment.peer, at: now)
+        var isBehindBarrier = entry.opening <= barrier
+        if Mutant.openedWithoutBarrier.isPlanted { isBehindBarrier = true }
+        sender.advance(
+            isLinked: id.flatMap { outbound[$0]?.isAccepted } ?? false,
+            isBehindBarrier: isBehindBarrier, at: now)
+        for request in sender.takeRequests() {
+            guard let id else { preconditionFailure("a request for \(entry.slot) without a link") }
+            withLink(id) { $0.send(.request(request, entry.slot, opening: entry.opening)) }
+        }
+        collect(from: sender)
+    }
+
+    private func collect(from sender: Sender) {
+        for action in sender.takeActions() {
+            if case .report(_, let ticket) = action { queries.removeAll { $0.ticket == ticket } }
+            actions.append(action)
+        }
+    }
+
+    private func advanceReceiver(_ id: LinkID, at now: Instant) {
+        let (imports, barrier) = (imports, barrier)
+        var failure: LinkEnd?
+        receivers.update(id) { receiver in
+            do throws(LinkEnd) {
+                try receiver.advance(
+                    { imports[$0].flatMap { $0.entry.opening <= barrier ? $0 : nil } }, in: store,
+                    settings: settings, now: wallClock)
+            } catch {
+                failure = error
+            }
+        }
+        if let failure { end(id, failure, at: now) }
+    }
+
+    /// Opens a link if there is none, unless the last one has just failed.
+    private func link(to peer: OpenSlotAssignment.Peer, at now: Instant) -> LinkID? {
+        if let id = outbound.first(where: { $0.peer == peer })?.id {
+            outbound.update(id) { $0.usedAt = now }
+            return id
+        }
+        guard let assignment, nextConnect[peer.shard] ?? .zero <= now else { return nil }
+        lastLink += 1
+        var link = KeyLink(at: now)
+        link.send(
+            .offer(
+                KeyOffer(
+                    source: assignment.shard, sourceSince: assignment.since, target: peer.shard,
+                    targetSince: peer.since, number: UInt64(lastLink))))
+        outbound[lastLink] = Outbound(id: lastLink, peer: peer, link: link, usedAt: now)
+        actions.append(.connect(lastLink, to: peer.node))
+        return lastLink
+    }
+
+    // MARK: Time
+
+    /// Call this about ten times a second while ``isBusy``.
+    package func tick(at now: Instant) {
+        for sender in senders { sender.tick(at: now) }
+        for open in imports {
+            store.keyspace.updateRules(of: open.id) {
+                $0.checkPins(timeout: settings.stallTimeout, at: now)
+            }
+        }
+        advance(at: now)
+        for query in queries where query.deadline <= now {
+            sender(of: query.slot, query.opening)?.withdraw(query.ticket)
+            actions.append(.report(.unknown, to: query.ticket))
+        }
+        queries.removeAll { $0.deadline <= now }
+        for id in outbound.filter({ $0.usedAt.duration(to: now) > settings.idleTimeout }).map(\.id)
+        {
+            end(id, .disconnected("no slot is open any more"), at: now)
+        }
+        let heard =
+            outbound.map { ($0.id, $0.link.heard) } + receivers.map { ($0.id, $0.link.heard) }
+        for (id, time) in heard where time.duration(to: now) > settings.silenceTimeout {
+            end(id, .silent(settings.silenceTimeout), at: now)
+        }
+        guard lastHeartbeat.duration(to: now) >= settings.heartbeatInterval else { return }
+        lastHeartbeat = now
+        outbound.updateAll { $0.link.send(.heartbeat) }
+        receivers.updateAll { if $0.offer != nil { $0.link.send(.heartbeat) } }
+    }
+
+    /// Stops the process if the mover contradicts itself.
+    package func checkInvariants() {
+        for sender in senders {
+            precondition(imports[sender.assignment.id] == nil, "a slot is open in both directions")
+            sender.checkInvariants()
+        }
+        let sources = receivers.compactMap { $0.offer?.source }
+        precondition(Set(sources).count == sources.count, "a source has two links")
+        precondition(
+            Set(outbound.map(\.peer.shard)).count == outbound.count, "a target has two links")
+    }
+}

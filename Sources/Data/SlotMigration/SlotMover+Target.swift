@@ -1,0 +1,127 @@
+// The target's part of a move: it stages the keys that arrive, makes them safe, and asks the log
+// for their slots.
+
+@_spi(Mutants) package import EmberCluster
+import Keyspace
+import ShardReplication
+
+extension SlotMover {
+    func receive(
+        _ message: MoveMessage, from index: Int, at now: Instant
+    ) throws(LinkEnd) {
+        switch message {
+        case .offer(let offer):
+            guard let assignment, offer.target == assignment.shard,
+                offer.targetSince == assignment.since
+            else {
+                throw .notPrimary
+            }
+            receivers[index].offer = offer
+        case .begin(let slots):
+            try begin(slots, from: index)
+        case .size(let byteCount):
+            // Keys that cannot fit are not copied in vain.
+            if byteCount > 0, byteCount > max(0, store.keyspace.roomForArrivals() ?? .max) {
+                throw .noMemory
+            }
+        case .units(let bytes):
+            try makeRoom(for: receivers.reduce(bytes.count) { $0 + $1.bufferedByteCount })
+            try receivers[index].execute(bytes, in: store)
+            // Keys can take more memory in the store than on their way.
+            try makeRoom(for: 0)
+        case .secure(let number):
+            try checkMemory()
+            receivers[index].settlements.append(
+                SlotReceiver.SecureRequest(number: number, offset: store.offset))
+        case .sample(let sample):
+            guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
+                throw mismatch(
+                    "the keys of slot \(sample.slot) are not the same here", in: sample.slot)
+            }
+        case .complete(let finished): try finish(finished, from: index)
+        case .heartbeat: break
+        case .secured, .noMemory, .refusal:
+            throw .malformed("a message that a source does not send")
+        }
+    }
+
+    private func finish(_ finished: FinishedSlots, from index: Int) throws(LinkEnd) {
+        let slots = finished.slots
+        guard let first = slots.ranges.first?.start,
+            slots.subtracting(receivers[index].batch).isEmpty,
+            receivers[index].isBetweenUnits
+        else { throw .malformed("the end of slots that have not begun") }
+        let count = keyCount(in: slots)
+        guard count == finished.keyCount else {
+            throw mismatch("\(count) of \(finished.keyCount) keys have come", in: first)
+        }
+        guard store.keyspace.endArrival(in: slots, as: finished.pause) else {
+            throw .refused("some of the keys are not here any more")
+        }
+        receivers[index].finish(slots)
+        takeovers.add(finished, at: store.offset)
+    }
+
+    /// `FLUSHALL` at this node ends all arrivals, so their keys may be missing.
+    private func mismatch(_ reason: String, in slot: HashSlot) -> LinkEnd {
+        if store.keyspace.isArriving(slot) { totals.mismatchCount += 1 }
+        return .refused(reason)
+    }
+
+    private func begin(_ slots: SlotSet, from index: Int) throws(LinkEnd) {
+        guard let offer = receivers[index].offer else { throw .malformed("no offer") }
+        try checkMemory()
+        // Only the log knows whether these are this shard's by now.
+        guard !takeovers.overlap(slots) else {
+            throw .refused("the log has not decided yet about some of these slots")
+        }
+        for other in receivers.indices
+        where other != index && !receivers[other].batch.intersection(slots).isEmpty {
+            // The other link is lost, or that of a former primary of the source.
+            guard let last = receivers[other].offer, last.source == offer.source,
+                last.sourceSince <= offer.sourceSince
+            else { throw .refused("another link brings some of these slots") }
+            store.keyspace.cancelArrival(in: receivers[other].batch)
+            receivers[other].begin(SlotSet())
+        }
+        store.keyspace.cancelArrival(in: receivers[index].batch.subtracting(slots))
+        receivers[index].begin(slots)
+        guard store.keyspace.beginArrival(in: slots) else {
+            throw .refused("this node serves one of the slots, or does not lead its shard")
+        }
+    }
+
+    /// Clients' writes would be refused as soon as this node serves the slots.
+    private func checkMemory() throws(LinkEnd) {
+        guard store.keyspace.hasMemory(for: 0) else { throw .noMemory }
+    }
+
+    /// Arriving keys leave a part of the memory to this node's own clients.
+    private func makeRoom(for byteCount: Int) throws(LinkEnd) {
+        guard store.keyspace.makeRoom(forArrivalOf: byteCount) else { throw .noMemory }
+    }
+
+    /// Drops keys that wait for their cut-over when this node's own clients need their memory.
+    func evictArrivals(at now: Instant) {
+        for receiver in receivers where store.keyspace.roomForArrivals() ?? 0 < 0 {
+            if keyCount(in: receiver.batch) > 0 { end(receiver.id, .noMemory, at: now) }
+        }
+    }
+
+    /// Up to where the owner should make the stream safe, on the replicas that could take over and
+    /// on the disk; nil when nobody waits for that.
+    package var awaitedOffset: UInt64? {
+        guard isMoving else { return nil }
+        let settlements = receivers.flatMap { $0.settlements.map { $0.offset } }
+        return (settlements + takeovers.awaitedOffsets).max()
+    }
+
+    /// The replicas that could take over, and the disk, have the stream up to these offsets.
+    package func secured(replicated: UInt64, flushed: UInt64, at now: Instant) {
+        let offset = min(
+            Mutant.commitBeforeReplicas.isPlanted ? .max : replicated,
+            Mutant.commitBeforeFlush.isPlanted ? .max : flushed)
+        for index in receivers.indices { receivers[index].secured(through: offset) }
+        actions += takeovers.secured(through: offset, timeout: settings.pauseLimit, at: now)
+    }
+}

@@ -1,0 +1,213 @@
+// The per-key protocol of the Redis Cluster specification (DESIGN D7). Scripts send one step to
+// several nodes in a row, so each step is judged on a state that has all steps before it.
+
+import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+
+/// The four forms of `CLUSTER SETSLOT`. Nodes are named as the client has written them.
+package enum SlotAction: Hashable, Sendable {
+    case importing(from: String)
+    case migrating(to: String)
+    case node(String)
+    case stable
+}
+
+extension ClusterService {
+    /// How long a cancellation waits for the keys. Most slots are closed by then.
+    private static let returnGrace = Duration.milliseconds(500)
+    /// How long a change waits that needs the slot closed.
+    private static let returnTimeout = Duration.seconds(30)
+
+    /// Executes `CLUSTER SETSLOT` as this node. A step that is made already succeeds.
+    ///
+    /// - Parameter author: Who asks, for the record.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` in the words of Redis, where
+    ///   Redis refuses, too. ``ClusterError/conflictingJob(_:)`` when the slot is on its way to
+    ///   another shard.
+    package func setSlot(
+        _ slot: HashSlot, _ action: SlotAction, createdBy author: String
+    ) async throws(ClusterError) {
+        _ = try await stableState()
+        var view = try await linearizableView()
+        if action != .stable, view.state.openSlots[slot]?.isReturning == true {
+            await waitForReturn(of: SlotSet(slot))
+            view = try await linearizableView()
+        }
+        guard let own = view.selfNode?.shard else { throw .notReady("the node is no member") }
+        let (state, owner) = (view.state, view.state.slots.owner(of: slot))
+        switch action {
+        case .importing(let name):
+            guard owner != own else { throw .refusal("I'm already the owner of hash slot \(slot)") }
+            let source = try state.shard(ledBy: name, else: "I don't know about node")
+            guard source == owner else {
+                throw .refusal("Node \(name) is not the owner of hash slot \(slot)")
+            }
+            try await open(slot, from: source, to: own, in: state, createdBy: author)
+        case .migrating(let name):
+            guard owner == own else { throw .refusal("I'm not the owner of hash slot \(slot)") }
+            let target = try state.shard(ledBy: name, else: "I don't know about node")
+            try await open(slot, from: own, to: target, in: state, createdBy: author)
+        case .node(let name):
+            let shard = try state.shard(ledBy: name, else: "Unknown node")
+            if shard != owner {
+                return try await give(slot, to: shard, in: state, createdBy: author)
+            }
+            // As in Redis, this ends the migration at a source without keys.
+            guard own == owner, keys.keyCount(in: slot) == 0 else { return }
+            try await stabilize(state.openSlots[slot])
+        case .stable:
+            try await stabilize(state.openSlots[slot].flatMap { $0.involves(own) ? $0 : nil })
+        }
+    }
+
+    /// Closes an open slot of which one side is gone for good. The other side gets the slot with
+    /// the keys that it has, and the job fails with the loss. A repeat completes a request that has
+    /// ended between these two entries.
+    ///
+    /// - Throws: ``ClusterError/unsupported(_:)`` for another job, or unless all nodes of exactly
+    ///   one side are gone.
+    package func abandonSlot(of text: String) async throws(ClusterError) -> Job {
+        let view = try await linearizableView()
+        let job = try job(text)
+        guard !job.status.isEnded else {
+            guard let rest = view.state.pendingAssignment(of: job) else { throw .jobEnded(job.id) }
+            try await assign([rest])
+            return job
+        }
+        guard let open = view.state.openSlot(of: job.id) else {
+            throw .unsupported("only the operation of an open slot can be cancelled unsafely")
+        }
+        let isSourceGone = view.absentShards.contains(open.source)
+        guard isSourceGone != view.absentShards.contains(open.target) else {
+            throw .unsupported(
+                isSourceGone
+                    ? "the primaries of both shards are gone; start one of them"
+                    : "the primaries of both shards are alive; cancel without unsafe")
+        }
+        let replicas = view.state.shards[isSourceGone ? open.source : open.target]?.replicas ?? []
+        if let replica = replicas.first(where: { view.health(of: $0).isPresent }) {
+            throw .unsupported(
+                "replica \(replica) may have the keys of the primary that is gone; let it take "
+                    + "over, if need be by an unsafe failover, or stop it")
+        }
+        try await close(open, isSourceGone ? .sourceLost : .targetLost)
+        if isSourceGone {
+            try await assign([SlotAssignment(shard: open.target, slots: SlotSet(open.slot))])
+        }
+        return try self.job(text)
+    }
+
+    // MARK: Steps
+
+    private func open(
+        _ slot: HashSlot, from source: ShardID, to target: ShardID, in state: ClusterState,
+        createdBy author: String
+    ) async throws(ClusterError) {
+        if let open = state.openSlots[slot], open.target == target, !open.isReturning { return }
+        await waitForEnd(ofMovesOf: SlotSet(slot))
+        let plan = MigrationPlan([SlotMove(SlotSet(slot), from: source, to: target)])
+        try await commit(.openSlot(makeJob(.migration(plan), createdBy: author)))
+    }
+
+    private func stabilize(_ open: OpenSlot?) async throws(ClusterError) {
+        guard let open else { return }
+        do throws(ClusterError) {
+            _ = try await cancelJob(open.job.description)
+        } catch {
+            // Somebody else has closed the slot meanwhile.
+            guard case .jobEnded = error else { throw error }
+        }
+    }
+
+    /// `SETSLOT NODE` for a shard that does not own the slot.
+    private func give(
+        _ slot: HashSlot, to shard: ShardID, in state: ClusterState, createdBy author: String
+    ) async throws(ClusterError) {
+        guard let owner = state.slots.owner(of: slot) else {
+            return try await assign([SlotAssignment(shard: shard, slots: SlotSet(slot))])
+        }
+        let open = state.openSlots[slot]
+        do throws(ClusterError) {
+            let since = try await drain(slot, opening: open?.opening ?? 0, at: owner)
+            guard let open else {
+                // Clients may still make keys. These move along.
+                let primary = state.shards[shard]?.primary ?? view.selfID
+                return try await bring(SlotSet(slot), to: primary, createdBy: author)
+            }
+            guard open.target == shard else { throw open.conflict }
+            try await close(open, .moved(sourceSince: since))
+        } catch {
+            // Scripts may send the step to several nodes at the same time.
+            let latest = try? await linearizableView()
+            guard latest?.state.slots.owner(of: slot) == shard else { throw error }
+        }
+    }
+
+    /// - Returns: ``Shard/primarySince`` of the primary that has no key in the slot.
+    private func drain(
+        _ slot: HashSlot, opening: Revision, at owner: ShardID
+    ) async throws(ClusterError) -> Revision {
+        switch try await control.call(.query(.drain(slot, opening: opening), of: [owner])) {
+        case .primaries(.drain(.drained(let since))): return since
+        case .primaries(.drain(.hasKeys)):
+            throw .refusal(
+                "Can't assign hashslot \(slot) to a different node while I still hold keys for "
+                    + "this hash slot.")
+        default: throw .notReady("the owner of slot \(slot) has not said that its keys are gone")
+        }
+    }
+
+    private func close(
+        _ open: OpenSlot, _ outcome: SlotClosing.Outcome
+    ) async throws(ClusterError) {
+        let time = control.wallMilliseconds()
+        try await commit(
+            .closeSlot(SlotClosing(open.slot, opening: open.opening, outcome, at: time)))
+    }
+
+    /// Gives a cancelled job a moment to close its slot.
+    func waitForReturn(by job: JobID) async {
+        _ = await published.view(by: deadline(Self.returnGrace)) {
+            $0.state.openSlot(of: job) == nil
+        }
+    }
+
+    /// Returns when none of the slots has keys on their way back, or that takes too long.
+    func waitForReturn(of slots: SlotSet) async {
+        _ = await published.view(by: deadline(Self.returnTimeout)) { view in
+            !view.state.openSlots.contains { open in
+                open.isReturning && slots.contains(open.slot)
+                    && view.absentShards.isDisjoint(with: [open.source, open.target])
+            }
+        }
+    }
+}
+
+extension ClusterState {
+    /// The slot of a failed job, if it has no owner and the keys of the job's target are valid.
+    fileprivate func pendingAssignment(of job: Job) -> SlotAssignment? {
+        guard case .failed = job.status, case .migration(let plan) = job.kind,
+            plan.slots.count == 1, let move = plan.moves.first,
+            let slot = move.slots.ranges.first?.start, slots.owner(of: slot) == nil,
+            generations.holder(of: slot) == move.target
+        else { return nil }
+        return SlotAssignment(shard: move.target, slots: move.slots)
+    }
+
+    /// - Parameter unknown: The words for a name that no member has.
+    fileprivate func shard(ledBy name: String, else unknown: String) throws(ClusterError) -> ShardID
+    {
+        guard let node = NodeID(name).flatMap({ nodes[$0] }) else {
+            throw .refusal("\(unknown) \(name)")
+        }
+        guard role(of: node.id) == .primary else { throw .refusal("Target node is not a master") }
+        return node.shard
+    }
+}
+
+extension ClusterError {
+    fileprivate static func refusal(_ message: String) -> ClusterError {
+        .invalidArgument(pointer: "SETSLOT", message: message)
+    }
+}

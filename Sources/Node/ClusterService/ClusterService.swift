@@ -1,0 +1,163 @@
+// The use cases of a cluster: the only door for HTTP, RESP and tools. A read is answered from the
+// view at hand; a change is handed to the engine and returns once it is applied on this node.
+
+package import ClusterEngine
+package import EmberCluster
+import RaftConsensus
+
+package struct ClusterService: Sendable {
+    let control: any ControlPlane
+    package let keys: any SlotKeys
+    /// The replicas of this node's shard, and their primary.
+    package let replicas: any ShardReplicas
+    /// The keys as files in the format of Redis.
+    package let keyFiles: any KeyFiles
+    /// Nil when the keys are in memory only.
+    package let persistence: (any KeyPersistence)?
+    /// Takes over keys of other servers.
+    package let imports: any KeyImports
+
+    package init(
+        control: any ControlPlane, keys: any SlotKeys, replicas: any ShardReplicas = NoReplicas(),
+        keyFiles: any KeyFiles = NoKeyFiles(), persistence: (any KeyPersistence)? = nil,
+        imports: any KeyImports = NoImports()
+    ) {
+        self.control = control
+        self.keys = keys
+        self.replicas = replicas
+        self.keyFiles = keyFiles
+        self.persistence = persistence
+        self.imports = imports
+    }
+
+    // MARK: Reading
+
+    package var published: PublishedState { control.published }
+
+    /// The present knowledge of this node.
+    package var view: ClusterView { control.published.view }
+
+    package func now() -> Instant { control.now() }
+
+    /// Milliseconds since 1970, for dates.
+    package func wallMilliseconds() -> Int64 { control.wallMilliseconds() }
+
+    /// A view that shows everything committed before the call (ReadIndex, Raft thesis 6.4).
+    ///
+    /// - Throws: ``ClusterError/noLeader`` when no quorum confirms in time,
+    ///   ``ClusterError/outcomeUnknown`` when this node does not catch up in time.
+    package func linearizableView() async throws(ClusterError) -> ClusterView {
+        let cluster = view.state.id
+        guard case .readable(let index) = try await control.call(.readIndex) else {
+            throw .internal("a read was answered as something else")
+        }
+        let view = await control.published.view(by: deadline(.seconds(5))) {
+            $0.raft.applied.rawValue >= index
+        }
+        // An index of one cluster says nothing about the log of another.
+        guard view.state.id == cluster else { return try await linearizableView() }
+        // This node lags behind what it was promised: an older view would be a lie.
+        guard view.raft.applied.rawValue >= index else { throw .outcomeUnknown }
+        return view
+    }
+
+    /// Whether this node may serve its slots at this moment.
+    package var holdsLease: Bool { control.published.leaseDeadline > control.now() }
+
+    // MARK: Steps
+
+    /// Waits until this node knows its cluster, then returns the view. After a start, or during a
+    /// join, this takes a moment. Clients send changes from the first PONG on, so they wait here,
+    /// at most as long as a change may take.
+    func stableView() async -> ClusterView {
+        let view = view
+        if view.isStable { return view }
+        return await control.published.view(by: deadline(.seconds(5)), satisfying: \.isStable)
+    }
+
+    /// The view on which a change is planned or checked. It shows everything that was committed
+    /// before the call (DESIGN D8).
+    ///
+    /// - Throws: ``ClusterError/noLeader`` when no quorum confirms that, or this node does not
+    ///   catch up in time.
+    package func planningView() async throws(ClusterError) -> ClusterView {
+        let known = await stableView()
+        guard known.remembered == nil else { throw .noLeader }
+        do throws(ClusterError) {
+            return try await linearizableView()
+        } catch {
+            switch error {
+            // Nothing has been proposed, so the request may be repeated.
+            case .outcomeUnknown: throw .noLeader
+            case .notReady, .joining:
+                // The newest state may be that this node has left its cluster, or joined another.
+                let cluster = known.state.id
+                let next = await published.view(by: deadline(.seconds(2))) {
+                    $0.state.id != cluster
+                }
+                guard next.state.id != cluster else { throw error }
+                return try await planningView()
+            default: throw error
+            }
+        }
+    }
+
+    /// The state of ``planningView()``.
+    func stableState() async throws(ClusterError) -> ClusterState {
+        try await planningView().state
+    }
+
+    func deadline(_ timeout: Duration) -> Instant { control.now().advanced(by: timeout) }
+
+    /// Commits a change and waits for it here.
+    @discardableResult
+    func commit(_ command: ClusterCommand) async throws(ClusterError) -> ApplyOutcome {
+        let cluster = await stableView().state.id
+        guard
+            case .applied(let outcome, let revision) = try await control.call(
+                .propose(command), in: cluster)
+        else { throw .internal("a proposal was answered as something else") }
+        if case .refused(let error) = outcome { throw error }
+        // The answer may overtake the view that shows the change.
+        let view = await control.published.view(by: deadline(.seconds(5))) {
+            $0.raft.applied.rawValue >= revision || $0.state.id != cluster
+        }
+        // Committed, but not to be seen here yet: no success to report.
+        guard view.raft.applied.rawValue >= revision || view.state.id != cluster else {
+            throw .outcomeUnknown
+        }
+        return outcome
+    }
+
+    /// The same, repeated while what is in the way goes away by itself, such as a quarantined slot.
+    @discardableResult
+    func commitPatiently(_ command: ClusterCommand) async throws(ClusterError) -> ApplyOutcome {
+        let deadline = deadline(.seconds(5))
+        let cluster = view.state.id
+        while true {
+            do throws(ClusterError) {
+                return try await commit(command)
+            } catch {
+                guard case .slotQuarantined(let slot, let shard) = error,
+                    control.now() < deadline
+                else { throw error }
+                // Until that very slot is free: each attempt is an entry in the log, and two that
+                // wait for any change would wake each other for ever.
+                let view = await control.published.view(by: deadline) { view in
+                    view.state.id != cluster
+                        || !view.state.quarantine.contains {
+                            $0.shard == shard && $0.slots.contains(slot)
+                        }
+                }
+                // This node has been removed meanwhile: what was asked of one cluster is not done
+                // in another.
+                guard view.state.id == cluster else { throw error }
+            }
+        }
+    }
+}
+
+extension ClusterView {
+    /// Whether this node is a member of the cluster that it shows, and stays in it.
+    var isStable: Bool { selfNode != nil && state.seal == nil }
+}

@@ -1,0 +1,344 @@
+// `MULTI`, `EXEC`, `DISCARD`, `WATCH` and `UNWATCH`, with the words of Redis 7.0 in cluster mode,
+// and its order of checks.
+//
+// A command is checked twice: when it is queued, so that the client learns early where its keys
+// are, and at `EXEC`, because this node may have lost the slot or the lease in between.
+
+import ClusterEngine
+import EmberCluster
+package import Keyspace
+package import RESPCodec
+
+/// The state that a client's commands have left for its later commands. Most clients never have a
+/// session.
+///
+/// Owner: the connection.
+package final class ClientSession {
+    /// Maximum number of keys that one client watches, so that a client which never ends its
+    /// watches does not use all memory.
+    private static let watchLimit = 100_000
+    package static let watchByteLimit = 64 << 20
+    /// Memory of one watch without its key.
+    private static let watchByteCount = 128
+
+    /// Nil outside of `MULTI` and `EXEC`.
+    package private(set) var transaction: Transaction?
+    private var watched: [WatchedKey] = []
+    private var watchedBytes = 0
+    /// Set when a watched key is known to have changed, so that nobody checks all keys again.
+    private var isWatchBroken = false
+
+    package init() {}
+
+    /// Memory of the transaction and the watches.
+    package var byteCount: Int { (transaction?.byteCount ?? 0) + watchedBytes }
+
+    // MARK: Transactions
+
+    package func begin(into reply: inout ReplyWriter) {
+        guard transaction == nil else { return reply.error("ERR MULTI calls can not be nested") }
+        transaction = Transaction()
+        isWatchBroken = false
+        reply.ok()
+    }
+
+    /// Keeps a command for `EXEC`, or aborts the transaction and says why.
+    ///
+    /// - Parameter byteLimit: Maximum memory of the transaction.
+    package func queue(
+        _ id: CommandID, _ frame: CommandFrame, byteLimit: Int, _ thread: some CommandThread,
+        into reply: inout ReplyWriter
+    ) {
+        if let refusal = transaction?.refusal(of: id) {
+            reply.error(text: refusal)
+            return abort()
+        }
+        let mark = reply.count
+        guard let route = admit(id, frame, thread, into: &reply) else { return }
+        reply.simple("QUEUED")
+        // A copy of the transaction in a variable would make `append` copy all its commands.
+        guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
+        // Redis keeps nothing after a watched key has changed. That shows only if the command would
+        // bring in another slot: `EXEC` then replies null, and not `CROSSSLOT`.
+        if route != .anywhere, routing != .anywhere, routing != .crossSlot, route != routing {
+            isWatchBroken = isWatchBroken || Self.hasChanges(watched, thread)
+            if isWatchBroken { return }
+        }
+        self.transaction?.append(id, frame, route)
+        guard let size = self.transaction?.expandedByteCount, size > byteLimit else { return }
+        reply.truncate(to: mark)
+        reply.error(text: "ERR the transaction takes \(size) bytes, of which \(byteLimit) are left")
+        abort()
+    }
+
+    /// After an error between `MULTI` and `EXEC`.
+    package func abort() { transaction?.abort() }
+
+    package func discard(_ thread: some CommandThread, into reply: inout ReplyWriter) {
+        guard transaction != nil else { return reply.error("ERR DISCARD without MULTI") }
+        reset(thread)
+        reply.ok()
+    }
+
+    /// `EXEC` with a wrong number of arguments ends the transaction, too.
+    package func refuseExec(_ thread: some CommandThread, into reply: inout ReplyWriter) {
+        if transaction != nil { reset(thread) }
+        reply.error(
+            """
+            EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command
+            """)
+    }
+
+    /// Ends transaction and watches.
+    package func reset(_ thread: some CommandThread) {
+        transaction = nil
+        unwatch(thread)
+    }
+
+    /// Executes the commands as one unit, unless a watched key has changed.
+    ///
+    /// - Parameter isOverdue: Whether the transaction has taken too long for further slow reads.
+    package func execute(
+        _ thread: some CommandThread, isOverdue: () -> Bool = { false },
+        into reply: inout ReplyWriter
+    ) {
+        guard let transaction else { return reply.error("ERR EXEC without MULTI") }
+        // The transaction is over, so its commands see none.
+        let (watched, byteCount) = (watched, watchedBytes)
+        (self.transaction, self.watched, watchedBytes) = (nil, [], 0)
+        let admission = execute(transaction, watching: watched, thread, isOverdue, into: &reply)
+        guard admission == .postponed else {
+            return thread.keyspace.release(watched)
+        }
+        (self.transaction, self.watched, watchedBytes) = (transaction, watched, byteCount)
+        thread.postpone()
+    }
+
+    private func execute(
+        _ transaction: Transaction, watching watched: [WatchedKey], _ thread: some CommandThread,
+        _ isOverdue: () -> Bool, into reply: inout ReplyWriter
+    ) -> Admission {
+        let open = Self.openRoute(transaction.routing, isWrite: transaction.hasWrites, thread)
+        guard open != nil || admit(transaction, thread, into: &reply) else { return .refused }
+        guard mayExecute(transaction, watching: watched, thread, into: &reply) else {
+            return .refused
+        }
+        let copied = open == nil ? copiedSlot(of: transaction, thread) : nil
+        let now = thread.wallMilliseconds
+        var run = TransactionRun(transaction, reply)
+        defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
+        return thread.keyspace.withUnit(transaction.scope, watching: watched) { unit in
+            if let copied, !unit.isCopy(of: copied), !thread.gate.mayReadWhenDown(copied) {
+                thread.gate.refuse(copied, into: &reply)
+                return .refused
+            }
+            if let open {
+                let admission = thread.gate.admit(
+                    OpenSlotRequest(transaction, in: open.id, isAsking: thread.isAsking), by: open,
+                    in: unit, now: now, into: &reply)
+                guard admission == .admitted else { return admission }
+            }
+            if !watched.allSatisfy({ unit.isUnchanged($0, now: now) }) {
+                reply.nullArray()
+            } else if transaction.hasWrites, unit.lacksReplicas {
+                reply.error(
+                    """
+                    EXECABORT Transaction discarded because of: NOREPLICAS Not enough good \
+                    replicas to write.
+                    """)
+            } else {
+                run.executeOnKeys(in: unit, thread, isOverdue: isOverdue, into: &reply)
+            }
+            return .admitted
+        }
+    }
+
+    /// False if the reply is written, or comes later.
+    private func mayExecute(
+        _ transaction: Transaction, watching watched: [WatchedKey], _ thread: some CommandThread,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        if transaction.isAborted {
+            reply.error("EXECABORT Transaction discarded because of previous errors.")
+        } else if transaction.changesSlots {
+            Self.hasChanges(watched, thread)
+                ? reply.nullArray() : thread.changeSlots(transaction, into: &reply)
+        } else if transaction.room(at: thread.gate) != .enough {
+            thread.gate.refuseWrite(into: &reply)
+        } else if transaction.mayNeedMemory, !hasMemory(for: transaction, thread) {
+            reply.error(
+                """
+                EXECABORT Transaction discarded because of: OOM command not allowed when used \
+                memory > 'maxmemory'.
+                """)
+        } else {
+            return true
+        }
+        return false
+    }
+
+    private func hasMemory(for transaction: Transaction, _ thread: some CommandThread) -> Bool {
+        let byteCount = transaction.expandedByteCount
+        guard case .slot(let slot) = transaction.routing else {
+            return thread.keyspace.hasMemory(for: byteCount)
+        }
+        return thread.keyspace.hasMemory(for: byteCount, in: slot)
+    }
+
+    /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.
+    package func readsCopy(_ thread: some CommandThread) -> Bool {
+        guard let transaction else { return false }
+        if case .slot(let slot) = transaction.routing, thread.gate.openRoute(slot) != nil {
+            return false
+        }
+        return transaction.routing == .anywhere
+            ? !thread.gate.mayRead : copiedSlot(of: transaction, thread) != nil
+    }
+
+    /// The slot of the transaction if this node has only a copy of it.
+    private func copiedSlot(
+        of transaction: Transaction, _ thread: some CommandThread
+    ) -> HashSlot? {
+        guard case .slot(let slot) = transaction.routing, !thread.gate.admits(slot, isWrite: false)
+        else {
+            return nil
+        }
+        return slot
+    }
+
+    // MARK: Watched keys
+
+    /// - Parameter byteLimit: Maximum memory of all watches of this client.
+    package func watch(
+        _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ thread: some CommandThread,
+        into reply: inout ReplyWriter
+    ) {
+        guard let route = admit(CommandID(.watch), frame, thread, into: &reply) else { return }
+        guard transaction == nil else {
+            return reply.error("ERR WATCH inside MULTI is not allowed")
+        }
+        guard watched.count + frame.count <= Self.watchLimit else {
+            return reply.error(text: "ERR more than \(Self.watchLimit) keys are watched")
+        }
+        let byteCount = (1..<frame.count).reduce(watchedBytes) {
+            $0 + frame[$1].count + Self.watchByteCount
+        }
+        guard byteCount <= byteLimit else {
+            return reply.error(text: "ERR the watched keys take more than \(byteLimit) bytes")
+        }
+        watchedBytes = byteCount
+        guard case .slot(let slot) = route else { preconditionFailure("WATCH without a key") }
+        for position in 1..<frame.count {
+            watched.append(
+                thread.keyspace.watch(frame[position], in: slot, now: thread.wallMilliseconds))
+        }
+        reply.ok()
+    }
+
+    package func unwatch(_ thread: some CommandThread) {
+        guard !watched.isEmpty else { return }
+        thread.keyspace.release(watched)
+        (watched, watchedBytes) = ([], 0)
+    }
+
+    private static func hasChanges(
+        _ watched: [WatchedKey], _ thread: some CommandThread
+    ) -> Bool {
+        guard let first = watched.first else { return false }
+        let now = thread.wallMilliseconds
+        return thread.keyspace.withUnit(.slot(first.slot), watching: watched) { unit in
+            !watched.allSatisfy { unit.isUnchanged($0, now: now) }
+        }
+    }
+
+    // MARK: Checks
+
+    /// Where the command's keys are, if this node may execute it now. Otherwise the reply says why
+    /// not and the transaction is aborted, or the command is postponed.
+    private func admit(
+        _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
+        into reply: inout ReplyWriter
+    ) -> KeyRouting? {
+        let route = CommandTable.standard.routing(of: frame, for: id)
+        let admission: Admission
+        if let open = Self.openRoute(route, isWrite: id.isWrite, thread) {
+            let request = OpenSlotRequest(id, frame, in: open.id, isAsking: thread.isAsking)
+            admission = thread.keyspace.withUnit(.slot(open.id)) { unit in
+                thread.gate.admit(
+                    request, by: open, in: unit, now: thread.wallMilliseconds, into: &reply)
+            }
+        } else {
+            let isAdmitted = admit(
+                route, isWrite: id.isWrite, touchesAllKeys: id.touchesAllKeys, thread, into: &reply)
+            admission = isAdmitted ? .admitted : .refused
+        }
+        if admission == .refused { abort() }
+        if admission == .postponed { thread.postpone() }
+        return admission == .admitted ? route : nil
+    }
+
+    private static func openRoute(
+        _ route: KeyRouting, isWrite: Bool, _ thread: some CommandThread
+    ) -> OpenRoute? {
+        guard case .slot(let slot) = route else { return nil }
+        return thread.gate.openRoute(slot, readsCopy: thread.readsCopies && !isWrite)
+    }
+
+    private func admit(
+        _ transaction: Transaction, _ thread: some CommandThread, into reply: inout ReplyWriter
+    ) -> Bool {
+        admit(
+            transaction.routing, isWrite: transaction.hasWrites,
+            touchesAllKeys: transaction.touchesAllKeys, thread, into: &reply)
+    }
+
+    private func admit(
+        _ route: KeyRouting, isWrite: Bool, touchesAllKeys: Bool, _ thread: some CommandThread,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let gate = thread.gate
+        switch route {
+        case .crossSlot: reply.error("CROSSSLOT Keys in request don't hash to the same slot")
+        case .slot(let slot):
+            if gate.admits(slot, isWrite: isWrite) { return true }
+            if !isWrite, thread.readsCopies, gate.mayReadCopy(of: slot) { return true }
+            if !isWrite, gate.mayReadWhenDown(slot) { return true }
+            gate.refuse(slot, into: &reply)
+        case .anywhere:
+            if !touchesAllKeys || gate.admitsAnySlot(isWrite: isWrite) { return true }
+            if !isWrite, gate.mayReadAll(of: thread.keyspace) { return true }
+            gate.refuseAnySlot(into: &reply)
+        }
+        return false
+    }
+}
+
+/// The I/O thread that executes the commands of a session.
+package protocol CommandThread {
+    associatedtype Partitions: PartitionAccess
+    var gate: ServingGate { get }
+    var keyspace: EmbeddedKeyspace<Partitions> { get }
+    /// Wall clock at the last look of the gate, in Unix milliseconds.
+    var wallMilliseconds: Int64 { get }
+    /// `READONLY`: the client reads from replicas, and knows that they may be behind.
+    var readsCopies: Bool { get }
+    /// Whether `ASKING` came before the present command, or before its `MULTI`.
+    var isAsking: Bool { get }
+
+    /// The present command has no reply yet, and is to be executed again in a moment.
+    func postpone()
+
+    /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
+    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
+
+    /// The protocol that this `HELLO` switches to; nil if it names none, or is refused.
+    func protocolVersion(setBy hello: CommandFrame) -> RESPVersion?
+
+    /// Executes a transaction for which ``Transaction/changesSlots`` holds.
+    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter)
+}
+
+extension CommandThread {
+    /// For lanes whose clients never send `HELLO`.
+    package func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
+}

@@ -1,0 +1,158 @@
+package import ClusterEngine
+package import ClusterService
+@_spi(Mutants) package import EmberCluster
+import RaftConsensus
+import ShardReplication
+import SlotMigration
+package import WireCodec
+
+/// The receivers of the control thread's decisions: the data thread, and the threads of clients.
+package protocol AssignmentPorts {
+    var published: PublishedState { get }
+    /// Nil until the keys of the former process are read.
+    var foundKeys: FoundKeys? { get }
+    func send(_ task: DataTask)
+    /// Sends the task when every I/O thread has polled the board after this call.
+    func send(afterThreadsPolled task: DataTask)
+    /// Shows the view to the threads of clients.
+    func show(_ view: ClusterView)
+}
+
+/// The origin of the keys that a process has found on its disk.
+package struct FoundKeys: Hashable, Sendable {
+    /// Nil if there are no keys, or an old version has written them.
+    let cluster: ClusterID?
+    let shard: ShardID?
+    /// ``Shard/primarySince`` of the last primary that changed them.
+    let since: Revision
+
+    package init(in cluster: ClusterID? = nil, of shard: ShardID? = nil, since: Revision = 0) {
+        self.cluster = cluster
+        self.shard = shard
+        self.since = since
+    }
+}
+
+/// Tells a node's data side and the threads of its clients what the log wants, in a safe order.
+///
+/// The data side hears of a duty before the threads do. It hears of a pause a second time, when no
+/// thread executes commands in the paused slots any more (DESIGN D7).
+package struct AssignmentDispatcher: Sendable {
+    private var member: MemberAssignment?
+    private var migration: MigrationAssignment?
+    /// Where ``migration`` is from.
+    private var migrationsAt: (cluster: ClusterID, applied: LogIndex)?
+
+    /// The number of the last barrier, and whether the data thread has passed it. Before its first
+    /// role it has passed none.
+    private var barrier = (number: 0, isPassed: false)
+    private var resumeCount = 0
+
+    package init() {}
+
+    // MARK: The lease
+
+    /// A new lease is published only when the data thread has taken its role, or has resumed after
+    /// a pause. Before that it would refuse commands, or execute writes that reach neither replicas
+    /// nor disk. Clients wait meanwhile.
+    package func publishLease(
+        until deadline: Instant, orWaitUntil end: Instant, on published: PublishedState
+    ) {
+        if Mutant.leaseBeforeRole.isPlanted {
+            return published.publishLease(until: deadline, orWaitUntil: end)
+        }
+        published.publishLease(
+            until: barrier.isPassed ? deadline : min(deadline, published.leaseDeadline),
+            orWaitUntil: barrier.isPassed ? end : max(deadline, end))
+    }
+
+    private mutating func awaitData(through ports: some AssignmentPorts) {
+        barrier = (barrier.number + 1, false)
+        ports.send(.barrier(barrier.number))
+    }
+
+    /// Takes an answer of the data thread. A turn must follow, which publishes the lease again.
+    package mutating func receive(
+        _ report: DataReport, for engine: inout ClusterEngine, at now: Instant
+    ) {
+        switch report {
+        case .paused(let id, let stream): engine.quiesced(id, stream, at: now)
+        case .answer(let answer, let origin): engine.queried(answer, for: origin, at: now)
+        case .barrier(let number): if number == barrier.number { barrier.isPassed = true }
+        }
+    }
+
+    // MARK: Failovers
+
+    /// The data stops when all I/O threads know that commands have to wait. So no client gets a
+    /// refusal in the middle of its commands.
+    package func pause(
+        _ request: QuiesceRequest, as id: DataPauseID, through ports: some AssignmentPorts
+    ) {
+        let state = ports.published.view.state
+        let slots = state.featureLevel >= .third ? state.slots.slots(of: request.shard) : nil
+        let task = DataTask.pause(
+            PauseRequest(request, as: id, resumeCount: resumeCount, slots: slots))
+        if Mutant.pauseBeforeThreads.isPlanted { return ports.send(task) }
+        ports.send(afterThreadsPolled: task)
+    }
+
+    package mutating func resume(through ports: some AssignmentPorts) {
+        resumeCount += 1
+        ports.send(.resume)
+        awaitData(through: ports)
+    }
+
+    // MARK: The log
+
+    package mutating func publish(_ view: ClusterView, through ports: some AssignmentPorts) {
+        if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view),
+            assignment != member
+        {
+            follow(assignment, through: ports)
+        }
+        let hasOtherMoves = followMoves(view)
+        if hasOtherMoves { ports.send(.migrate(migration)) }
+        ports.show(view)
+        guard hasOtherMoves, let revision = migration?.barrier else { return }
+        ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
+    }
+
+    /// Clients may be served before the data thread has heard of the duty. So their replies are
+    /// held from here on, if the duty makes a new promise.
+    private mutating func follow(
+        _ assignment: MemberAssignment, through ports: some AssignmentPorts
+    ) {
+        let isOtherRole = assignment.replication != member?.replication
+        let holds =
+            assignment.isSynchronousPrimary && (isOtherRole || member?.isSynchronousPrimary != true)
+        member = assignment
+        ports.send(.follow(assignment, holds ? ports.published.effects.holdAll() : nil))
+        if isOtherRole { awaitData(through: ports) }
+    }
+
+    /// After a restart, a node may have read less of the log than its keys are from. The view then
+    /// shows an earlier primary or shard, and the node would give up its keys for the keys of that.
+    private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
+        if member != nil || Mutant.oldAssignmentFollowed.isPlanted { return true }
+        guard let keys else { return false }
+        // Another cluster has another log. An entry that names this process is newer than all keys.
+        if keys.cluster != view.state.id || view.condition.knowsPast
+            || view.state.processes[view.selfID]?.boot == view.boot
+        {
+            return true
+        }
+        return keys.shard == view.selfNode?.shard && keys.since <= view.raft.applied.rawValue
+    }
+
+    /// - Returns: Whether the log asks for other moves of slots.
+    private mutating func followMoves(_ view: ClusterView) -> Bool {
+        // Nothing but entries of the log changes them.
+        guard migrationsAt?.cluster != view.state.id || migrationsAt?.applied != view.raft.applied
+        else { return false }
+        migrationsAt = (view.state.id, view.raft.applied)
+        let assignment = MigrationAssignment(of: view.selfID, view.boot, in: view.state)
+        defer { migration = assignment }
+        return assignment != migration
+    }
+}

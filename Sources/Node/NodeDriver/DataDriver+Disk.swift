@@ -1,0 +1,103 @@
+// What the data thread asks of the key files: flushes for slots that arrive, and the copy of all
+// keys that replaces older files.
+
+import EmberCluster
+import Keyspace
+import ShardReplication
+import SlotMigration
+
+/// How far the device has the stream of the present primary.
+struct FlushProgress {
+    var offset: UInt64 = 0
+    /// The end of the stream and of the journal when a flush was last asked for.
+    var requested: (offset: UInt64, journaled: UInt64)?
+}
+
+extension DataDriver {
+    /// One step of a rewrite ends at either limit, after about a millisecond.
+    private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
+        (2_048, 8 * UInt64(store.partByteLimit))
+    }
+
+    /// - Returns: Whether the event may have consequences for the links.
+    func handle(_ event: KeyDiskEvent) -> Bool {
+        guard case .rewriteMayContinue = event else { return true }
+        isRewriteStepDue = false
+        if mayRewrite, store.isRewriting || store.beginBase() { continueRewrite() }
+        requestRewriteStep()
+        return false
+    }
+
+    private var mayRewrite: Bool { store.histories != nil && ports.disk?.mayRewrite == true }
+
+    func requestRewriteStep() {
+        guard !isRewriteStepDue, mayRewrite else { return }
+        isRewriteStepDue = true
+        ports.disk?.requestRewriteStep()
+    }
+
+    /// Copies the next keys to the disk, between the effects of clients.
+    private func continueRewrite() {
+        let limit = rewriteStepLimit
+        let end = store.journaled + limit.bytes
+        for _ in 0..<limit.parts {
+            let goesOn = store.copyNext(byteLimit: min(chunkByteCount, store.partByteLimit))
+            guard goesOn, store.journaled < end else { break }
+        }
+        ports.disk?.commit()
+    }
+
+    /// The log gives slots to this shard when others could take over with their keys, and the disk
+    /// has them.
+    func secureArrivals(at now: Instant) {
+        guard let offset = mover.awaitedOffset else { return }
+        let disk = ports.disk
+        if let disk { advanceFlush(to: offset, on: disk) }
+        mover.secured(
+            replicated: member.securedOffset, flushed: disk == nil ? .max : flush.offset, at: now)
+    }
+
+    func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
+        while flush.offset < offset {
+            // The journal is read second, so it has all effects up to that offset.
+            let requested = flush.requested ?? (store.offset, store.journaled)
+            if flush.requested == nil { disk.requestFlush(through: requested.journaled) }
+            flush.requested = requested
+            guard disk.flushed >= requested.journaled else { return }
+            let hasAdvanced = requested.offset > flush.offset
+            flush = FlushProgress(offset: requested.offset)
+            guard hasAdvanced else { return }
+        }
+    }
+
+    // MARK: A full disk
+
+    /// Lower: a shard whose disk is full for a moment changes its primary. Higher: clients get
+    /// errors for longer.
+    private static var fullDiskTimeout: Duration { .seconds(2) }
+    /// The pause after a handover was asked for. Each attempt is an entry of the log.
+    private static var handoverInterval: Duration { .seconds(10) }
+
+    /// A primary whose disk refuses writes asks for a handover to a replica that has room.
+    func handOverIfFull(at now: Instant) {
+        guard let assignment = replicator.assignment, assignment.isPrimary,
+            store.disk?.admission.refusesWrites == true
+        else {
+            handoverDue = nil
+            return
+        }
+        let due = handoverDue ?? now.advanced(by: Self.fullDiskTimeout)
+        handoverDue = due
+        let wallClock = ports.wallMilliseconds
+        guard due <= now, let successor = member.successorWithRoom(at: wallClock) else { return }
+        handoverDue = now.advanced(by: Self.handoverInterval)
+        var generator = SplitMix64(
+            seed: assignment.boot.rawValue ^ UInt64(bitPattern: now.nanoseconds))
+        let order = FailoverOrder(shard: assignment.shard, successor: successor, mode: .graceful)
+        ports.propose(
+            .createJob(
+                Job(
+                    id: JobID(at: wallClock, using: &generator), kind: .failover(order),
+                    createdAt: wallClock, createdBy: "disk-full:\(replicator.node)")))
+    }
+}

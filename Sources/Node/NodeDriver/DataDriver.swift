@@ -1,0 +1,329 @@
+// The only code that drives the data plane of a node (DESIGN D13). The runtime and the simulator
+// use it with different ports.
+//
+// Each input changes a machine and ends with `step`, which draws all consequences: bytes for the
+// links, the journal for the disk, proposals, answers and the next deadline.
+
+import ClusterEngine
+package import ClusterService
+@_spi(Mutants) package import EmberCluster
+package import Keyspace
+package import ShardReplication
+package import SlotMigration
+import WireCodec
+
+/// Owns the replication, the migrations and the release of replies of one node.
+///
+/// Confined to the data thread. The threads of clients use the store and ``EffectProgress``
+/// meanwhile, which have their own locks.
+package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> {
+    /// How long effects may wait for others that go with them.
+    private static var batchInterval: Duration { .milliseconds(1) }
+    private static var migrationTickInterval: Duration { .milliseconds(100) }
+
+    package let member: ShardMember<Partitions, Log>
+    package let mover: SlotMover<Partitions, Log>
+    let keyMover: KeyMover<Partitions, Log>
+    package var replicator: Replicator<Partitions, Log> { member.replicator }
+    package var store: ReplicatedStore<Partitions, Log> { member.replicator.store }
+
+    unowned let ports: any DataPorts
+    let replies: ReplyRelease
+    let chunkByteCount: Int
+    var timers = DataTimers()
+    /// The bytes of one write to a link.
+    var chunk: [UInt8] = []
+    var waiters = ReplicaWaiters()
+    var comparisons: [(Verification?) -> Void] = []
+    /// The leader waits for reports on these.
+    var pauses: [PauseRequest] = []
+    var resumeCount = 0
+    var keyCallers = KeyCallers()
+    var flush = FlushProgress()
+    var flow: (replicas: FlowControl, migration: FlowControl)
+    var flowLimits = FlowControl.Limits()
+    var isRewriteStepDue = false
+    /// When a primary with a full disk may ask for a handover; nil while it has room.
+    var handoverDue: Instant?
+
+    /// When effects were sent last, and not as a batch.
+    private var sentAt = Instant.zero
+    /// While effects go in batches: the end of the stream at the last one.
+    private var batchEnd: UInt64?
+    private var notedEnd: EndedLink?
+    private var notedFailure: LinkEnd?
+    private(set) var isStepping = false
+    private var isStepDue = false
+    private(set) var isStopped = false
+
+    /// - Parameters:
+    ///   - effects: Where the threads of clients read which replies may leave.
+    ///   - chunkByteCount: Of each write to a link. A smaller one costs more system calls, and a
+    ///     larger one makes other links wait.
+    ///   - ports: The caller keeps them for as long as the driver.
+    package init(
+        _ replicator: Replicator<Partitions, Log>, effects: EffectProgress,
+        chunkByteCount: Int = 128 << 10, migration: MigrationSettings = MigrationSettings(),
+        ports: any DataPorts
+    ) {
+        let replies = ReplyRelease(effects)
+        self.replies = replies
+        self.chunkByteCount = chunkByteCount
+        self.ports = ports
+        let byteLimit = replicator.store.log.withBacklog { $0.byteLimit }
+        flow = (FlowControl(backlogByteLimit: byteLimit), FlowControl(backlogByteLimit: byteLimit))
+        member = ShardMember(replicator) { replies.apply($0) }
+        mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
+        keyMover = KeyMover(replicator.store) { [unowned ports] in ports.wallMilliseconds }
+    }
+
+    // MARK: Inputs
+
+    package func handle(_ task: DataTask, at now: Instant) {
+        guard !isStopped else { return }
+        switch task {
+        case .follow(let assignment, let hold): follow(assignment, after: hold, at: now)
+        case .migrate(let assignment):
+            // Another stream has other offsets.
+            if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
+            mover.follow(assignment, at: now)
+            keyMover.follow(assignment, at: now)
+        case .slotsQuiesced(let revision):
+            mover.barrierPassed(through: revision, at: now)
+            keyMover.passedBarrier(revision, at: now)
+        case .pause(let request): pause(request, at: now)
+        case .resume: resume(at: now)
+        case .query(.drain(let slot, let opening), _, let origin):
+            queryDrain(of: slot, opening: opening, for: origin, at: now)
+        case .query(let question, let slots, let origin):
+            return ports.report(.answer(mover.answer(to: question, about: slots), for: origin))
+        case .proposalEnded(let command, let isDecided):
+            mover.proposalEnded(command, isDecided: isDecided, at: now)
+            keyMover.proposalEnded(command, at: now)
+            member.proposalEnded(command, isDecided: isDecided)
+            // More may have changed meanwhile. An attempt in vain is repeated with the next tick.
+            if isDecided { updateInSync(at: now) }
+        case .barrier(let number): return ports.report(.barrier(number))
+        case .effectsAppended: if beginBatches(at: now) { return armTimer() }
+        case .disk(let event): guard handle(event) else { return }
+        }
+        step(at: now)
+    }
+
+    package func timerFired(at now: Instant) {
+        guard !isStopped else { return }
+        let due = timers.takeDue(at: now)
+        if due == [.batch], sendBatch(at: now) { return armTimer() }
+        if due.contains(.batch) { endBatches() }
+        if due.contains(.drain) { replicator.endTaking(at: now) }
+        if due.contains(.tick) || due.contains(.retry) || due.contains(.absence) { tick(at: now) }
+        if due.contains(.migrationTick) {
+            mover.tick(at: now)
+            keyMover.tick(at: now)
+        }
+        step(at: now)
+    }
+
+    /// The process ends in order. The owner closes the connections and flushes the disk then.
+    package func stop(at now: Instant) {
+        step(at: now)
+        isStopped = true
+        replies.effects.limitWrites(to: .max)
+        if ports.disk != nil { store.noteStop() }
+        answerWaiters { _ in true }
+        answerComparisons(with: nil)
+        dismissTransfers()
+    }
+
+    private func follow(
+        _ assignment: MemberAssignment, after hold: EffectProgress.Hold?, at now: Instant
+    ) {
+        if let hold { replies.hold = hold }
+        guard member.follow(assignment, at: now) else { return }
+        if case .replica = assignment.replication.role { answerWaiters { _ in true } }
+        ports.note(.statusChanged)
+        linksChanged(at: now)
+    }
+
+    // MARK: Replication
+
+    /// Heartbeats are needed only while there are links, and an idle node should sleep.
+    private var needsTicks: Bool {
+        replicator.assignment.map { $0.role != .primary(isFollowed: false) } ?? false
+    }
+
+    private func tick(at now: Instant) {
+        replicator.tick(at: now)
+        sendHeartbeats()
+        updateInSync(at: now)
+        handOverIfFull(at: now)
+        ports.note(.statusChanged)
+    }
+
+    /// Clients may wait for a link that is not there. The next tick would be late to open it, or to
+    /// give it up.
+    func linksChanged(at now: Instant) {
+        updateInSync(at: now)
+        guard needsTicks else { return }
+        let margin = Duration.milliseconds(1)
+        timers.cancel(.retry)
+        timers.set(.retry, to: now.advanced(by: replicator.settings.retryDelay + margin))
+        timers.cancel(.absence)
+        timers.set(.absence, to: now.advanced(by: InSyncSettings.sync.absenceLimit + margin))
+    }
+
+    /// Asks the log for another in-sync set when the replicas have changed.
+    func updateInSync(at now: Instant) {
+        if let command = member.proposal(isMoving: isMoveWaiting, at: now) {
+            ports.propose(command)
+        }
+    }
+
+    /// A replica that has caught up joins the in-sync set without a tick. The first update makes
+    /// replies wait for it, and the second finds what it must have.
+    func admitReplicas(at now: Instant) {
+        for _ in 0..<2 where member.hasUnlistedReplicas { updateInSync(at: now) }
+    }
+
+    /// Whether somebody waits for acknowledgements. Replicas should send them at once then.
+    var areReplicasAwaited: Bool {
+        !waiters.isEmpty || member.awaitsReplicas || isMoveWaiting
+    }
+
+    private var isMoveWaiting: Bool { mover.awaitedOffset != nil || keyMover.awaitedOffset != nil }
+
+    // MARK: Batches
+
+    private var mayBatch: Bool { !areReplicasAwaited && !mover.isMoving }
+
+    /// Under load, effects go in batches: to send each one alone costs more than to execute it.
+    /// They go at once if somebody waits for their arrival.
+    ///
+    /// - Returns: Whether the effects wait for a batch.
+    private func beginBatches(at now: Instant) -> Bool {
+        let next = sentAt.advanced(by: Self.batchInterval)
+        guard next > now, mayBatch else { return false }
+        store.log.withBacklog { $0.isPolled = true }
+        timers.set(.batch, to: next)
+        return true
+    }
+
+    /// One batch follows the other for as long as clients write. Their threads do not wake this one
+    /// meanwhile, and this one leaves the disk to them.
+    ///
+    /// - Returns: False when the batches have ended.
+    private func sendBatch(at now: Instant) -> Bool {
+        let offset = store.offset
+        guard offset != batchEnd, mayBatch, !replicator.replicas.isEmpty else { return false }
+        batchEnd = offset
+        timers.set(.batch, to: now.advanced(by: Self.batchInterval))
+        isStepping = true
+        writeToReplicas(at: now)
+        limitWriters(at: now)
+        let hadActions = carryOutActions()
+        isStepping = false
+        if hadActions || isStepDue { step(at: now) }
+        return true
+    }
+
+    private func endBatches() {
+        batchEnd = nil
+        store.log.withBacklog { $0.isPolled = false }
+    }
+
+    // MARK: Consequences
+
+    /// Draws the consequences of an input. A port that reports an event meanwhile causes another
+    /// round.
+    func step(at now: Instant) {
+        isStepDue = true
+        guard !isStepping, !isStopped else { return }
+        isStepping = true
+        sentAt = now
+        while isStepDue {
+            isStepDue = false
+            member.noteAcknowledged()
+            secureArrivals(at: now)
+            secureKeys(at: now)
+            writeToMigrations(at: now)
+            writeToReplicas(at: now)
+            limitWriters(at: now)
+            // The primary may count on what it hears next.
+            ports.disk?.commit()
+            writeToPrimary(at: now)
+            if carryOutActions() { isStepDue = true }
+        }
+        isStepping = false
+        answerCallers(at: now)
+        requestRewriteStep()
+        noteFailures()
+        setTicks(at: now)
+        armTimer()
+        ports.note(.stepped)
+    }
+
+    /// - Returns: Whether there were any.
+    private func carryOutActions() -> Bool {
+        let (replication, migration) = (replicator.takeActions(), mover.takeActions())
+        for action in replication {
+            switch action {
+            case .connect(let id, let node): ports.connect(DataLink(.replication, id), to: node)
+            case .close(let id, let bytes): ports.close(DataLink(.replication, id), farewell: bytes)
+            }
+        }
+        for action in migration { carryOut(action) }
+        let keys = keyMover.takeActions()
+        for action in keys { carryOut(action) }
+        return !replication.isEmpty || !migration.isEmpty || !keys.isEmpty
+    }
+
+    private func carryOut(_ action: MoverAction) {
+        switch action {
+        case .connect(let id, let node): ports.connect(DataLink(.migration, id), to: node)
+        case .close(let id, let bytes): ports.close(DataLink(.migration, id), farewell: bytes)
+        case .claim(let slots): ports.claim(slots)
+        case .propose(let command): ports.propose(command)
+        case .fail(let job, let error):
+            ports.propose(.endJob(job, .failed(error), at: ports.wallMilliseconds))
+        }
+    }
+
+    private func noteFailures() {
+        if let last = replicator.ended.last, last != notedEnd {
+            notedEnd = last
+            ports.note(.replicationEnded(last))
+        }
+        guard mover.lastFailure != notedFailure else { return }
+        notedFailure = mover.lastFailure
+        if let notedFailure { ports.note(.migrationInterrupted(notedFailure)) }
+    }
+
+    private func setTicks(at now: Instant) {
+        if needsTicks {
+            timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval))
+        }
+        guard mover.isBusy || keyMover.isBusy else { return }
+        timers.set(.migrationTick, to: now.advanced(by: Self.migrationTickInterval))
+    }
+
+    private func armTimer() {
+        if let deadline = timers.arm() { ports.setTimer(to: deadline) }
+    }
+
+    // MARK: Invariants
+
+    /// Stops the process if the data plane contradicts itself. To be called between two inputs.
+    package func checkInvariants() {
+        member.checkInvariants()
+        mover.checkInvariants()
+        waiters.checkInvariants()
+        keyMover.checkInvariants()
+        guard !isStopped else { return }
+        precondition(!isStepping, "a step has not ended")
+        precondition(!needsTicks || timers.isSet(.tick), "the links have no timer")
+        precondition(!mover.isBusy || timers.isSet(.migrationTick), "the migration has no timer")
+        precondition(
+            store.log.withBacklog { $0.isPolled } == timers.isSet(.batch),
+            "effects wait for a batch that is not planned, or the reverse")
+    }
+}

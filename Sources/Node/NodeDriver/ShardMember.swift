@@ -1,0 +1,262 @@
+// A node's data as a member of its shard: what the log and the leader ask of it, around the
+// replicator.
+
+@_spi(Mutants) package import EmberCluster
+package import Keyspace
+package import ShardReplication
+package import WireCodec
+
+/// Which replies a member lets go (DESIGN D6).
+package enum ReplyRule: Hashable, Sendable {
+    case all
+    /// Those that depend on effects up to the offset: all replicas in sync have these.
+    case through(UInt64)
+    /// No replica is in sync, and the cluster wants one. Replies to writes with effects after the
+    /// offset never leave. No further write is executed.
+    case reads(abandoningAfter: UInt64)
+}
+
+package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess> {
+    package let replicator: Replicator<Partitions, Log>
+    /// Which replicas may be promoted. A replica that misses something for long may not.
+    package private(set) var inSync = InSyncWatch(.async)
+    private var settings = ClusterSettings()
+    private var rule = ReplyRule.all
+    /// See ``MemberAssignment``.
+    private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
+    /// Told of each other rule, before the store takes a write under it.
+    private let release: (ReplyRule) -> Void
+
+    package init(
+        _ replicator: Replicator<Partitions, Log>, release: @escaping (ReplyRule) -> Void = { _ in }
+    ) {
+        self.replicator = replicator
+        self.release = release
+    }
+
+    // MARK: The log
+
+    /// - Returns: Whether the node has another role now, or is another process for the others.
+    @discardableResult
+    package func follow(_ asked: MemberAssignment, at now: Instant) -> Bool {
+        let (assignment, settings) = (asked.replication, asked.settings)
+        let last = replicator.assignment
+        let isOther = assignment != last
+        if assignment.shard != last?.shard || assignment.since != last?.since {
+            inSync = InSyncWatch(InSyncSettings(for: settings))
+        } else if InSyncSettings(for: settings) != inSync.settings {
+            inSync.change(to: InSyncSettings(for: settings))
+        }
+        let isOtherPromise = settings.durability != self.settings.durability
+        self.settings = settings
+        restraints = (asked.unpromotable, asked.failoverPauseEnd)
+        inSync.apply(asked.inSync)
+        // A new primary takes writes at once, and a former one takes none any more.
+        let isPromoted = assignment.isPrimary && isOther
+        if isPromoted { releaseReplies(as: assignment, again: true) }
+        if isOther { replicator.follow(assignment, at: now) }
+        if !isPromoted { releaseReplies(as: assignment, again: isOther || isOtherPromise) }
+        return isOther
+    }
+
+    /// The change of the in-sync set that the primary asks for now. To be called after each tick of
+    /// the replicator, and when a link has ended.
+    ///
+    /// The caller says by ``proposalEnded(_:isDecided:)`` what became of it. Until then there is no
+    /// other one.
+    ///
+    /// - Parameter isMoving: Whether a migration waits for the replicas in sync. Silent ones then
+    ///   leave the set after two seconds.
+    package func proposal(isMoving: Bool, at now: Instant) -> ClusterCommand? {
+        guard let assignment = replicator.assignment,
+            case .primary(isFollowed: true) = assignment.role
+        else {
+            return nil
+        }
+        inSync.update(
+            replicator.progress(at: now), end: replicator.store.offset,
+            isMoving: isMoving, at: now)
+        releaseReplies(as: assignment)
+        guard let members = inSync.takeRequest() else { return nil }
+        let own = InSyncMember(node: replicator.node, boot: replicator.boot)
+        return .setInSync(
+            assignment.shard, primarySince: assignment.since, (members + [own]).sorted())
+    }
+
+    /// - Parameter isDecided: The log has accepted or refused the change, and ``follow`` has told
+    ///   the result.
+    package func proposalEnded(_ command: ClusterCommand, isDecided: Bool) {
+        guard case .setInSync(let shard, let since, _) = command,
+            let assignment = replicator.assignment,
+            assignment.shard == shard, assignment.since == since
+        else { return }
+        inSync.answered(isDecided: isDecided)
+        releaseReplies(as: assignment)
+    }
+
+    /// Up to where the stream is as safe as writes have to be before clients hear of them. In
+    /// `async` one member that could take over must have it, if there is any.
+    package var securedOffset: UInt64 {
+        switch rule {
+        case .all: inSync.committed.map { replicator.acknowledged(by: $0) ?? 0 }.max() ?? .max
+        case .through(let offset): offset
+        case .reads: 0
+        }
+    }
+
+    /// Up to where all replicas have the stream that are in sync, or may be soon.
+    var offsetOfAllInSync: UInt64 {
+        guard case .all = rule else { return securedOffset }
+        return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
+    }
+
+    /// A replica in sync whose disk would take writes, and that may be promoted without an
+    /// operator.
+    ///
+    /// - Parameter wallClock: Unix milliseconds.
+    func successorWithRoom(at wallClock: Int64) -> NodeID? {
+        guard restraints.pauseEnd <= wallClock else { return nil }
+        return inSync.committed.first { member in
+            !restraints.unpromotable.contains(member.node)
+                && replicator.replicas.contains { $0.replica?.node == member.node && $0.hasRoom }
+        }?.node
+    }
+
+    /// Whether a replica has a whole copy, and the log does not list it as in sync.
+    var hasUnlistedReplicas: Bool {
+        replicator.replicas.contains { link in
+            link.isComplete && !inSync.committed.contains { $0 == link.member }
+        }
+    }
+
+    // MARK: Back pressure
+
+    /// The links that read the stream for replicas.
+    var readers: [FlowControl.Reader] {
+        replicator.replicas.compactMap { link in
+            link.member.map {
+                FlowControl.Reader(
+                    sent: link.sent, isCopying: link.phase != .following,
+                    isAwaited: awaitsReplicas && inSync.awaited.contains($0))
+            }
+        }
+    }
+
+    /// Writers do not go on waiting for a replica that has left the in-sync set for its lag.
+    var delayLimit: Duration { min(FlowControl.delayLimit, inSync.settings.lagLimit) }
+
+    // MARK: Replies
+
+    /// Whether replies wait for replicas. These should then acknowledge at once.
+    package var awaitsReplicas: Bool { if case .through = rule { true } else { false } }
+
+    /// Replicas may have acknowledged more.
+    package func noteAcknowledged() {
+        guard awaitsReplicas, let assignment = replicator.assignment else { return }
+        inSync.release(replicator.acknowledged(by:))
+        releaseReplies(as: assignment)
+    }
+
+    /// - Parameter again: The rule counts for something else now, even if it is the same.
+    private func releaseReplies(as assignment: ReplicationAssignment, again: Bool = false) {
+        let next = nextRule(as: assignment)
+        guard again || next != rule else { return }
+        rule = next
+        release(next)
+        if case .reads = next { return }
+        setLacksReplicas(false)
+    }
+
+    private func nextRule(as assignment: ReplicationAssignment) -> ReplyRule {
+        guard assignment.isPrimary, settings.durability == .sync, !Mutant.promiseBroken.isPlanted
+        else { return .all }
+        guard inSync.committed.isEmpty, settings.requiresReplicas else {
+            return inSync.awaited.isEmpty ? .all : .through(inSync.released)
+        }
+        if case .reads = rule, lacksReplicas { return rule }
+        // Only then no write comes behind the last one that is given up.
+        setLacksReplicas(true)
+        return .reads(abandoningAfter: inSync.released)
+    }
+
+    private var lacksReplicas = false
+
+    private func setLacksReplicas(_ lacksReplicas: Bool) {
+        guard lacksReplicas != self.lacksReplicas else { return }
+        self.lacksReplicas = lacksReplicas
+        replicator.store.keyspace.setLacksReplicas(lacksReplicas)
+    }
+
+    // MARK: The leader
+
+    /// The leader compares the members of the shard, so the data must stand still.
+    ///
+    /// - Returns: False if this node has no such duty, or has heard of a later primary.
+    package func quiesce(_ request: QuiesceRequest, at now: Instant) -> Bool {
+        if let assignment = replicator.assignment {
+            // A member that has not yet heard of the latest primary answers, too. Its report names
+            // the primary that its data is from.
+            guard assignment.shard == request.shard, assignment.since <= request.primarySince,
+                assignment.since == request.primarySince || !Mutant.oldAssignmentFollowed.isPlanted
+            else { return false }
+        } else if replicator.store.completeData(of: request.shard) == nil,
+            !replicator.store.isDamaged, !replicator.store.hasFoundNothing
+        {
+            // A primary that comes back has no duty yet. It may have its keys on its disk.
+            return false
+        }
+        replicator.quiesce(at: request.target ?? 0, now: now)
+        return true
+    }
+
+    /// How far the data goes; nil while it does not stand still, or replies wait for replicas.
+    package var quiescedReport: StreamReport? {
+        guard replicator.isQuiesced else { return nil }
+        let store = replicator.store
+        if case .through(let offset) = rule, offset < store.offset { return nil }
+        let shard = replicator.assignment?.shard ?? store.histories?.current.shard
+        let data = shard.flatMap { store.completeData(of: $0) }
+        var isDamaged = store.isDamaged
+        if Mutant.damagedPrimaryLeads.isPlanted { isDamaged = false }
+        let position = data.map {
+            StreamPosition(history: $0.place.history.since, offset: $0.place.offset)
+        }
+        let lacksFiles = replicator.assignment == nil && store.hasFoundNothing
+        return StreamReport(
+            position: position ?? (isDamaged ? StreamPosition(history: 0, offset: 0) : nil),
+            isComplete: data != nil && !isDamaged,
+            primaryOffset: max(replicator.primaryOffset, store.offset),
+            isRecovered: data?.isRecovered == true || isDamaged || lacksFiles,
+            keptBoot: data.flatMap { $0.isRecovered ? $0.keptBoot : nil } ?? .none)
+    }
+
+    /// Stops the process if the member contradicts itself.
+    package func checkInvariants() {
+        replicator.checkInvariants()
+        inSync.checkInvariants()
+        let isPromised = replicator.assignment?.isPrimary == true && settings.durability == .sync
+        precondition(rule == .all || isPromised, "replies wait by \(rule) without a promise")
+        let refusesWrites = if case .reads = rule { true } else { false }
+        precondition(lacksReplicas == refusesWrites, "the store does not follow the rule \(rule)")
+    }
+}
+
+extension InSyncSettings {
+    fileprivate init(for settings: ClusterSettings) {
+        switch settings.durability {
+        case .async:
+            self = .async
+            lagLimit = settings.lagMax
+            absenceLimit = max(absenceLimit, settings.lagMax)
+        case .sync: self = .sync
+        }
+    }
+}
+
+extension FoundKeys {
+    /// - Parameter store: Before it has a duty.
+    package init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
+        let history = store.histories?.current
+        self.init(in: store.cluster, of: history?.shard, since: history?.since ?? 0)
+    }
+}

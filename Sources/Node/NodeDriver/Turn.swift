@@ -1,0 +1,148 @@
+// The only code that carries out the engine's effects (DESIGN D13). The runtime, the simulator and
+// the engine's tests use it with different ports.
+
+package import ClusterEngine
+@_spi(Mutants) package import EmberCluster
+import RaftConsensus
+import WireCodec
+
+/// The result of all inputs since the last turn.
+///
+/// A turn is a value, and carrying it out does not use the engine. So a port may answer a caller
+/// that immediately makes another request.
+package struct Turn: Sendable {
+    package let actions: [EngineAction]
+    package let leaseDeadline: Instant
+    private let waitDeadline: Instant
+    package let nextDeadline: Instant
+    /// The sender identity of this turn. A readmitted node uses its old identity until the new one
+    /// is on disk.
+    private let identity: PeerIdentity
+    /// Nil when the view has not changed.
+    private let view: ClusterView?
+    private let probes: [WatchedThread]
+
+    fileprivate init(of engine: inout ClusterEngine, at now: Instant) {
+        probes = engine.takeThreadProbes(at: now)
+        identity = engine.peerIdentity
+        actions = engine.takeActions()
+        leaseDeadline = engine.leaseDeadline
+        waitDeadline = engine.waitDeadline
+        nextDeadline = engine.nextDeadline
+        view = engine.isViewStale ? engine.makeView() : nil
+    }
+
+    /// Carries out everything, in this order:
+    ///
+    /// 1. A lease end that is earlier than the published one.
+    /// 2. Messages. None of them waits for this disk, and their receivers must write to disk too
+    ///    (Raft thesis, 10.2.1). Messages that must wait are part of their write.
+    /// 3. Writes.
+    /// 4. The view, with the routing for the data path. Data that stood still goes on in the role
+    ///    that it has by then.
+    /// 5. A later lease end. It comes after the view, so that nobody uses the old routing with it.
+    /// 6. Answers. Callers then find their change in the view. If there are answers, messages and
+    ///    writes leave after them, because callers are waiting.
+    package func carryOut(through ports: some NodePorts) {
+        let isShorter = leaseDeadline < ports.publishedLease
+        let isEarly = isShorter && !Mutant.leaseEndsLate.isPlanted
+        if isEarly || Mutant.leaseBeforeRouting.isPlanted {
+            publishLease(through: ports)
+        }
+        let (tasks, answers, goesOn) = send(through: ports)
+        if Mutant.answerBeforeView.isPlanted {
+            for (id, result) in answers { ports.answer(id, result) }
+        }
+        if answers.isEmpty { handOver(tasks, to: ports) }
+        if let view { ports.publish(view) }
+        if goesOn { ports.resume() }
+        if !isEarly { publishLease(through: ports) }
+        if !Mutant.answerBeforeView.isPlanted {
+            for (id, result) in answers { ports.answer(id, result) }
+        }
+        if !answers.isEmpty { handOver(tasks, to: ports) }
+        for thread in probes { ports.probe(thread) }
+        ports.wake(at: nextDeadline)
+    }
+
+    private func publishLease(through ports: some NodePorts) {
+        ports.publishLease(until: leaseDeadline, orWaitUntil: waitDeadline)
+    }
+
+    private func handOver(_ tasks: [StoreTask], to ports: some NodePorts) {
+        ports.flush()
+        if !tasks.isEmpty { ports.write(tasks) }
+    }
+
+    private typealias Answer = (CallID, Result<EngineAnswer, ClusterError>)
+
+    /// - Returns: What is left to do, and whether the data goes on.
+    private func send(
+        through ports: some NodePorts
+    ) -> (tasks: [StoreTask], answers: [Answer], goesOn: Bool) {
+        var tasks: [StoreTask] = []
+        var answers: [Answer] = []
+        var goesOn = false
+        for action in actions {
+            ports.willCarryOut(action)
+            switch action {
+            case .persist(let write): tasks.append(.write(write))
+            case .message(let message, let address):
+                ports.send(message, to: address, as: identity)
+            case .datagram(let packet, let address):
+                ports.send(packet, to: address, in: identity.cluster)
+            case .renewStreams(let address): ports.renewStreams(to: address)
+            case .saveSnapshot(let snapshot, let dropThrough):
+                tasks.append(.snapshot(snapshot, dropThrough: dropThrough))
+            case .distrustLog: tasks.append(.distrustLog)
+            case .record(let stored): tasks.append(.record(stored))
+            case .adopt(let stored): tasks.append(.adopt(stored))
+            case .quiesce(let request, let id):
+                ports.quiesce(request, as: id)
+                goesOn = false
+            case .resume: goesOn = true
+            case .query(let question, let slots, let origin):
+                ports.query(question, of: slots, for: origin)
+            case .answer(let id, let result): answers.append((id, result))
+            case .log(let event): ports.note(event)
+            }
+        }
+        return (tasks, answers, goesOn)
+    }
+}
+
+extension ClusterEngine {
+    /// One call, because each access to an engine inside a class would copy the whole engine.
+    ///
+    /// - Parameters:
+    ///   - version: ``NodePorts/topologyInUse``.
+    ///   - offset: ``NodePorts/streamOffset``.
+    package mutating func takeTurn(
+        whileThreadsUse version: TopologyVersion, offset: UInt64, at now: Instant
+    ) -> Turn {
+        threadsUse(version, at: now)
+        streamCame(to: offset)
+        return Turn(of: &self, at: now)
+    }
+
+    /// Tasks of a turn are durable, in order.
+    package mutating func finished(_ tasks: [StoreTask], at now: Instant) {
+        for task in tasks {
+            switch task {
+            case .write(let write):
+                persisted(write.token, releasing: write.messagesAfterFlush, at: now)
+            case .snapshot(let snapshot, let dropThrough):
+                snapshotSaved(snapshot.point, dropThrough: dropThrough, at: now)
+            case .distrustLog, .record: break
+            case .adopt(let stored): adopted(stored, at: now)
+            }
+        }
+    }
+}
+
+extension [StoreTask] {
+    /// The tasks give the node a new member identity, so its streams must restart with a new hello.
+    package var changesIdentity: Bool {
+        contains { if case .adopt = $0 { true } else { false } }
+    }
+}

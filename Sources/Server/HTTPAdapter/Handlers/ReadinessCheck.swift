@@ -1,0 +1,183 @@
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import RaftConsensus
+
+/// A reason why clients should or should not use this node, or a notice for its operator.
+struct ReadinessCheck {
+    private enum Name: String, CaseIterable {
+        case joined
+        case leaderKnown = "leader_known"
+        case caughtUp = "caught_up"
+        case keysLoaded = "keys_loaded"
+        case threads
+        case lease
+        case inSync = "in_sync"
+        case notSealed = "not_sealed"
+        case takesWrites = "takes_writes"
+        case disk
+    }
+
+    /// The names of all checks, as `exclude` accepts them.
+    static let names = Name.allCases.map(\.rawValue) + HostCondition.Name.allCases.map(\.rawValue)
+
+    /// Maximum number of committed entries that a ready node may still have to apply. One round of
+    /// replication under load stays below it. A node that returns after an absence is far above it.
+    private static let lagLimit: UInt64 = 256
+
+    let name: String
+    let ok: Bool
+    /// The check does not affect readiness: the node serves its slots even if it fails.
+    let advisory: Bool
+    let message: String
+
+    private init(_ name: Name, _ ok: Bool, advisory: Bool = false, _ message: String) {
+        self.name = name.rawValue
+        self.ok = ok
+        self.advisory = advisory
+        self.message = message
+    }
+
+    private init(_ condition: HostCondition) {
+        name = condition.name.rawValue
+        ok = condition.isWell
+        advisory = true
+        message = condition.message
+    }
+
+    var document: HealthCheckDocument {
+        HealthCheckDocument(name: name, ok: ok, advisory: advisory, message: message)
+    }
+
+    static func all(_ service: ClusterService) -> [ReadinessCheck] {
+        let view = service.view
+        return [
+            joined(view), leaderKnown(view), caughtUp(view),
+            keysLoaded(
+                isLoading: service.published.effects.isLoading,
+                isDamaged: service.persistence?.isDamaged == true),
+            threads(service),
+            lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),
+            notSealed(view), takesWrites(service.writeRefusal),
+            disk(view, at: service.now()),
+        ]
+            + HostCondition.Name.allCases.compactMap(service.published.condition).map(
+                ReadinessCheck.init)
+    }
+
+    // MARK: Readiness
+
+    private static func joined(_ view: ClusterView) -> ReadinessCheck {
+        if view.selfNode == nil {
+            let isWaiting = !view.condition.askedForLeader.isEmpty
+            return ReadinessCheck(
+                .joined, false,
+                isWaiting
+                    ? "the node was restarted and waits for a leader to tell it the cluster's state"
+                    : "the node is not a member of its cluster")
+        }
+        if view.condition.hasLeft, view.state.slots.assignedCount == 0 {
+            return ReadinessCheck(
+                .joined, false,
+                "the node was removed from its cluster or reset; it is alone and owns no slot")
+        }
+        return ReadinessCheck(.joined, true, "the node is a member")
+    }
+
+    private static func leaderKnown(_ view: ClusterView) -> ReadinessCheck {
+        guard view.raft.leader == nil else {
+            return ReadinessCheck(.leaderKnown, true, "a leader is known")
+        }
+        let asked = view.condition.askedForLeader.map(\.resp).joined(separator: ", ")
+        return ReadinessCheck(
+            .leaderKnown, false, asked.isEmpty ? "no leader is known" : "no leader; asked \(asked)")
+    }
+
+    private static func caughtUp(_ view: ClusterView) -> ReadinessCheck {
+        let (commit, applied) = (view.raft.commit.rawValue, view.raft.applied.rawValue)
+        let lag = commit - min(commit, applied)
+        // The role on this node's disk may be outdated.
+        guard view.remembered == nil else {
+            return ReadinessCheck(.caughtUp, false, "the state on disk is not confirmed yet")
+        }
+        return ReadinessCheck(
+            .caughtUp, lag <= lagLimit, "\(lag) committed entries are not applied")
+    }
+
+    private static func keysLoaded(isLoading: Bool, isDamaged: Bool) -> ReadinessCheck {
+        guard !isDamaged else {
+            return ReadinessCheck(
+                .keysLoaded, false,
+                "the key files were damaged, and the node waits for another member of its shard "
+                    + "that has the keys; if there is none, start it once with --repair-keys")
+        }
+        return ReadinessCheck(
+            .keysLoaded, !isLoading,
+            isLoading ? "the keys are being read from the disk" : "the keys are in memory")
+    }
+
+    /// The only check that a restart mends, so `/livez` has it too.
+    static func threads(_ service: ClusterService) -> ReadinessCheck {
+        let stall = service.threadStall
+        return ReadinessCheck(.threads, stall == nil, stall ?? "all threads run")
+    }
+
+    private static func lease(_ view: ClusterView, isHeld: Bool) -> ReadinessCheck {
+        let slots = view.state.slots(servedBy: view.selfID).count
+        return ReadinessCheck(
+            .lease, isHeld || slots == 0,
+            isHeld
+                ? "\(slots) slots are served here, the lease holds"
+                : "\(slots) slots belong to this node, and there is no lease to serve any")
+    }
+
+    /// A replica without whole data can take over from nobody. Whoever restarts one node after the
+    /// other must wait for it.
+    private static func inSync(
+        _ view: ClusterView, _ status: ReplicationStatus?
+    ) -> ReadinessCheck {
+        guard let shard = view.selfNode.flatMap({ view.state.shards[$0.shard] }),
+            shard.primary != view.selfID
+        else { return ReadinessCheck(.inSync, true, "the node is no replica") }
+        if shard.inSync.contains(InSyncMember(node: view.selfID, boot: view.boot)) {
+            return ReadinessCheck(.inSync, true, "the replica has the data of its primary")
+        }
+        let primary = "its primary \(shard.primary.short)"
+        let message =
+            switch status?.primary?.link {
+            case .synchronizing: "the replica is copying the data of \(primary)"
+            case .connected: "the replica has caught up with \(primary) a moment ago"
+            case nil, .connecting:
+                "the replica has no link to \(primary)"
+                    + (status?.ended.last.map { ": \($0.reason)" } ?? "")
+            }
+        return ReadinessCheck(.inSync, false, message)
+    }
+
+    private static func notSealed(_ view: ClusterView) -> ReadinessCheck {
+        ReadinessCheck(
+            .notSealed, view.state.seal == nil,
+            view.state.seal.map { "the node is on its way into cluster \($0.target)" }
+                ?? "the node stays in its cluster")
+    }
+
+    // MARK: Notices for operators
+
+    private static func takesWrites(_ refusal: WriteRefusal?) -> ReadinessCheck {
+        ReadinessCheck(
+            .takesWrites, refusal == nil, advisory: true,
+            refusal.map { "clients can only read, because \($0.reason)" }
+                ?? "no reason to refuse writes")
+    }
+
+    private static func disk(_ view: ClusterView, at now: Instant) -> ReadinessCheck {
+        let age = view.condition.writingSince?.duration(to: now) ?? .zero
+        let isHanging = view.condition.isDiskHanging
+        return ReadinessCheck(
+            .disk, !isHanging, advisory: true,
+            isHanging
+                ? "a write has not ended for \(age.components.seconds) s"
+                : "writes end in time")
+    }
+}

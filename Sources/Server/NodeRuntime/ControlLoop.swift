@@ -1,0 +1,404 @@
+import BusSecurity
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import GossipProtocol
+import HostSystem
+import Logging
+import NIOCore
+import NodeDriver
+import RaftConsensus
+import WireCodec
+
+/// The control thread: owns the engine, feeds it what happens, and carries out what it decides.
+///
+/// Confined to `loop`: every method runs there. The data path never waits for it.
+final class ControlLoop: BusReceiver {
+    private let loop: any EventLoop
+    private let bus: Bus
+    private let log: Logger
+    private var engine: ClusterEngine
+    let published: PublishedState
+    private var writer: LogWriter?
+    private var timer: (task: NIOScheduledCallback, at: Instant)?
+    private var answers: [CallID: (Result<EngineAnswer, ClusterError>) -> Void] = [:]
+    private var lastCall: UInt64 = 0
+    private var leaveFinished: (() -> Void)?
+    private var isRunning = false
+    private var isTurnScheduled = false
+    private var isStorageFull = false
+    private let counters: BusCounters
+    private var strangers = (since: Instant.zero, last: Instant.zero, recurrence: Recurrence())
+    private var otherVersions = Recurrence()
+    private var skips = Recurrence()
+    private var disbelief = Recurrence()
+    /// Time of the last failed check of a peer's secret. Nil when all peers are accepted and this
+    /// was reported.
+    private var disbelievedAt: Instant? = .zero
+    /// Called when this process may not go on as its node.
+    private let mustEnd: () -> Void
+    private let data: any DataSide
+    private let witness: Witness?
+    private var isWitnessLost = false
+    private var dispatcher = AssignmentDispatcher()
+
+    init(
+        loop: any EventLoop, bus: Bus, engine: ClusterEngine, published: PublishedState,
+        counters: BusCounters, log: Logger, data: any DataSide, witness: Witness?,
+        mustEnd: @escaping () -> Void
+    ) {
+        self.witness = witness
+        self.data = data
+        self.mustEnd = mustEnd
+        self.loop = loop
+        self.bus = bus
+        self.engine = engine
+        self.counters = counters
+        self.log = log
+        self.published = published
+        bus.unreachable = { [weak self] address, failure in
+            self?.input { engine, now in engine.unreachable(address, failure, at: now) }
+        }
+        bus.complained = { [weak self] error, address in self?.warn(error, about: address.bus) }
+    }
+
+    func start(writer: LogWriter) {
+        precondition(!isRunning, "the control loop runs already")
+        self.writer = writer
+        isRunning = true
+        // The leader may wait for this.
+        let bound = NIOLoopBound(self, eventLoop: loop)
+        published.readers.whenCaughtUp { [loop] in
+            loop.execute { bound.value.input { _, _ in } }
+        }
+        engine.beginLoading()
+        data.whenLoaded { [loop] in
+            loop.execute { bound.value.input { engine, now in engine.endLoading(at: now) } }
+        }
+        reportWitness()
+        tick()
+    }
+
+    func stop() {
+        isRunning = false
+        timer?.task.cancel()
+        bus.close()
+        witness?.dismiss()
+        for answer in answers.values { answer(.failure(.notReady("the node is stopping"))) }
+        answers = [:]
+        published.close()
+    }
+
+    /// Replaces a witness that somebody has ended.
+    func watchWitness() {
+        guard let witness, isRunning else { return }
+        let wasLost = isWitnessLost
+        isWitnessLost = witness.isLost
+        if isWitnessLost != wasLost {
+            reportWitness()
+            if isWitnessLost { log.warning("the witness has ended; another one is started") }
+        }
+        if isWitnessLost { witness.replace() }
+    }
+
+    private func reportWitness() {
+        let text =
+            isWitnessLost
+            ? "lost: until another one runs, the death of this process would show later"
+            : "active: it would tell the death of this process"
+        published.report(
+            HostCondition(.witness, isWell: !isWitnessLost, witness == nil ? "off" : text))
+    }
+
+    // MARK: Inputs
+
+    var cluster: ClusterID { engine.identity.cluster }
+
+    var level: Int { engine.settings.highestLevel.number }
+
+    func greeted(by peer: PeerIdentity) {
+        if peer.cluster == cluster { bus.heard(from: peer.address) }
+    }
+
+    func received(_ packet: GossipPacket) {
+        counters.datagramsReceived.add()
+        input { engine, now in engine.receive(packet, at: now) }
+    }
+
+    func received(_ message: BusMessage, from peer: PeerIdentity) {
+        counters.messagesReceived.add()
+        guard isRunning else { return }
+        // A request for the lease may follow, and must tell the present end of the stream.
+        engine.streamCame(to: streamOffset)
+        if engine.receive(message, from: peer, at: NodeClock.now()) { scheduleTurn() }
+    }
+
+    func opened(_ stream: InboundDataStream) { data.accept(stream) }
+
+    func received(_ report: DataReport) {
+        input { engine, now in dispatcher.receive(report, for: &engine, at: now) }
+    }
+
+    func propose(_ command: ClusterCommand, then ended: @escaping (_ isDecided: Bool) -> Void) {
+        call(.propose(command), in: cluster) { result in
+            if case .success = result { ended(true) } else { ended(false) }
+        }
+    }
+
+    /// Returns the plan of a stream to a node; nil while its address is not known.
+    func planDataStream(_ kind: FrameKind, to node: NodeID) -> OutboundDataStream? {
+        guard isRunning, let address = published.view.state.nodes[node]?.address else { return nil }
+        return bus.planDataStream(kind, to: address, as: engine.peerIdentity)
+    }
+
+    func refused(_ error: any Error, from address: String) {
+        counters.refused.add()
+        log.debug("bus message refused", metadata: ["from": "\(address)", "error": "\(error)"])
+        // A witness repeats its message, and so may a network.
+        if let error = error as? BusSecurityError, error != .replayed {
+            warn(error, about: address)
+        }
+        switch (error as? WireError)?.reason {
+        case .foreignCluster: warnOfStranger(at: address)
+        case .unknownVersion: warnOfVersion(error, at: address)
+        default: break
+        }
+    }
+
+    /// A message of a kind that only a later version knows is not handled.
+    func skipped(_ error: WireError, from address: String) {
+        counters.skipped.add()
+        guard let count = skips.happened(at: NodeClock.now()) else { return }
+        log.notice(
+            "bus message skipped: only a later version of ember-node knows it",
+            metadata: ["peer": "\(address)", "unknown": "\(error)", "times": "\(count)"])
+    }
+
+    private func warnOfVersion(_ error: any Error, at address: String) {
+        guard let count = otherVersions.happened(at: NodeClock.now()) else { return }
+        log.warning(
+            """
+            a node speaks another version of the bus protocol and is not heard; run one version of \
+            ember-node on all nodes
+            """,
+            metadata: ["peer": "\(address)", "error": "\(error)", "times": "\(count)"])
+    }
+
+    /// Logs a sender from another cluster at a member's address. This is normal for a moment while
+    /// nodes change clusters. If it continues, a node with another disk uses the address, or the
+    /// reverse.
+    private func warnOfStranger(at address: String) {
+        let now = NodeClock.now()
+        if strangers.last.advanced(by: .seconds(10)) <= now { strangers.since = now }
+        strangers.last = now
+        guard strangers.since.advanced(by: .seconds(10)) <= now,
+            let count = strangers.recurrence.happened(at: now)
+        else { return }
+        log.warning(
+            "a node of another cluster speaks to this one; is it at the address of a member?",
+            metadata: ["peer": "\(address)", "times": "\(count)"])
+    }
+
+    /// Somebody has another secret, or none: said once a minute, because it may be many, and for
+    /// long.
+    private func warn(_ error: any Error, about address: String) {
+        counters.disbelieved.add()
+        let now = NodeClock.now()
+        disbelievedAt = now
+        published.report(
+            HostCondition(
+                .secret, isWell: false, "\(address) and this node do not trust each other: \(error)"
+            ))
+        guard let count = disbelief.happened(at: now) else { return }
+        log.warning(
+            "bus peer not believed",
+            metadata: ["peer": "\(address)", "error": "\(error)", "times": "\(count)"])
+    }
+
+    /// A rejected peer tries again within seconds. So a minute without an attempt means that the
+    /// problem is over.
+    private func forgetDisbelief(at now: Instant) {
+        guard let last = disbelievedAt, last.advanced(by: .seconds(60)) <= now else { return }
+        disbelievedAt = nil
+        published.report(
+            HostCondition(.secret, isWell: true, "peers and this node believe each other"))
+    }
+
+    /// The cluster's secrets have changed.
+    func replaceRing(_ ring: KeyRing) {
+        bus.replaceRing(ring)
+        disbelief.reset()
+        disbelievedAt = .zero
+    }
+
+    func call(
+        _ call: EngineCall, in cluster: ClusterID?,
+        then answer: @escaping (Result<EngineAnswer, ClusterError>) -> Void
+    ) {
+        guard isRunning else { return answer(.failure(.notReady("the node is stopping"))) }
+        lastCall += 1
+        let id = CallID(rawValue: lastCall)
+        precondition(answers[id] == nil, "call \(id.rawValue) is under way already")
+        answers[id] = answer
+        input { engine, now in engine.call(id, call, in: cluster, at: now) }
+    }
+
+    /// Says goodbye to the others; `then` is called when it is said, or was not needed.
+    func leave(then finished: @escaping () -> Void) {
+        leaveFinished = finished
+        input { engine, now in engine.leave(at: now) }
+    }
+
+    /// The log writer has no room on its disk, or has room again.
+    func storage(isFull: Bool) {
+        guard isFull != isStorageFull else { return }
+        isStorageFull = isFull
+        input { engine, now in engine.storage(isFull: isFull, at: now) }
+    }
+
+    /// Tasks of the log writer are done.
+    func finished(_ tasks: [StoreTask]) {
+        if tasks.changesIdentity { bus.restartStreams() }
+        input { engine, now in engine.finished(tasks, at: now) }
+    }
+
+    private func tick() {
+        forgetDisbelief(at: NodeClock.now())
+        input { engine, now in engine.tick(at: now, wallClock: NodeClock.wallMilliseconds()) }
+    }
+
+    private func input(_ body: (inout ClusterEngine, Instant) -> Void) {
+        guard isRunning else { return }
+        engine.streamCame(to: streamOffset)
+        body(&engine, NodeClock.now())
+        scheduleTurn()
+    }
+
+    /// All inputs of one turn of the loop share its writes and messages.
+    private func scheduleTurn() {
+        guard !isTurnScheduled else { return }
+        isTurnScheduled = true
+        loop.assumeIsolated().execute { self.runTurn() }
+    }
+
+    private func runTurn() {
+        precondition(isTurnScheduled, "nobody has asked for this turn")
+        isTurnScheduled = false
+        guard isRunning else { return }
+        let (version, offset) = (topologyInUse, streamOffset)
+        engine.keysAreWritten(
+            since: data.writingSince, isFull: published.effects.refusesWrites)
+        engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
+            .carryOut(through: self)
+    }
+}
+
+extension ControlLoop: NodePorts {
+    func send(_ message: BusMessage, to address: NodeAddress, as identity: PeerIdentity) {
+        bus.send(message, to: address, as: identity)
+    }
+
+    func send(_ packet: GossipPacket, to address: NodeAddress, in cluster: ClusterID) {
+        if bus.send(packet, to: address, in: cluster) { return }
+        input { engine, now in engine.sendFailed(to: address, at: now) }
+    }
+
+    func renewStreams(to address: NodeAddress) { bus.renewStreams(to: address) }
+
+    func flush() { bus.flush() }
+
+    func write(_ tasks: [StoreTask]) { writer?.enqueue(tasks) }
+
+    var topologyInUse: TopologyVersion { published.readers.oldest }
+
+    var streamOffset: UInt64 { published.effects.writtenOffset }
+
+    var publishedLease: Instant { published.leaseDeadline }
+
+    func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
+        dispatcher.publishLease(until: deadline, orWaitUntil: end, on: published)
+    }
+
+    func publish(_ view: ClusterView) {
+        dispatcher.publish(view, through: self)
+        if let witness { bus.keep(engine.deathNotice, in: cluster, with: witness) }
+    }
+
+    func runTurn(_ request: QuiesceRequest, as id: DataPauseID) {
+        dispatcher.pause(request, as: id, through: self)
+    }
+
+    func resume() { dispatcher.resume(through: self) }
+
+    func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin) {
+        data.send(.query(question, of: slots, for: origin))
+    }
+
+    func probe(_ thread: WatchedThread) {
+        let bound = NIOLoopBound(self, eventLoop: loop)
+        let answer: @Sendable () -> Void = {
+            bound.eventLoop.execute { bound.value.engine.threadAnswered(thread) }
+        }
+        switch thread {
+        case .io: published.readers.whenAllHaveRefreshed(answer)
+        case .data: data.probe(answer)
+        }
+    }
+
+    func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
+        answers.removeValue(forKey: id)?(result)
+    }
+
+    func note(_ event: EngineEvent) {
+        if case .leaveFinished = event {
+            leaveFinished?()
+            leaveFinished = nil
+        }
+        if case .datagramsLost(let node, let address) = event {
+            return bus.datagramsLost(by: node, at: address)
+        }
+        let state = published.view.state
+        EventLog(log: log) { state.nodes[$0]?.address }.write(event)
+        switch event {
+        case .cloneFound, .levelUnknown, .otherLeaderWasFirst:
+            // No witness is to report a death: the node may live on, in another process.
+            witness?.dismiss()
+            mustEnd()
+        default: break
+        }
+    }
+
+    func wake(at deadline: Instant) {
+        guard timer?.at != deadline else { return }
+        timer?.task.cancel()
+        let delay = max(0, NodeClock.now().duration(to: deadline).wholeNanoseconds)
+        // This fails only when the loop has ended.
+        let task = try? loop.assumeIsolated().scheduleCallback(
+            in: .nanoseconds(min(delay, 60_000_000_000)), handler: self)
+        timer = task.map { ($0, deadline) }
+    }
+}
+
+extension ControlLoop: NIOScheduledCallbackHandler {
+    /// NIO has read the sockets before it runs timers. So no further input would share this turn.
+    func handleScheduledCallback(eventLoop: some EventLoop) {
+        timer?.task.cancel()
+        timer = nil
+        guard !isTurnScheduled else { return tick() }
+        isTurnScheduled = true
+        tick()
+        runTurn()
+    }
+}
+
+extension ControlLoop: AssignmentPorts {
+    var foundKeys: FoundKeys? { data.foundKeys }
+
+    func send(_ task: DataTask) { data.send(task) }
+
+    func send(afterThreadsPolled task: DataTask) {
+        published.readers.whenAllHaveRefreshed { [data] in data.send(task) }
+    }
+
+    func show(_ view: ClusterView) { published.publish(view, at: NodeClock.now()) }
+}

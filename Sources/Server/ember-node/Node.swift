@@ -1,0 +1,261 @@
+import BusSecurity
+import ClusterService
+import EmberCluster
+import HTTPAdapter
+import HTTPServer
+import HostSystem
+import Keyspace
+import Logging
+import NodeRuntime
+import RESPAdapter
+import ServiceLifecycle
+import UnixSignals
+
+/// One node from start to stop: both doors first, so that their ports are known; then the engine.
+struct Node: Service {
+    static let version = FeatureLevel.highest.release
+
+    let settings: NodeSettings
+    let witness: Witness?
+    let log: Logger
+    let logQueue: LogQueue
+
+    func run() async throws {
+        let descriptors = divideDescriptors()
+        guard let directory = try await claimDirectory() else { return }
+        let runtime = try NodeRuntime.open(directory, log: log)
+        runtime.published.requireFullCoverage(settings.requiresFullCoverage)
+        runtime.published.allowReadsWhenDown(settings.allowsReadsWhenDown)
+        let keyspace = makeKeyspace()
+        let replication = ReplicationService(
+            keyspace, backlogByteLimit: settings.replicationBacklog << 20,
+            effects: runtime.published.effects, witness: witness, claim: runtime.published.claim,
+            log: log)
+
+        var ports = BusyPorts(log: log)
+        let api = ControlAPI(httpSettings(descriptors))
+        let httpPort = try await ports.wait { try api.start() }
+        let service = ClusterService(
+            control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
+            replicas: replication, keyFiles: try directory.keyFiles(of: keyspace, log: log),
+            persistence: try recoverKeys(for: replication, of: runtime),
+            imports: directory.imports(log: log))
+        let resp = try await ports.wait {
+            try await RESPServer.start(
+                respSettings(descriptors), service: service, keyspace: keyspace, logger: log)
+        }
+        var listening = NodeListening(
+            host: settings.bind, busPort: settings.busPort, announcedHost: settings.announceHost,
+            announcedRESPPort: settings.announcePort.map(UInt16.init) ?? resp.port,
+            announcedHTTPPort: settings.announceHTTPPort.map(UInt16.init) ?? httpPort,
+            announcedBusPort: settings.announceBusPort.map(UInt16.init))
+        listening.busStreamLimit = descriptors.bus
+        let address = try await ports.wait { [listening] in
+            try await runtime.start(
+                listening: listening, settings: settings.engine,
+                protection: settings.secret?.protection, data: replication, witness: witness)
+        }
+        try directory.writePorts(address)
+        api.open(service, metrics: metrics(runtime, resp, service, keyspace, replication))
+
+        let imports = Task { await service.resumeImports() }
+        try await waitForShutdown(reloading: runtime)
+        imports.cancel()
+        log.info("stopping")
+        await handOver(service, resp)
+        await resp.stop(draining: .seconds(2))
+        await api.stop(draining: .seconds(2))
+        let lost = await replication.stop()
+        await runtime.stop()
+        guard lost == 0 else { throw UnwrittenKeys(byteCount: lost) }
+        log.info("stopped")
+    }
+
+    /// Has a replica take over first, so that clients are redirected and lose nothing.
+    private func handOver(_ service: ClusterService, _ resp: RESPServer) async {
+        let start = service.now()
+        let handover = await within(Self.handoverLimit, or: .failed(.outcomeUnknown)) {
+            await service.handOver(within: Self.handoverLimit)
+        }
+        let time = start.duration(to: service.now())
+        switch handover {
+        case .notNeeded: break
+        case .done(let primary):
+            log.info(
+                "shard handed over",
+                metadata: ["primary": "\(primary)", "ms": "\(time.wholeMilliseconds)"])
+            await resp.waitUntilQuiet(for: .milliseconds(200), within: .seconds(2))
+        case .failed(let error):
+            log.warning(
+                "shard not handed over; its slots are not served for now",
+                metadata: ["reason": "\(error)", "ms": "\(time.wholeMilliseconds)"])
+        }
+    }
+
+    /// Supervisors kill a process that takes long to stop, many after ten seconds.
+    private static let handoverLimit = Duration.seconds(5)
+
+    /// Nil when the node must stop while another process still has the directory.
+    private func claimDirectory() async throws -> DataDirectory? {
+        let (path, log) = (settings.dataDirectory, log)
+        do {
+            return try await cancelWhenGracefulShutdown {
+                try await DataDirectory.claim(path, log: log)
+            }
+        } catch is CancellationError {
+            return nil
+        }
+    }
+
+    /// Nil when the keys are in memory only.
+    private func recoverKeys(
+        for replication: ReplicationService<LockedPartitions>, of runtime: NodeRuntime
+    ) throws -> (any KeyPersistence)? {
+        if let flushing = settings.persistence {
+            return try replication.keep(
+                in: runtime.directory, flushing, acceptsLoss: settings.repairsKeys)
+        }
+        if let name = try runtime.putKeysAside() {
+            log.warning(
+                "keys on disk are not used without persistence",
+                metadata: ["moved_to": "\(settings.dataDirectory)/\(name)"])
+        }
+        return nil
+    }
+
+    /// Long enough for a node to start and to join its cluster.
+    private static let startTime = Duration.seconds(5)
+
+    /// Reads the secret file again at every SIGHUP, until it is time to stop.
+    private func waitForShutdown(reloading runtime: NodeRuntime) async throws {
+        let (file, log) = (settings.secret?.file, log)
+        try await withThrowingTaskGroup(of: Void.self) { group in
+            group.addTask {
+                for await _ in await UnixSignalsSequence(trapping: .sighup) {
+                    Self.reload(file, of: runtime, log)
+                }
+            }
+            group.addTask { try? await runtime.directory.watch(on: runtime.published, log: log) }
+            group.addTask {
+                try? await Task.sleep(for: Self.startTime)
+                if !Task.isCancelled { ProgramText.release() }
+            }
+            try await gracefulShutdown()
+            group.cancelAll()
+        }
+    }
+
+    private static func reload(_ file: String?, of runtime: NodeRuntime, _ log: Logger) {
+        guard let file else {
+            return log.notice("SIGHUP: there is no --cluster-secret-file to read again")
+        }
+        do throws(SecretProblem) {
+            let ring = try SecretSettings.read(file)
+            runtime.replaceRing(ring)
+            log.notice(
+                "cluster secrets read again",
+                metadata: ["file": "\(file)", "key_ids": .array(ring.ids.map { "\($0)" })])
+        } catch {
+            log.error("cluster secrets stay as they were", metadata: ["error": "\(error)"])
+        }
+    }
+
+    private func makeKeyspace() -> NodeKeyspace {
+        var generator = SystemRandomNumberGenerator()
+        let seed = HashSeed(low: generator.next(), high: generator.next())
+        return NodeKeyspace(LockedPartitions(seed: seed))
+    }
+
+    /// Divides the file descriptors. Each client needs one, and the log, the bus and the probes
+    /// must always have some.
+    private func divideDescriptors() -> DescriptorBudget {
+        let limit = DescriptorBudget.raiseLimit()
+        let budget = DescriptorBudget(
+            limit: limit, clients: settings.maxClients, http: settings.httpConnections)
+        if budget.clients < settings.maxClients || budget.http < settings.httpConnections {
+            log.warning(
+                "fewer connections than configured; raise the limit of open files (ulimit -n)",
+                metadata: [
+                    "descriptors": "\(limit)", "max_clients": "\(budget.clients)",
+                    "http_connections": "\(budget.http)",
+                ])
+        }
+        return budget
+    }
+
+    private func httpSettings(_ descriptors: DescriptorBudget) -> ControlAPI.Settings {
+        var server = HTTPServerConfiguration()
+        server.host = settings.bind
+        server.port = UInt16(settings.httpPort)
+        server.connectionLimit = descriptors.http
+        var observer = HTTPServerObserver()
+        let log = log
+        observer.complained = { log.debug("http: \($0)") }
+        observer.cut = { cuts in
+            log.warning(
+                "http connections closed: some clients hold many, or are slow",
+                metadata: [
+                    "idle": "\(cuts.idle)", "slow": "\(cuts.slow)", "refused": "\(cuts.refused)",
+                ])
+        }
+        observer.served = { record in
+            log.debug(
+                "http request",
+                metadata: [
+                    "method": "\(record.method.rawValue)", "path": "\(record.path)",
+                    "status": .stringConvertible(record.status),
+                    "request_id": "\(record.requestID)",
+                    "client": "\(record.clientAddress)",
+                ])
+        }
+        var api = ControlAPI.Settings(
+            about: .init(version: Self.version, commit: BuildCommit.ofThisProgram), server: server,
+            observer: observer)
+        api.allowedHosts = settings.httpHosts
+        api.ownHosts = [settings.bind, settings.announceHost]
+        return api
+    }
+
+    private func respSettings(_ descriptors: DescriptorBudget) -> RESPServerSettings {
+        var resp = RESPServerSettings()
+        resp.host = settings.bind
+        resp.port = UInt16(settings.port)
+        resp.threads = settings.ioThreads
+        resp.memoryLimit = settings.maxMemory
+        resp.connectionLimit = descriptors.clients
+        resp.outdatedKeyLifetime = settings.outdatedKeyLifetime
+        resp.heldInputLimit = settings.clientBuffer << 20
+        resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, settings.maxMemory ?? .max))
+        resp.totalHeldInputLimit = settings.clientBuffers << 20
+        resp.version = Self.version
+        return resp
+    }
+}
+
+/// The node has stopped with writes that its disk did not take.
+private struct UnwrittenKeys: Error, CustomStringConvertible {
+    let byteCount: UInt64
+
+    var description: String {
+        "stopped, but the full disk did not take the last \(byteCount) bytes of writes; this node "
+            + "has acknowledged none of them. Free some space before the next start"
+    }
+}
+
+/// The result of the work, or the other value when the time is over. The work may go on then.
+private func within<Result: Sendable>(
+    _ limit: Duration, or late: Result, _ work: @escaping @Sendable () async -> Result
+) async -> Result {
+    let (results, continuation) = AsyncStream.makeStream(of: Result.self)
+    let worker = Task { continuation.yield(await work()) }
+    let timer = Task {
+        try? await Task.sleep(for: limit)
+        continuation.yield(late)
+    }
+    defer {
+        worker.cancel()
+        timer.cancel()
+    }
+    for await result in results { return result }
+    return late
+}

@@ -1,0 +1,128 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import RaftConsensus
+import ShardReplication
+import WireCodec
+
+/// F3: a member without the data of a shard becomes its primary only if nobody has the data. F4:
+/// each history has one primary, and epochs do not go back. (F1 is a matter of leases: I12.)
+final class FailoverChecker: Checker {
+    private struct History: Hashable {
+        let cluster: ClusterID
+        let shard: ShardID
+        let since: Revision
+    }
+
+    private var primaries: [History: NodeID] = [:]
+    private var epochs: [Int: (revision: Revision, epochs: [ShardID: ShardEpoch])] = [:]
+    private var judged: Set<UInt64> = []
+
+    func ended(_ node: SimNode, in world: World) { epochs[node.index] = nil }
+
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard world.plan.replicaCount > 0 else { return }
+        // Only the first node that applies an entry has the state of that time. Others catch up.
+        if case .log(.applied(.admitProcess(let process, let last), .changed, let index)) = action,
+            judged.insert(index.rawValue).inserted, last != .none
+        {
+            judge(process.id, of: node, in: world)
+        }
+        guard case .log(.applied(.failOver(let failover), .changed, let index)) = action,
+            judged.insert(index.rawValue).inserted, failover.account.mode != .unsafe,
+            hasMost(failover, in: world),
+            isRunning(failover.successor, in: world),
+            !isWhole(failover.successor.id, failover, in: world)
+        else { return }
+        // A primary that came back is a candidate. Without one, somebody else must be whole.
+        let former = node.process?.engine.state.failovers[index.rawValue]?.formerPrimary
+        let candidates = failover.account.candidates.map(\.node)
+        if let former, !candidates.contains(former) {
+            return world.fail("F3", "\(failover.successor.id.short) gets a shard without its data")
+        }
+        let fork = node.process?.engine.state.failovers[failover.primarySince]?.fork
+        let chosen = failover.account.candidates.first?.position
+        let isBeyondFork = fork.map { chosen?.contains($0) == true } ?? false
+        for member in failover.account.candidates where member.node != failover.successor.id {
+            guard isWhole(member.node, failover, in: world) else { continue }
+            // A successor beyond the fork lacks only what the last primary has written.
+            if isBeyondFork, member.position?.history != failover.primarySince { continue }
+            world.fail(
+                "F3",
+                "\(failover.successor.id.short) gets a shard whose data \(member.node.short) has")
+        }
+    }
+
+    /// A process that comes back has no data, so it gets the shard only if no replica has some.
+    private func judge(_ id: NodeID, of node: SimNode, in world: World) {
+        guard let state = node.process?.engine.state,
+            let shard = state.nodes[id].flatMap({ state.shards[$0.shard] }), shard.primary == id
+        else { return }
+        for member in shard.inSync where member.node != id {
+            let process = world.nodes.lazy.compactMap(\.process).first {
+                $0.published.view.selfID == member.node && $0.published.view.boot == member.boot
+            }
+            if process?.replicator.store.histories != nil {
+                world.fail("F3", "\(id.short) comes back to a shard that \(member.node.short) has")
+            }
+        }
+    }
+
+    /// Of those who are fit, the one with the most data gets the shard.
+    private func hasMost(_ failover: Failover, in world: World) -> Bool {
+        let candidates = failover.account.candidates
+        guard let chosen = candidates.first?.position else { return true }
+        for other in candidates.dropFirst() where other.verdict == .fit {
+            guard let position = other.position, position.history == chosen.history,
+                position.offset > chosen.offset
+            else { continue }
+            world.fail(
+                "F3",
+                "\(failover.successor.id.short) gets a shard, and \(other.node.short) has more")
+            return false
+        }
+        return true
+    }
+
+    /// The entry may be applied after a restart of everything. The successor's data is gone then,
+    /// and the shard is decided anew.
+    private func isRunning(_ process: NodeProcess, in world: World) -> Bool {
+        world.nodes.contains {
+            $0.process?.published.view.selfID == process.id
+                && $0.process?.published.view.boot == process.boot
+        }
+    }
+
+    /// By what the process has told, when its data stood still.
+    private func isWhole(_ id: NodeID, _ failover: Failover, in world: World) -> Bool {
+        let process = world.nodes.lazy.compactMap(\.process).first {
+            $0.published.view.selfID == id
+        }
+        guard let process, let report = process.reported, report.isComplete,
+            let position = report.position
+        else { return false }
+        // A member that has not reached the last primary yet has a part of its data.
+        let fork = process.engine.state.failovers[failover.primarySince]?.fork
+        return position.history == failover.primarySince || fork?.contains(position) == true
+    }
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.plan.replicaCount > 0, let state = node.process?.published.view.state,
+            epochs[node.index]?.revision != state.revision
+        else { return }
+        let before = epochs[node.index]?.epochs ?? [:]
+        var after: [ShardID: ShardEpoch] = [:]
+        for shard in state.shards {
+            after[shard.id] = shard.epoch
+            if let last = before[shard.id], shard.epoch < last {
+                world.fail("F4", "the epoch of \(shard.id) goes back to \(shard.epoch.rawValue)")
+            }
+            let history = History(cluster: state.id, shard: shard.id, since: shard.primarySince)
+            if primaries[history, default: shard.primary] != shard.primary {
+                world.fail("F4", "two primaries of \(shard.id) since \(shard.primarySince)")
+            }
+            primaries[history] = shard.primary
+        }
+        epochs[node.index] = (state.revision, after)
+    }
+}

@@ -1,0 +1,110 @@
+import ClusterEngine
+import EmberCluster
+import RaftConsensus
+import ShardReplication
+
+/// F7: an acknowledged write is lost only if every member that had to have it has lost its keys of
+/// that time.
+///
+/// In `sync` these are the members that were in sync when the next primary was chosen. In `async`
+/// it is the primary, if nobody else was.
+final class KeptWriteChecker: Checker {
+    /// One primary's part of a shard's stream.
+    private struct Origin: Hashable {
+        let shard: ShardID
+        let since: Revision
+    }
+
+    private struct Write {
+        let offset: UInt64
+        let time: Int64
+    }
+
+    /// Ascending.
+    private var writes: [Origin: [Write]] = [:]
+    /// By the last entry of the log that anybody has applied.
+    private var inSync: [ShardID: [NodeID]] = [:]
+    /// The in-sync set when this primary was chosen.
+    private var guards: [Origin: [NodeID]] = [:]
+    private var seenEntries: Set<LogIndex> = []
+    private var judged: Set<Origin> = []
+
+    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
+        let origin = Origin(shard: place.history.shard, since: place.history.since)
+        if place.offset > writes[origin]?.last?.offset ?? 0 {
+            writes[origin, default: []].append(Write(offset: place.offset, time: world.time))
+        }
+    }
+
+    // MARK: The log
+
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard world.plan.replicaCount > 0,
+            let (command, index) = action.change,
+            let state = node.process?.engine.state, seenEntries.insert(index).inserted
+        else { return }
+        switch command {
+        case .setInSync(let shard, _, let members): inSync[shard] = members.map(\.node)
+        case .failOver(let failover):
+            var members = inSync[failover.shard]
+            // In `async` a replica that has caught up counts as in sync before it is listed.
+            if !world.hasPromises, members?.contains(failover.successor.id) == false,
+                failover.account.candidates.first?.verdict == .fit
+            {
+                members?.append(failover.successor.id)
+            }
+            guards[Origin(shard: failover.shard, since: index.rawValue)] = members
+            inSync[failover.shard] = failover.inSync.map(\.node)
+        case .admitProcess(let process, _):
+            guard let shard = state.nodes[process.id]?.shard else { return }
+            guards[Origin(shard: shard, since: index.rawValue)] = inSync[shard] ?? [process.id]
+        case .replicate(let moved, _, _), .removeNode(let moved):
+            for shard in inSync.keys { inSync[shard]?.removeAll { $0 == moved } }
+        default: break
+        }
+    }
+
+    // MARK: The next primary
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.plan.replicaCount > 0, let replicator = node.process?.replicator,
+            case .primary? = replicator.assignment?.role,
+            let histories = replicator.store.histories
+        else { return }
+        let current = Origin(shard: histories.current.shard, since: histories.current.since)
+        guard !judged.contains(current) else { return }
+        // A primary can die before it is judged. What its choice has lost shows only now.
+        let skipped = guards.keys.filter {
+            $0.shard == current.shard && $0.since < current.since && !judged.contains($0)
+        }
+        judged.formUnion(skipped + [current])
+        let former = writes.keys.filter { $0.shard == current.shard && $0.since < current.since }
+        for origin in former.sorted(by: { $0.since < $1.since }) {
+            let end = histories.former.last { $0.history.since == origin.since }?.end ?? 0
+            let lost = writes[origin]?.first { $0.offset > end }
+            writes[origin]?.removeAll { $0.offset > end }
+            guard let lost, let holder = requiredHolder(of: lost, before: current, in: world),
+                skipped.allSatisfy({
+                    $0.since <= origin.since
+                        || requiredHolder(of: lost, before: $0, in: world) != nil
+                })
+            else { continue }
+            world.fail(
+                "F7",
+                "n\(node.index) leads \(current.shard) since \(current.since) without the write "
+                    + "that ended at \(lost.offset) since \(origin.since); the primary has up to "
+                    + "\(end), and n\(holder.index) had it")
+        }
+    }
+
+    /// A node that had to have the write when the primary was chosen, and has not lost it since.
+    private func requiredHolder(of write: Write, before origin: Origin, in world: World) -> SimNode?
+    {
+        guard let members = guards[origin], world.hasPromises || members.count == 1
+        else { return nil }
+        return world.nodes.first { node in
+            members.contains { $0 == node.identity?.node }
+                && !node.keyLosses.contains { $0.contains(write.time) }
+        }
+    }
+}

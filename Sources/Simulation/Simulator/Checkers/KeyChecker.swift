@@ -1,0 +1,324 @@
+import ClusterEngine
+import DataPath
+import EmberCluster
+import NodeDriver
+import RaftConsensus
+import ShardReplication
+import SlotMigration
+
+/// Follows every key over all nodes that serve it.
+///
+/// W4: each reply is what one store would answer that has executed exactly the commands of this
+/// history, and those of the former ones up to the fork. F1: nobody serves an older history once
+/// another primary has begun. F3: a handover loses nothing. M1: nobody serves a slot as it was
+/// before a move, once its next shard has served it.
+final class KeyChecker: Checker {
+    /// One primary's part of a shard's stream.
+    private struct Origin: Hashable {
+        let shard: ShardID
+        let since: Revision
+    }
+
+    /// A key while one shard has its slot.
+    private struct Stay: Hashable {
+        let key: [UInt8]
+        /// The pause before the slot came to the shard; 0 for the first shard.
+        let arrival: Revision
+    }
+
+    /// Slots have come from another shard, with their keys.
+    private struct Arrival {
+        let pause: SlotPause
+        /// Of each slot at its former shard.
+        let former: [HashSlot: Revision]
+        /// The keys are in the target's stream up to here.
+        let offset: UInt64
+        var firstReplies: [HashSlot: Int64] = [:]
+
+        var source: Origin { Origin(shard: pause.move.source, since: pause.sourceSince) }
+        var target: Origin { Origin(shard: pause.move.target, since: pause.targetSince) }
+    }
+
+    /// A `FLUSHALL`, with the slots as its thread saw them.
+    private struct Flush {
+        /// Behind its effect.
+        let offset: UInt64
+        let served: SlotSet
+        let generations: SlotGenerations
+        /// The pauses whose keys had all reached their targets.
+        let whole: Set<Revision>
+    }
+
+    private struct Part {
+        /// The primary's data when it began; nil if it had none.
+        var base: (origin: Origin, end: UInt64)?
+        /// Whether it had nothing then. Without a base, nobody knows otherwise.
+        let beganEmpty: Bool
+        /// Ascending.
+        var versions: [Stay: [(offset: UInt64, content: KeyContent)]] = [:]
+        var flushes: [Flush] = []
+        /// Behind the last write of a client.
+        var end: UInt64 = 0
+        var firstReply: Int64
+    }
+
+    private var parts: [Origin: Part] = [:]
+    private var seenEntries: Set<Revision> = []
+    private var pauses: [Revision: SlotPause] = [:]
+    /// By their pause.
+    private var arrivals: [Revision: Arrival] = [:]
+    private var lastArrivals: [HashSlot: Revision] = [:]
+    /// Of paused slots, in the target's stream.
+    private var securedOffsets: [Revision: UInt64] = [:]
+    /// Processes that served before their data thread had heard of the duty. A shard without
+    /// replicas may have keys from then.
+    private var early: Set<Boot> = []
+
+    // MARK: Commands
+
+    func executed(
+        _ commands: [[[UInt8]]], _ reply: [UInt8], since begin: Int64, by node: SimNode,
+        in world: World
+    ) {
+        guard let process = node.process else { return }
+        guard let assignment = process.replicator.assignment,
+            let place = process.replicator.store.place
+        else {
+            early.insert(process.replicator.boot)
+            return
+        }
+        let origin = Origin(shard: place.history.shard, since: place.history.since)
+        if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
+        if case .primary = assignment.role { compareAge(of: origin, since: begin, node, in: world) }
+        guard let steps = KeyStep.steps(of: commands, reply) else {
+            return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
+        }
+        // All keys are of one slot.
+        let slot = steps.compactMap(\.key).first.map { keySlot($0) }
+        let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
+        if case .primary = assignment.role, let slot {
+            compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
+        }
+        let contents = check(steps, of: arrival, in: origin, at: place.offset, node, in: world)
+        for (key, content) in contents {
+            // A replica may be read that is behind.
+            let versions = parts[origin]?.versions[key] ?? []
+            let position = versions.firstIndex { $0.offset > place.offset } ?? versions.endIndex
+            parts[origin]?.versions[key, default: []].insert(
+                (place.offset, content), at: position)
+        }
+        let end = parts[origin]?.end ?? 0
+        if !contents.isEmpty || steps.contains(where: { !$0.isRead }) {
+            parts[origin]?.end = max(end, place.offset)
+        }
+    }
+
+    /// Compares the replies of one unit, which ends at this offset, with those of a correct store.
+    ///
+    /// - Returns: The keys that it has changed, or of which more is known now.
+    private func check(
+        _ steps: [KeyStep], of arrival: Revision, in origin: Origin, at offset: UInt64,
+        _ node: SimNode, in world: World
+    ) -> [Stay: KeyContent] {
+        let now = node.clock.wallMilliseconds(at: world.time)
+        let latest = world.nodes.reduce(now) {
+            max($0, $1.clock.latestWallMilliseconds(at: world.time))
+        }
+        var contents: [Stay: KeyContent] = [:]
+        var isFlushed = false
+        for step in steps {
+            if step.name == "FLUSHALL", let process = node.process {
+                noteFlush(by: process, in: origin, at: offset)
+                (contents, isFlushed) = ([:], true)
+            }
+            guard let key = step.key.map({ Stay(key: $0, arrival: arrival) }) else { continue }
+            let before =
+                contents[key] ?? (isFlushed ? .nothing : find(key, in: origin, upTo: offset))
+            var content = before
+            if let expected = step.check(on: &content, now: now, latest: latest) {
+                world.fail(
+                    "W4",
+                    "n\(node.index) answers \(step.name) \(Self.text(key.key)) with "
+                        + "\(Self.text(step.reply)), not \(Self.text(expected)), at \(offset) "
+                        + "since \(origin.since)")
+            }
+            if content != before || !step.isRead { contents[key] = content }
+        }
+        return contents
+    }
+
+    private func noteFlush(by process: SimProcess, in origin: Origin, at offset: UInt64) {
+        let owned = process.gate.routing.owned
+        var whole = Set(securedOffsets.keys)
+        for takeover in process.mover.takeovers.open { whole.insert(takeover.id) }
+        let flush = Flush(
+            offset: offset, served: owned.slots ?? SlotSet(), generations: owned.generations,
+            whole: whole)
+        guard var part = parts[origin] else { return }
+        part.flushes.append(flush)
+        // The offset stands still while nobody listens to a store's effects.
+        for key in Array(part.versions.keys) where removes(flush, key, in: origin) {
+            part.versions[key]?.removeAll { $0.offset == offset }
+        }
+        parts[origin] = part
+    }
+
+    /// ``Stay/arrival`` of the keys of a slot.
+    private func stay(of slot: HashSlot, by generations: SlotGenerations) -> Revision {
+        arrivals[generations[slot]] == nil ? 0 : generations[slot]
+    }
+
+    private func beginning(of origin: Origin, _ process: SimProcess, at time: Int64) -> Part {
+        // An operator has accepted what damage has left, which may be the keys of some slots.
+        if process.replicator.store.cutBefore == origin.since {
+            return Part(base: nil, beganEmpty: false, firstReply: time)
+        }
+        let record = process.engine.state.failovers[origin.since]
+        var base = record?.fork.map {
+            (origin: Origin(shard: origin.shard, since: $0.history), end: $0.offset)
+        }
+        if let former = process.replicator.store.histories?.former.last {
+            let known = Origin(shard: former.history.shard, since: former.history.since)
+            if record == nil {
+                // A primary without replicas has come back with the keys of its disk.
+                base = (known, former.end)
+            } else if let reported = base, reported.origin == known {
+                // The log can take long to decide. The store has gone on after its report then.
+                base = (known, max(reported.end, former.end))
+            }
+        }
+        let beganEmpty =
+            record == nil && base == nil && !early.contains(process.replicator.boot)
+        return Part(base: base, beganEmpty: beganEmpty, firstReply: time)
+    }
+
+    private func compareAge(
+        of origin: Origin, since begin: Int64, _ node: SimNode, in world: World
+    ) {
+        let later = parts.filter { other, part in
+            other.shard == origin.shard && other.since > origin.since && part.firstReply < begin
+        }
+        guard let next = later.keys.map(\.since).min() else { return }
+        world.fail(
+            "F1",
+            "n\(node.index) serves as the primary since \(origin.since), when the one since "
+                + "\(next) has served")
+    }
+
+    private func find(_ key: Stay, in origin: Origin, upTo end: UInt64) -> KeyContent {
+        let arrival = arrivals[key.arrival].flatMap { $0.target == origin ? $0 : nil }
+        // A replica may be read that does not have the keys yet.
+        if let arrival, end < arrival.offset { return .unknown }
+        let version = parts[origin]?.versions[key]?.last { $0.offset <= end }
+        let flush = parts[origin]?.flushes.last { $0.offset <= end && removes($0, key, in: origin) }
+        if let version, version.offset >= max(arrival?.offset ?? 0, flush?.offset ?? 0) {
+            return version.content
+        }
+        if flush != nil { return .nothing }
+        if let arrival {
+            let former = Stay(key: key.key, arrival: arrival.former[keySlot(key.key)] ?? 0)
+            // The source has written nothing in these slots since.
+            return find(former, in: arrival.source, upTo: .max)
+        }
+        guard let part = parts[origin] else { return .unknown }
+        guard let base = part.base else { return part.beganEmpty ? .nothing : .unknown }
+        return find(key, in: base.origin, upTo: min(base.end, end))
+    }
+
+    /// Whether the `FLUSHALL` has removed the key: its slot was served, or was whole and waited for
+    /// the log. The move then counts as having come first.
+    private func removes(_ flush: Flush, _ key: Stay, in origin: Origin) -> Bool {
+        let slot = keySlot(key.key)
+        if flush.served.contains(slot) {
+            return stay(of: slot, by: flush.generations) == key.arrival
+        }
+        guard let arrival = arrivals[key.arrival], arrival.target == origin else { return false }
+        return key.arrival > flush.generations[slot] && flush.whole.contains(key.arrival)
+    }
+
+    // MARK: The log
+
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard world.plan.replicaCount > 0,
+            let (command, index) = action.change,
+            seenEntries.insert(index.rawValue).inserted
+        else { return }
+        switch command {
+        case .pauseSlots(let pause): pauses[index.rawValue] = pause
+        case .moveSlots(let pause): moved(pause)
+        case .failOver(let failover): judge(failover, in: world)
+        default: break
+        }
+    }
+
+    // MARK: Moves
+
+    func secured(_ pause: Revision, by node: SimNode, in world: World) {
+        guard let process = node.process else { return }
+        securedOffsets[pause] = min(process.member.securedOffset, process.replicator.store.offset)
+    }
+
+    private func moved(_ id: Revision) {
+        guard let pause = pauses[id] else { return }
+        arrivals[id] = Arrival(
+            pause: pause, former: lastArrivals, offset: securedOffsets[id] ?? 0)
+        for slot in pause.move.slots.slots { lastArrivals[slot] = id }
+    }
+
+    private func compareMoves(
+        of slot: HashSlot, since begin: Int64, arrival: Revision, _ node: SimNode, in world: World
+    ) {
+        let later = arrivals.filter { id, other in
+            id > arrival && other.firstReplies[slot] ?? .max < begin
+        }
+        if let next = later.keys.min() {
+            world.fail(
+                "M1",
+                "n\(node.index) serves slot \(slot) as before its move of \(next)")
+        }
+        if arrivals[arrival]?.firstReplies[slot] == nil {
+            arrivals[arrival]?.firstReplies[slot] = world.time
+        }
+    }
+
+    // MARK: Failovers
+
+    /// Whether the record names the loss of a primary that did not answer. In `sync` a 0 only says
+    /// that no acknowledged write is lost.
+    private func namesLossOfDead(_ failover: Failover, in world: World) -> Bool {
+        let states = world.nodes.compactMap { $0.process?.engine.state }
+        let primary = states.compactMap { $0.shards[failover.shard] }.first {
+            $0.primarySince == failover.primarySince
+        }?.primary
+        let isSilent = failover.account.candidates.contains {
+            $0.node == primary && $0.verdict == .silent
+        }
+        guard isSilent, let lost = failover.account.lostBytes else { return false }
+        return lost > 0
+            || states.allSatisfy {
+                $0.settings.durability == .async && $0.settings.revision < failover.primarySince
+            }
+    }
+
+    private func judge(_ failover: Failover, in world: World) {
+        guard failover.account.fence == .released || namesLossOfDead(failover, in: world),
+            let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
+        else { return }
+        let fork = failover.account.candidates.first?.position
+        let kept = fork?.history == failover.primarySince ? fork?.offset ?? 0 : part.base?.end ?? 0
+        let lost = part.end - min(part.end, kept)
+        let limit = failover.account.mode == .graceful ? 0 : failover.account.lostBytes ?? .max
+        guard lost > limit else { return }
+        world.fail(
+            "F3",
+            "\(lost) bytes of \(failover.shard) are lost by a failover that names "
+                + "\(failover.account.lostBytes.map { "\($0)" } ?? "no number")")
+    }
+
+    // MARK: Replies
+
+    private static func text(_ bytes: some Collection<UInt8>) -> String {
+        String(decoding: bytes.prefix(100), as: UTF8.self)
+            .split(whereSeparator: \.isNewline).joined(separator: " ")
+    }
+}

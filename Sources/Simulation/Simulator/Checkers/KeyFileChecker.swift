@@ -1,0 +1,151 @@
+import ClusterEngine
+import DurableLog
+import EmberCluster
+import KeyStorage
+import NodeDriver
+import ShardReplication
+import WireCodec
+
+/// D15, over all disks of a shard. It reads the files as a new process would.
+///
+/// - A node gives up an acknowledged write only if another disk has it, or it sets the write aside.
+/// - A write is in its primary's files before it is acknowledged.
+/// - A member reports data to the leader if its files have some.
+/// - A node notices damage that costs it flushed records, and leads only if an operator says so.
+final class KeyFileChecker: Checker {
+    /// The complete data of a node.
+    private struct Held {
+        let histories: HistoryChain
+        let offset: UInt64
+
+        func contains(_ place: StreamPlace) -> Bool {
+            place.offset <= min(offset, histories.commonEnd(with: place.history) ?? 0)
+        }
+    }
+
+    private struct Files {
+        var held: Held?
+        /// Whether the segments before the last copy are being set aside.
+        var setsAside = false
+    }
+
+    /// By history, ascending.
+    private var writes: [ShardReplication.History: [(offset: UInt64, time: Int64)]] = [:]
+    /// By the number of the node.
+    private var held: [Int: Held] = [:]
+    private var beforeDamage: [Int: Held] = [:]
+    private var damaged: Set<Int> = []
+    /// When each node's set-aside files were first seen.
+    private var setAside: [Int: [SetAsideID: Int64]] = [:]
+    private var steps = 0
+
+    func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {
+        guard world.persistence != nil else { return }
+        if place.offset > writes[place.history]?.last?.offset ?? 0 {
+            writes[place.history, default: []].append((place.offset, world.time))
+        }
+        // Reading the files for each write would take too long, and a disk with room takes all.
+        guard node.volume.keys.foreignByteCount > 0,
+            files(of: node).held?.contains(place) != true
+        else { return }
+        world.fail("D15", "n\(node.index) acknowledges a write that its files lack")
+    }
+
+    func reported(_ report: StreamReport, by node: SimNode, in world: World) {
+        guard world.persistence != nil, report.position == nil,
+            let shard = node.process?.replicator.assignment?.shard,
+            report != .empty || isPaused(node),
+            let found = files(of: node).held, found.histories.current.shard == shard
+        else { return }
+        world.fail(
+            "D15", "n\(node.index) reports no data, and its files have \(found.offset) bytes")
+    }
+
+    private func isPaused(_ node: SimNode) -> Bool { node.process?.replicator.isPaused == true }
+
+    // MARK: Damage
+
+    func keysWillBeDamaged(at node: SimNode, in world: World) {
+        beforeDamage[node.index] = files(of: node).held
+    }
+
+    func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
+        guard let store = node.process?.replicator.store, world.persistence != nil else { return }
+        held[node.index] = store.histories.map { Held(histories: $0, offset: store.offset) }
+        if store.isDamaged { damaged.insert(node.index) } else { damaged.remove(node.index) }
+        guard let before = beforeDamage.removeValue(forKey: node.index), store.cutBefore != .max
+        else { return }
+        let place = StreamPlace(history: before.histories.current, offset: before.offset)
+        guard held[node.index]?.contains(place) != true else { return }
+        world.fail("D15", "n\(node.index) has lost flushed records, and has not noticed")
+    }
+
+    // MARK: Copies
+
+    func dataStepped(_ node: SimNode, in world: World) {
+        guard let process = node.process, let keyDisk = process.keyDisk else { return }
+        steps += 1
+        if steps % world.plan.invariantInterval == 0 { keyDisk.checkInvariants() }
+        let store = process.replicator.store
+        if process.replicator.assignment?.isPrimary == true, damaged.contains(node.index) {
+            world.fail("D15", "n\(node.index) leads with damaged files")
+        }
+        if !store.isDamaged { damaged.remove(node.index) }
+        guard let histories = store.histories else { return checkFallback(of: node, in: world) }
+        let now = Held(histories: histories, offset: store.offset)
+        defer { held[node.index] = now }
+        guard let before = held[node.index], before.histories.current != histories.current,
+            before.histories.current.shard == histories.current.shard
+        else { return }
+        judge(before, replacedBy: now, at: node, in: world)
+    }
+
+    /// The memory is emptied for a copy. The leader may ask at any moment.
+    private func checkFallback(of node: SimNode, in world: World) {
+        guard let replicator = node.process?.replicator, let shard = replicator.assignment?.shard,
+            held[node.index]?.histories.current.shard == shard,
+            replicator.store.completeData(of: shard) == nil,
+            files(of: node).held?.histories.current.shard == shard
+        else { return }
+        world.fail("D15", "n\(node.index) does not stand for its complete files during a copy")
+    }
+
+    private func judge(_ before: Held, replacedBy now: Held, at node: SimNode, in world: World) {
+        for files in (try? SetAsideFiles.list(on: node.volume.keys)) ?? []
+        where setAside[node.index]?[files.id] == nil {
+            setAside[node.index, default: [:]][files.id] = world.time
+        }
+        for history in before.histories.former.map(\.history) + [before.histories.current] {
+            let place = { (offset: UInt64) in StreamPlace(history: history, offset: offset) }
+            guard let write = writes[history]?.last(where: { before.contains(place($0.offset)) }),
+                !now.contains(place(write.offset)),
+                setAside[node.index]?.values.contains(where: { $0 >= write.time }) != true,
+                !files(of: node).setsAside,
+                !world.nodes.contains(where: {
+                    files(of: $0).held?.contains(place(write.offset)) == true
+                })
+            else { continue }
+            world.fail(
+                "D15",
+                "n\(node.index) destroys the last copy of the write that ended at \(write.offset) "
+                    + "since \(history.since)")
+        }
+    }
+
+    /// What a new process would recover, without the keys themselves.
+    private func files(of node: SimNode) -> Files {
+        let volume = SimVolume()
+        var (files, histories, offset) = (Files(), HistoryChain?.none, 0 as UInt64)
+        _ = try? KeyLog.recover(on: node.volume.keys.snapshot(on: volume), acceptsLoss: true) {
+            kind, body throws(LinkEnd) in
+            if kind == .effects { offset += UInt64(body.count) }
+            guard kind != .effects, kind != .copy else { return }
+            let place = try JournalPlace(body)
+            (histories, offset) = (place.histories, place.offset)
+            if place.setAsideNumber != nil { files.setsAside = true }
+        }
+        withExtendedLifetime(volume) {}
+        files.held = histories.map { Held(histories: $0, offset: offset) }
+        return files
+    }
+}

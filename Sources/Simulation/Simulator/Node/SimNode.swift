@@ -1,0 +1,252 @@
+package import ClusterEngine
+package import ClusterService
+import DataPath
+package import EmberCluster
+import KeyStorage
+package import Keyspace
+import NodeDriver
+import ShardReplication
+import SlotMigration
+import WireCodec
+
+/// A place where a node runs: its disk, its clocks and its address outlive the processes.
+package final class SimNode {
+    package let index: Int
+    package private(set) var volume = SimVolume()
+    /// The place as the runtime would compute it. It changes with each exchange of the disk.
+    private(set) var place: BootPlace
+    /// The last identity that the node has recorded.
+    package internal(set) var identity: NodeIdentity?
+    package internal(set) var clock: SimClock
+    /// Moves when the node is started at another port.
+    package internal(set) var address: NodeAddress
+    /// Nil while it is down.
+    package internal(set) var process: SimProcess?
+    /// Raised whenever a process ends: what was under way for it then comes to nothing.
+    package internal(set) var bootCount = 0
+    package internal(set) var isPaused = false
+    /// Processes of this node have ended without leaving all keys on the disk. What was written
+    /// within these times may be gone.
+    package internal(set) var keyLosses: [ClosedRange<Int64>] = []
+    /// Whether a fault has damaged or removed its key files.
+    var hadKeyDamage = false
+    /// Whether the operator starts the next process with `--repair-keys`.
+    var acceptsKeyLoss = false
+    /// The times between which its key disk hangs.
+    var keyHang: ClosedRange<Int64>?
+    /// Why it cannot be started any more; such a node counts as lost for good.
+    package internal(set) var brokenBy: String?
+    /// Its disk was damaged, so that recovery may, and must, refuse it.
+    package internal(set) var isRotten = false
+    /// The highest feature level that the installed binary knows.
+    package internal(set) var highestLevel = FeatureLevel.highest
+    /// The events that arrived while it was paused.
+    var backlog: [World.Event] = []
+    var random: SplitMix64
+    /// Added to each disk operation, in nanoseconds.
+    var extraDiskLatency: Int64 = 0
+
+    init(index: Int, address: NodeAddress, clock: SimClock, random: SplitMix64) {
+        self.index = index
+        place = BootPlace(rawValue: UInt64(index + 1) << 32)
+        self.address = address
+        self.clock = clock
+        self.random = random
+    }
+
+    package var isUp: Bool { process != nil }
+
+    /// Whether what it had acknowledged may be gone from its disk.
+    package private(set) var hasLostDisk = false
+
+    /// The generation whose log is gone, or older than it was, while the identity is not.
+    private var lostGeneration: UInt64?
+
+    /// Whether it has forgotten what it promised under the identity that it still has: it is a
+    /// member by its word, and by no other's.
+    var hasForgotten: Bool { lostGeneration != nil && lostGeneration == identity?.generation }
+
+    /// Whether the next process finds a wrong topology in its snapshot.
+    var misreadsTopology = false
+    /// Whether the node has had a wrong topology, and has not taken over its leader's since.
+    var isMisled = false
+
+    private var backup: SimVolume?
+
+    /// The machine restarts, so the place changes.
+    func reboot() { place = BootPlace(rawValue: place.rawValue + 1) }
+
+    /// Somebody makes a copy of the disk.
+    func backUp() { backup = volume.platter() }
+
+    /// Somebody puts an empty disk in the place of the old one.
+    func replaceDisk() {
+        exchange(SimVolume())
+        identity = nil
+    }
+
+    /// Somebody puts the copy in the place of the disk.
+    func rollBack() {
+        guard let backup else { return }
+        lostGeneration = identity?.generation
+        exchange(backup.platter())
+    }
+
+    /// Whether its process has found another process with the same node identity.
+    var isClone = false
+
+    /// Replaces this disk by a copy of another node's disk. The other disk does not change.
+    func takeCopy(of other: SimNode) {
+        let hadLostDisk = hasLostDisk
+        exchange(other.volume.platter())
+        hasLostDisk = hadLostDisk
+        identity = other.identity
+        lostGeneration = identity?.generation
+    }
+
+    /// Somebody removes the log from the disk.
+    func loseLog() {
+        lostGeneration = identity?.generation
+        volume.removeLogs()
+        exchange(volume)
+    }
+
+    private func exchange(_ volume: SimVolume) {
+        self.volume = volume
+        reboot()
+        hasLostDisk = true
+        brokenBy = nil
+        isRotten = false
+        isClone = false
+    }
+}
+
+/// One life of a node: what the runtime's control loop, bus and log writer keep in memory.
+package final class SimProcess {
+    package internal(set) var engine: ClusterEngine
+    /// Of the engine as the last input has left it.
+    package internal(set) var summary: EngineSummary
+    package let published: PublishedState
+    package let keyspace: EmbeddedKeyspace<UnguardedPartitions>
+    let driver: SimDriver
+    let dataThread: SimDataThread
+    /// Tasks that the data thread has not begun.
+    var dataQueue: [DataWork] = []
+    var member: ShardMember<UnguardedPartitions, UnguardedBacklog> { driver.member }
+    var replicator: Replicator<UnguardedPartitions, UnguardedBacklog> { driver.replicator }
+    var mover: SlotMover<UnguardedPartitions, UnguardedBacklog> { driver.mover }
+    /// The node has one I/O thread.
+    var gate: ServingGate
+    /// When the present command of this thread ends.
+    var busyUntil: Int64 = 0
+    /// The same, if that command holds the lock of its partition.
+    var lockedUntil: Int64 = 0
+    var expiry = ActiveExpiry()
+    /// Until when the data thread is stuck.
+    var dataBusyUntil: Int64 = 0
+    /// Replies of data clients whose effects are not safe yet.
+    var held = HeldReplies<HeldReply>()
+    var nextHeldCheck: Int64?
+    /// Takes the effects in runs that only pretend to have replicas.
+    var replicas: SimReplicas?
+    /// Nil when the keys are in memory only.
+    let keyDisk: SimKeyLogThread?
+    var dispatcher = AssignmentDispatcher()
+    let foundKeys: FoundKeys
+    var lastWait: UInt64 = 0
+    /// `--max-memory`, in bytes.
+    var memoryLimit: Int?
+    /// The last node that got slots of this one, and how many slots have gone in all.
+    var lastTarget: NodeID?
+    var movedSlotCount = 0
+    /// The last report of the process to the leader.
+    var reported: StreamReport?
+    var store: NodeStore<SimVolume>
+    var streams: [SimStream] = []
+    /// Whether there are new inputs that no turn has handled.
+    var isTurnDue = false
+    /// Waiting for the disk.
+    var queue: [StoreTask] = []
+    /// With the disk now.
+    var underWay: [StoreTask] = []
+    /// The disk has what is under way, and no room for it.
+    var isDiskFull = false
+    /// The instant the timer is set to, on the node's clock, and which timer that is.
+    var timer: (at: Instant, number: UInt64)?
+    var lastTimer: UInt64 = 0
+    /// The calls under way, each with the instant of its begin on the node's clock.
+    var answers: [(id: CallID, call: EngineCall, answer: CallAnswer, begin: Instant)] = []
+    var lastCall: UInt64 = 0
+    /// How long it will be away, once it has begun to say goodbye.
+    var absence: Int64?
+
+    typealias CallAnswer = UnsafeContinuation<Result<EngineAnswer, ClusterError>, Never>
+
+    /// - Parameter keep: Reads the keys of former processes, and keeps those of this one.
+    init(
+        _ stored: StoredIdentity, engine: ClusterEngine, store: NodeStore<SimVolume>, seed: UInt64,
+        plan: Plan, dataThread: SimDataThread,
+        keep: (SimStore) throws(KeyLogError) -> SimKeyLogThread?
+    ) throws(KeyLogError) {
+        var engine = engine
+        published = PublishedState(view: engine.makeView())
+        gate = ServingGate(published)
+        // The world lets an idle thread look whenever it matters.
+        gate.report(as: published.readers.add {})
+        summary = engine.summary()
+        self.engine = engine
+        self.store = store
+        keyspace = EmbeddedKeyspace(
+            UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: seed, high: ~seed)))
+        let keys = ReplicatedStore(
+            keyspace: keyspace, log: UnguardedBacklog(byteLimit: plan.backlogByteLimit))
+        if plan.workload.largeValueShare > 0 { keys.partByteLimit = Workload.partByteLimit }
+        if let room = plan.workload.memoryByteLimit {
+            let limit = (keyspace.bytesUsed() + Int(seed % UInt64(room))) * 10 / 9
+            memoryLimit = limit
+            keyspace.limitMemory(to: limit)
+        }
+        keyDisk = try keep(keys)
+        foundKeys = FoundKeys(keys)
+        self.dataThread = dataThread
+        var migration = MigrationSettings()
+        if !plan.workload.hasLargeBatches { migration.lightSlotLimit = 0 }
+        driver = DataDriver(
+            Replicator(keys, node: stored.identity.node, boot: stored.boot),
+            effects: published.effects,
+            chunkByteCount: plan.connectionRoom, migration: migration, ports: dataThread)
+    }
+
+    /// Clients are gone before a node says goodbye.
+    var isOpen: Bool { absence == nil }
+
+    /// Between two clusters a node is deaf.
+    var isAdopting: Bool {
+        (queue + underWay).contains { if case .adopt = $0 { true } else { false } }
+    }
+
+    // MARK: Streams
+
+    func stream(to address: NodeAddress, for kind: FrameKind) -> SimStream {
+        if let known = streams.first(where: {
+            $0.address.busPort == address.busPort && $0.kind == kind
+        }) {
+            return known
+        }
+        let stream = SimStream(to: address, for: kind)
+        streams.append(stream)
+        return stream
+    }
+
+    func wakeStreams(to address: NodeAddress) {
+        for stream in streams where stream.address.busPort == address.busPort { stream.wake() }
+    }
+
+    /// Messages that are already sent still arrive, perhaps long after later ones.
+    func renewStreams(to address: NodeAddress) {
+        for stream in streams where stream.address.busPort == address.busPort {
+            stream.isClosed = true
+        }
+        streams.removeAll(where: \.isClosed)
+    }
+}

@@ -1,0 +1,122 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import GossipProtocol
+import NodeDriver
+import RaftConsensus
+import ShardReplication
+import WireCodec
+
+/// The simulated environment of one process.
+struct SimPorts: NodePorts {
+    let world: World
+    let node: SimNode
+    let process: SimProcess
+
+    private var ports: SimAssignmentPorts {
+        SimAssignmentPorts(world: world, node: node, process: process)
+    }
+
+    func willCarryOut(_ action: EngineAction) {
+        for checker in world.checkers { checker.decided(action, by: node, in: world) }
+    }
+
+    func send(_ message: BusMessage, to address: NodeAddress, as identity: PeerIdentity) {
+        // Others may act on the message as if the lease had ended.
+        if publishedLease > process.summary.leaseDeadline {
+            fail("a message leaves while the data path has a lease that has ended")
+        }
+        world.send(message, from: node, to: address)
+    }
+
+    func send(_ packet: GossipPacket, to address: NodeAddress, in cluster: ClusterID) {
+        world.send(packet, from: node, to: address, in: cluster)
+    }
+
+    func renewStreams(to address: NodeAddress) { process.renewStreams(to: address) }
+
+    /// Does nothing, because `send` already starts the transfer.
+    func flush() {}
+
+    func write(_ tasks: [StoreTask]) { world.enqueue(tasks, of: node, process) }
+
+    var topologyInUse: TopologyVersion { world.topologyInUse(by: node, process) }
+
+    var streamOffset: UInt64 { process.replicator.store.offset }
+
+    var publishedLease: Instant { process.published.leaseDeadline }
+
+    func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
+        if deadline > publishedLease, isViewBehind(process.summary.applied) {
+            fail("the lease grows before the data path has the routing")
+        }
+        process.dispatcher.publishLease(until: deadline, orWaitUntil: end, on: process.published)
+    }
+
+    /// Whether the published view lacks entries up to the index.
+    private func isViewBehind(_ index: LogIndex) -> Bool {
+        let view = process.published.view
+        return view.state.id == process.summary.identity.cluster && view.raft.applied < index
+    }
+
+    /// The order of a turn is wrong.
+    private func fail(_ problem: String) {
+        world.fail("D13", "\(world.describe(node)): \(problem)")
+    }
+
+    func publish(_ view: ClusterView) { process.dispatcher.publish(view, through: ports) }
+
+    func quiesce(_ request: QuiesceRequest, as id: DataPauseID) {
+        process.dispatcher.pause(request, as: id, through: ports)
+    }
+
+    func resume() { process.dispatcher.resume(through: ports) }
+
+    func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin) {
+        ports.send(.query(question, of: slots, for: origin))
+    }
+
+    func probe(_ thread: WatchedThread) {
+        world.schedule(ThreadTask.probe(thread), of: node, at: world.time + 10_000)
+    }
+
+    func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
+        guard let position = process.answers.firstIndex(where: { $0.id == id }) else {
+            return world.fail(
+                "E1", "\(world.describe(node)) answered call \(id.rawValue) twice")
+        }
+        world.trace(.answer, node, id.rawValue) { "answer \(id.rawValue): \(result)" }
+        // A call that is out of time gets a known outcome even before it is applied here.
+        if case .success(.applied(_, let revision)) = result,
+            isViewBehind(min(LogIndex(revision), process.summary.applied))
+        {
+            fail("call \(id.rawValue) is answered before its change is visible")
+        }
+        process.answers.remove(at: position).answer.resume(returning: result)
+    }
+
+    func note(_ event: EngineEvent) {
+        world.trace(.event, node, 0) { "\(event)" }
+        if case .topologyRepaired = event { node.isMisled = false }
+        if case .cloneFound = event {
+            process.absence = 100_000_000
+            node.isClone = true
+            world.schedule(.stop(node: node.index, bootCount: node.bootCount), at: world.time)
+        }
+        if case .leaveFinished = event, process.absence != nil {
+            world.schedule(.stop(node: node.index, bootCount: node.bootCount), at: world.time)
+        }
+    }
+
+    /// Works as in the runtime: a timer that fires too early only sets another one.
+    func wake(at deadline: Instant) {
+        if let timer = process.timer, timer.at <= deadline { return }
+        process.lastTimer += 1
+        process.timer = (deadline, process.lastTimer)
+        let wake = node.clock.trueTime(of: deadline)
+        guard wake < .max else { return }
+        world.schedule(
+            .timer(node: node.index, bootCount: node.bootCount, number: process.lastTimer),
+            at: max(world.time, wake) + 10_000)
+    }
+}

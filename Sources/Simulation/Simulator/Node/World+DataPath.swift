@@ -1,0 +1,464 @@
+// The node's side of a data client: what an I/O thread of the product does, with the same gate, the
+// same store and the same held replies.
+
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import Keyspace
+import RESPCodec
+import ShardReplication
+
+/// The replicas of one process: all that is simulated of them is when they have an effect.
+///
+/// Confined to the thread that runs the world.
+final class SimReplicas: EffectSink, @unchecked Sendable {
+    private let effects: EffectProgress
+    private(set) var offset: UInt64 = 0
+
+    init(_ effects: EffectProgress) { self.effects = effects }
+
+    func append(_ unit: EffectUnit) {
+        offset += UInt64(unit.byteCount)
+        effects.write(through: offset)
+    }
+}
+
+/// The node's I/O thread, for transactions.
+private struct SimIOThread: CommandThread {
+    let gate: ServingGate
+    let keyspace: EmbeddedKeyspace<UnguardedPartitions>
+    let wallMilliseconds: Int64
+    var readsCopies: Bool { false }
+    var isAsking: Bool { false }
+
+    func postpone() { preconditionFailure("the slots of these clients do not open") }
+
+    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        preconditionFailure("\(id) in a transaction of a simulated client")
+    }
+
+    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
+        preconditionFailure("simulated clients change no slots by transactions")
+    }
+}
+
+/// A reply that waits for replicas.
+struct HeldReply {
+    let request: DataRequest
+    let reply: DataReply
+    let primarySince: Revision
+    /// The end of the stream behind the command, if that was a write.
+    let written: StreamPlace?
+}
+
+private func text(_ words: [[UInt8]]) -> String {
+    let text = words.map { String(decoding: $0.prefix(60), as: UTF8.self) }.joined(separator: " ")
+    return text.split(whereSeparator: \.isNewline).joined(separator: " ")
+}
+
+private func isWrite(_ words: [[UInt8]]) -> Bool {
+    var reply = ReplyWriter(capacity: 64)
+    return withCommandFrame(words) {
+        CommandTable.standard.resolve($0, into: &reply)?.isWrite == true
+    }
+}
+
+/// A reply that the thread has composed and not sent yet.
+struct WrittenReply {
+    let request: DataRequest
+    let reply: DataReply
+    let lease: ReplyLease?
+    /// As in ``HeldReply``.
+    let written: StreamPlace?
+}
+
+extension World {
+    /// How often held replies are looked at when nothing is released, as in the product.
+    private static let heldCheckInterval: Int64 = 100_000_000
+
+    /// How often the board is looked at while requests wait for a lease, as in the product.
+    private static let waitInterval: Int64 = 1_000_000
+
+    /// Begins a command, and ends it at once or after some time.
+    func receive(_ request: DataRequest, at node: SimNode) {
+        guard let process = node.process, process.isOpen else {
+            return answer(request, .notServed)
+        }
+        // The thread executes one command after the other.
+        guard time >= process.busyUntil else {
+            return schedule(.request(request, node: node.index), at: process.busyUntil + 1_000)
+        }
+        request.begin = time
+        refresh(node, process)
+        if mustWait(request, process.gate) { return postpone(request, at: node) }
+        let duration = drawCommandTime()
+        guard duration > 0 else { return execute(request, at: node, bootCount: node.bootCount) }
+        process.busyUntil = time + duration
+        if threadRandom.chance(500) { process.lockedUntil = process.busyUntil }
+        schedule(
+            .command(request, node: node.index, bootCount: node.bootCount), at: time + duration)
+    }
+
+    /// For a lease, for a slot that changes hands, or for links that have too much to send.
+    private func mustWait(_ request: DataRequest, _ gate: ServingGate) -> Bool {
+        let isKeyed = request.commands.contains { $0.count > 1 }
+        return gate.mustWait && !request.readsCopies
+            || gate.isPaused(
+                isKeyed ? .slot(History.watchedSlots[request.key]) : .anywhere,
+                writesAllKeys: request.commands.contains([Array("FLUSHALL".utf8)]))
+            || gate.isThrottled && request.commands.contains(where: isWrite)
+    }
+
+    private func postpone(_ request: DataRequest, at node: SimNode) {
+        schedule(.request(request, node: node.index), at: time + Self.waitInterval)
+    }
+
+    /// Most commands take no time. Some take milliseconds, and a few longer than a lease. With
+    /// migrations they are more, so that slots are paused while one runs. The steps of open slots
+    /// are short, and only many commands meet them.
+    private func drawCommandTime() -> Int64 {
+        let share = plan.openSlotClients > 0 ? 8 : hasMigrations ? 100 : 30
+        guard threadRandom.chance(share) else { return 0 }
+        return threadRandom.exponential(mean: threadRandom.chance(100) ? 800_000_000 : 20_000_000)
+    }
+
+    /// A command has its effect at this moment, with the topology of its beginning.
+    func execute(_ request: DataRequest, at node: SimNode, bootCount: Int) {
+        guard let process = node.process, node.bootCount == bootCount, process.isOpen else {
+            return answer(request, .notServed)
+        }
+        if !process.gate.holdsLease(at: node.clock.now(at: time)) {
+            refresh(node, process)
+            if mustWait(request, process.gate) { return postpone(request, at: node) }
+        }
+        var writer = ReplyWriter(capacity: 256)
+        let store = process.replicator.store
+        let offset = store.offset
+        let slot = execute(request, at: node, process, into: &writer)
+        if let call = request.openSlotCall, call.isPostponed {
+            call.isPostponed = false
+            return postpone(request, at: node)
+        }
+        let reply = DataReply.reply(
+            Array(writer.bytes), node: node.index, bootCount: node.bootCount,
+            generation: slot.map { process.gate.routing.owned.generations[$0] } ?? 0)
+        reportThread(of: node, process)
+        guard slot != nil else { return answer(request, reply) }
+        let place = store.offset > offset ? store.place : nil
+        process.keyDisk?.commit()
+        guard node.process === process else { return answer(request, .closed) }
+        if isSynchronous || hasPromises || persistence == .always {
+            return hold(reply, to: request, behind: place, at: node, process)
+        }
+        let written = WrittenReply(
+            request: request, reply: reply, lease: process.gate.replyLease, written: place)
+        guard flushRandom.chance(10) else { return flush(written, of: node, bootCount: bootCount) }
+        // The thread does not run for a while.
+        let duration = flushRandom.exponential(mean: 1_000_000_000)
+        process.busyUntil = time + duration
+        schedule(.flush(written, node: node.index, bootCount: bootCount), at: time + duration)
+    }
+
+    /// The reply leaves, if it may.
+    func flush(_ written: WrittenReply, of node: SimNode, bootCount: Int) {
+        guard let process = node.process, node.bootCount == bootCount else {
+            return answer(written.request, .closed)
+        }
+        guard isKept(written.written, by: process) else { return answer(written.request, .closed) }
+        guard let lease = written.lease else { return answer(written.request, written.reply) }
+        if !process.gate.mayRelease(lease, at: node.clock.now(at: time)) { refresh(node, process) }
+        guard process.gate.mayRelease(lease, at: node.clock.now(at: time)) else {
+            return answer(written.request, .closed)
+        }
+        for checker in checkers { checker.released(under: lease, by: node, in: self) }
+        noteAcknowledged(written.written, by: node)
+        answer(written.request, written.reply)
+    }
+
+    /// Whether the kernel has what a reply depends on, if that is a write.
+    private func isKept(_ written: StreamPlace?, by process: SimProcess) -> Bool {
+        written == nil || process.keyDisk?.commit() != false
+    }
+
+    private func noteAcknowledged(_ place: StreamPlace?, by node: SimNode) {
+        guard let place else { return }
+        for checker in checkers { checker.acknowledged(place, by: node, in: self) }
+    }
+
+    private func hold(
+        _ reply: DataReply, to request: DataRequest, behind written: StreamPlace?,
+        at node: SimNode, _ process: SimProcess
+    ) {
+        let since = process.gate.routing.primarySince
+        let effects = process.published.effects
+        effects.noteWaiting(1)
+        process.held.hold(
+            HeldReply(request: request, reply: reply, primarySince: since, written: written),
+            until: effects.writtenOffset, isOfWrite: written != nil, primarySince: since,
+            at: process.gate.refreshedAt)
+        checkHeld(node)
+    }
+
+    // MARK: Threads
+
+    /// The topology that the node's thread uses now.
+    func topologyInUse(by node: SimNode, _ process: SimProcess) -> TopologyVersion {
+        // An idle thread is woken at each change, and looks within microseconds.
+        if time >= process.busyUntil { refresh(node, process) }
+        return process.published.readers.oldest
+    }
+
+    /// The thread has seen the latest topology. The leader may wait for this, so a turn follows.
+    func reportThread(of node: SimNode, _ process: SimProcess) {
+        guard !process.isTurnDue, time >= process.busyUntil,
+            process.published.readers.oldest != process.published.view.topologyVersion
+        else { return }
+        process.isTurnDue = true
+        schedule(.turnOf(node: node.index, bootCount: node.bootCount), at: time + 20_000)
+    }
+
+    func answer(_ request: DataRequest, _ reply: DataReply) {
+        schedule(.reply(request, reply), at: time + drawClientLatency(request.client))
+    }
+
+    /// An idle thread looks within microseconds, a busy one when its command has ended.
+    func wakeThread(of node: SimNode, _ process: SimProcess) {
+        schedule(
+            .refresh(node: node.index, bootCount: node.bootCount),
+            at: max(time, process.busyUntil) + 1_000 + Int64(threadRandom.below(50_000)))
+    }
+
+    func refreshGate(_ node: SimNode) {
+        guard let process = node.process else { return }
+        guard time > process.busyUntil else { return wakeThread(of: node, process) }
+        refresh(node, process)
+    }
+
+    private func refresh(_ node: SimNode, _ process: SimProcess) {
+        let now = node.clock.now(at: time)
+        let round = process.published.readers.round
+        process.gate.refresh(process.published, clock: { now }) {
+            process.keyspace.follow($0, at: $1)
+        }
+        process.gate.acknowledgeRound(to: process.published, in: round)
+    }
+
+    /// Returns the slot of the request, or nil if this node does not serve it.
+    private func execute(
+        _ request: DataRequest, at node: SimNode, _ process: SimProcess,
+        into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        if let call = request.openSlotCall { return execute(call, at: node, process, into: &reply) }
+        let offset = process.replicator.store.offset
+        let watch = continueWatch(of: request, at: node, process)
+        let slot =
+            request.commands.count > 1
+            ? executeTransaction(
+                request.commands, in: watch?.session, at: node, process, into: &reply)
+            : withCommandFrame(request.commands[0]) { frame in
+                execute(frame, readsCopies: request.readsCopies, at: node, process, into: &reply)
+            }
+        if reply.bytes.first == UInt8(ascii: "-"), DataReply.isOutOfMemory(Array(reply.bytes)) {
+            for checker in checkers {
+                checker.refusedForMemory(request.commands, by: node, in: self)
+            }
+        }
+        guard plan.replicaCount > 0, reply.bytes.first != UInt8(ascii: "-") else { return slot }
+        trace(.client, node, process.replicator.store.offset) {
+            request.commands.map(text).joined(separator: "; ")
+                + " -> \(text([Array(reply.bytes)])) at \(process.replicator.store.offset)"
+        }
+        let bytes = Array(reply.bytes)
+        for checker in checkers {
+            if let watch {
+                checker.watched(watch, of: request.client.number, bytes, by: node, in: self)
+            }
+            // A watched key has changed, so nothing was executed.
+            if bytes == Array("*-1\r\n".utf8) { continue }
+            checker.executed(request.commands, bytes, since: request.begin, by: node, in: self)
+        }
+        if process.replicator.store.offset > offset {
+            for checker in checkers { checker.moved(node, in: self) }
+            let end = process.replicator.store.offset
+            if dataRandom.chance(100) { hand(.wait(through: end), to: process, of: node) }
+        }
+        return slot
+    }
+
+    private func thread(of node: SimNode, _ process: SimProcess) -> SimIOThread {
+        SimIOThread(
+            gate: process.gate, keyspace: process.keyspace,
+            wallMilliseconds: node.clock.wallMilliseconds(at: time))
+    }
+
+    /// Executes the `WATCH` of a request, if it has one.
+    ///
+    /// - Returns: The watch of the request, if it is in force at this process.
+    private func continueWatch(
+        of request: DataRequest, at node: SimNode, _ process: SimProcess
+    ) -> ClientWatch? {
+        guard let watch = request.watch else { return nil }
+        if request.commands.count == 1, watch.process == nil {
+            var reply = ReplyWriter(capacity: 64)
+            withCommandFrame([Array("WATCH".utf8), watch.key]) {
+                watch.session.watch($0, thread(of: node, process), into: &reply)
+            }
+            if reply.bytes.first == UInt8(ascii: "+") {
+                watch.process = (node.index, node.bootCount)
+            }
+        } else {
+            // A client that is redirected or refused has lost its watch.
+            request.watch = nil
+        }
+        return watch.process.map { $0 == (node.index, node.bootCount) } == true ? watch : nil
+    }
+
+    /// `MULTI`, the commands and `EXEC` come in one batch.
+    private func executeTransaction(
+        _ commands: [[[UInt8]]], in session: ClientSession?, at node: SimNode,
+        _ process: SimProcess,
+        into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        let thread = thread(of: node, process)
+        let session = session ?? ClientSession()
+        session.begin(into: &reply)
+        reply.removeAll()
+        var slot: HashSlot?
+        for command in commands {
+            withCommandFrame(command) { frame in
+                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+                session.queue(id, frame, byteLimit: 1 << 20, thread, into: &reply)
+                if case .slot(let own) = CommandTable.standard.routing(of: frame, for: id) {
+                    slot = own
+                }
+            }
+            // The client needs the first refusal only.
+            guard reply.bytes.first != UInt8(ascii: "-") else { return nil }
+            reply.removeAll()
+        }
+        session.execute(thread, into: &reply)
+        guard reply.bytes.first != UInt8(ascii: "-"), let slot else { return nil }
+        for checker in checkers { checker.served(slot, by: node, in: self) }
+        return slot
+    }
+
+    private func execute(
+        _ frame: CommandFrame, readsCopies: Bool, at node: SimNode, _ process: SimProcess,
+        into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
+        guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: id) else {
+            return executeOnAllKeys(id, frame, at: node, process, into: &reply)
+        }
+        let call = KeyspaceCall(
+            id, frame, slot: slot, now: node.clock.wallMilliseconds(at: time))
+        let routing = process.gate.routing
+        guard process.gate.admits(slot, isWrite: id.isWrite) else {
+            // As `RESPConnection` does after `READONLY`.
+            guard readsCopies, !id.isWrite, !routing.isSealed, routing.isReplicatedHere(slot),
+                process.keyspace.read(call, into: &reply)
+            else {
+                process.gate.refuse(slot, into: &reply)
+                return nil
+            }
+            return nil
+        }
+        let room = process.gate.room(for: id, frame)
+        guard !id.isWrite || room == .enough else {
+            process.gate.refuseWrite(into: &reply)
+            return nil
+        }
+        for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
+        let written = process.published.effects.writtenOffset
+        process.keyspace.execute(call, into: &reply)
+        guard reply.bytes.first != UInt8(ascii: "-") else { return slot }
+        for checker in checkers { checker.served(slot, by: node, in: self) }
+        if isSynchronous, process.published.effects.writtenOffset > written {
+            replicate(from: node, process)
+        }
+        return slot
+    }
+
+    /// Returns any slot if the command was admitted.
+    private func executeOnAllKeys(
+        _ id: CommandID, _ frame: CommandFrame, at node: SimNode, _ process: SimProcess,
+        into reply: inout ReplyWriter
+    ) -> HashSlot? {
+        guard process.gate.admitsAnySlot(isWrite: id.isWrite) else {
+            process.gate.refuseAnySlot(into: &reply)
+            return nil
+        }
+        guard process.gate.room(for: id, frame) == .enough
+        else {
+            process.gate.refuseWrite(into: &reply)
+            return nil
+        }
+        for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
+        let (slot, now) = (History.watchedSlots[0], node.clock.wallMilliseconds(at: time))
+        process.keyspace.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+        return slot
+    }
+
+    // MARK: Replicas
+
+    /// Synchronous from the start: replies wait for the first effect, too.
+    func attachReplicas(to process: SimProcess) {
+        process.published.effects.release(through: 0)
+        process.replicas = SimReplicas(process.published.effects)
+        process.keyspace.setSink(process.replicas)
+    }
+
+    /// Replicas take the effect, usually within milliseconds. Sometimes one of them stalls.
+    private func replicate(from node: SimNode, _ process: SimProcess) {
+        let offset = process.published.effects.writtenOffset
+        let mean: Int64 = releaseRandom.chance(50) ? 1_500_000_000 : 3_000_000
+        schedule(
+            .released(node: node.index, bootCount: node.bootCount, offset: offset),
+            at: time + releaseRandom.exponential(mean: mean))
+    }
+
+    func release(through offset: UInt64, at node: SimNode) {
+        guard let effects = node.process?.published.effects else { return }
+        effects.release(through: max(offset, effects.safeOffset))
+        checkHeld(node)
+    }
+
+    func checkHeld(_ node: SimNode) {
+        guard let process = node.process, !process.held.isEmpty else { return }
+        // A thread that executes a command looks when that has ended.
+        guard time >= process.busyUntil else {
+            return checkHeld(node, process, at: process.busyUntil + 1_000)
+        }
+        let effects = process.published.effects
+        let safeOffset = effects.safeOffset
+        refresh(node, process)
+        resuming: while true {
+            let step = process.held.next(
+                safeOffset: safeOffset, abandonedAfter: effects.abandonedAfter,
+                handedOverOffset: effects.handedOverOffset,
+                stalledReadOffset: effects.stalledReadOffset, process.gate)
+            switch step {
+            case .write(let held) where isKept(held.written, by: process):
+                effects.noteWaiting(-1)
+                for checker in checkers {
+                    checker.released(since: held.primarySince, by: node, in: self)
+                }
+                noteAcknowledged(held.written, by: node)
+                answer(held.request, held.reply)
+            case .close(let held), .write(let held):
+                effects.noteWaiting(-1)
+                answer(held.request, .closed)
+            case .wait: break resuming
+            }
+        }
+        guard !process.held.isEmpty else { return }
+        checkHeld(node, process, at: time + Self.heldCheckInterval)
+    }
+
+    private func checkHeld(_ node: SimNode, _ process: SimProcess, at time: Int64) {
+        guard process.nextHeldCheck ?? .max > time else { return }
+        process.nextHeldCheck = time
+        schedule(.heldCheck(node: node.index, bootCount: node.bootCount), at: time)
+    }
+}

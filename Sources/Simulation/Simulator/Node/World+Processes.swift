@@ -1,0 +1,312 @@
+// Starts, runs and ends the process of a node. `NodeDriver` carries out its turns, as in the
+// runtime. The disk has a queue with the rules of `LogWriter`.
+
+import ClusterEngine
+import ClusterService
+import DataPath
+import DurableLog
+import EmberCluster
+import KeyStorage
+import NodeDriver
+import RaftConsensus
+import ShardReplication
+import WireCodec
+
+extension World {
+    // MARK: Starting
+
+    /// Starts a process on what the disk holds.
+    func start(_ node: SimNode) {
+        guard node.process == nil, node.brokenBy == nil else { return }
+        node.volume.operationsUntilCrash = nil
+        do {
+            let stored = try NodeStore.identify(
+                on: node.volume, at: node.place, knowing: node.highestLevel, using: &node.random)
+            let opened = try NodeStore.openLog(
+                on: node.volume, generation: stored.identity.generation)
+            var settings = plan.settings
+            settings.featureLevels.removeAll { $0 > node.highestLevel }
+            let engine = try ClusterEngine(
+                stored, at: node.place, address: node.address,
+                recovered: opened.recovered.state(of: stored.identity),
+                hasForgotten: opened.recovered.isLost,
+                snapshotBytes: snapshotBytes(
+                    opened.recovered.snapshot, of: stored.identity.node, at: node),
+                settings: settings,
+                seed: node.random.next(), now: node.clock.now(at: time),
+                wallClock: node.clock.wallMilliseconds(at: time))
+            let store = NodeStore(
+                files: node.volume, log: opened.log, generation: stored.identity.generation)
+            let process = try SimProcess(
+                stored, engine: engine, store: store, seed: node.random.next(),
+                plan: plan, dataThread: SimDataThread(of: node, in: self)
+            ) { keys throws(KeyLogError) in
+                guard let persistence else { return nil }
+                node.volume.keys.capacity = plan.keyDiskByteCount
+                return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
+            }
+            if isSynchronous { attachReplicas(to: process) }
+            node.process = process
+            observeBacklog(of: node, process)
+            schedule(ThreadTask.expire, of: node, at: time)
+            node.identity = stored.identity
+            trace(.started, node, stored.boot.epoch) {
+                "started, boot \(stored.boot), \(opened.recovered.repairs)"
+            }
+            for checker in checkers {
+                checker.started(node, from: opened.recovered, in: self)
+            }
+            node.acceptsKeyLoss = false
+            beginLoading(node, process)
+            guard node.process === process else { return }
+            tick(node)
+            // The first turn publishes the state on disk before any client can ask.
+            if process.isTurnDue { takeTurn(of: node) }
+        } catch {
+            couldNotStart(node, error)
+        }
+    }
+
+    /// The state in the snapshot, as the process understands it.
+    private func snapshotBytes(
+        _ snapshot: SnapshotToInstall?, of id: NodeID, at node: SimNode
+    ) throws(WireError) -> [UInt8]? {
+        guard node.misreadsTopology, let snapshot else { return snapshot?.bytes }
+        var state = try ClusterState(wireBytes: snapshot.bytes)
+        _ = state.apply(.unassignSlots(state.slots(servedBy: id), from: nil), at: state.revision)
+        node.misreadsTopology = false
+        node.isMisled = true
+        return state.wireBytes
+    }
+
+    private func couldNotStart(_ node: SimNode, _ error: any Error) {
+        trace(.stopped, node, 1) { "could not start: \(error)" }
+        var cause = error as? LogError
+        switch error as? KeyLogError {
+        case .disk(let inner): cause = inner
+        case .damaged where node.hadKeyDamage, .missing where node.hadKeyDamage:
+            // The operator reads the message.
+            node.acceptsKeyLoss = true
+            return schedule(
+                .start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
+        default: break
+        }
+        switch cause {
+        case .diskFull, .disk:
+            // A supervisor tries again, and the device may have recovered.
+            schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
+        case .unknownLevel where attacker != nil:
+            // Members that lie can have the level raised early. An older binary refuses to start
+            // then, as it should.
+            node.brokenBy = "\(error)"
+        default:
+            node.brokenBy = "\(error)"
+            if !node.isRotten {
+                fail("S1", "\(describe(node)) does not recover from a plain crash: \(error)")
+            }
+        }
+    }
+
+    // MARK: Ending
+
+    enum Ending {
+        /// The process alone: what it wrote is with the kernel.
+        case killed
+        /// The machine too: what is not flushed may be gone.
+        case powerLost
+        /// It had said goodbye.
+        case stopped
+    }
+
+    func end(_ node: SimNode, _ ending: Ending) {
+        guard let process = node.process else { return }
+        trace(.stopped, node, 0) { "\(ending)" }
+        if ending == .killed, plan.hasWitness { reportDeath(of: node, process) }
+        if ending == .stopped { process.keyDisk?.stop() }
+        // The last flush has failed, and ended the process.
+        guard node.process === process else { return }
+        if ending != .stopped { interruptDisk(of: node, process) }
+        if let start = process.startOfLoss(by: ending) { node.keyLosses.append(start...time) }
+        if ending == .powerLost {
+            node.volume.losePower(using: &diskRandom)
+            node.reboot()
+        }
+        dropDataLinks(of: node, isSilent: ending == .powerLost)
+        node.process = nil
+        node.bootCount += 1
+        node.isPaused = false
+        let backlog = node.backlog
+        node.backlog = []
+        for event in backlog {
+            switch event {
+            case .call(_, _, _, _, let answer): answer.resume(returning: Self.gone)
+            case .request(let request, _), .command(let request, _, _): answer(request, .notServed)
+            case .flush(let written, _, _): answer(written.request, .closed)
+            default: break
+            }
+        }
+        dropLinks(of: node)
+        for waiting in process.answers { waiting.answer.resume(returning: Self.gone) }
+        process.answers = []
+        for reply in process.held.removeAll() { answer(reply.request, .closed) }
+        process.published.close()
+        for checker in checkers { checker.ended(node, in: self) }
+    }
+
+    private func reportDeath(of node: SimNode, _ process: SimProcess) {
+        guard let deathNotice = process.engine.deathNotice else { return }
+        let packet = deathNotice.packet(endingAt: process.replicator.store.offset)
+        for receiver in deathNotice.receivers {
+            for checker in checkers {
+                checker.deathReported(packet, to: receiver, byWitnessOf: node, in: self)
+            }
+            send(
+                packet, from: node, to: receiver, in: process.engine.identity.cluster)
+        }
+    }
+
+    static let gone = Result<EngineAnswer, ClusterError>.failure(
+        .notReady("the process has ended"))
+
+    /// The disk had come to some point of what it was doing.
+    private func interruptDisk(of node: SimNode, _ process: SimProcess) {
+        let tasks = (process.isDiskFull ? [] : process.underWay) + process.queue
+        guard !tasks.isEmpty else { return }
+        node.volume.operationsUntilCrash = diskRandom.below(8)
+        try? process.store.perform(tasks)
+    }
+
+    // MARK: Inputs
+
+    func tick(_ node: SimNode) {
+        let milliseconds = node.clock.wallMilliseconds(at: time)
+        input(node) { engine, now in engine.tick(at: now, wallClock: milliseconds) }
+    }
+
+    /// Gives the engine an input.
+    func input(_ node: SimNode, _ body: (inout ClusterEngine, Instant) -> Void) {
+        guard let process = node.process else { return }
+        body(&process.engine, node.clock.now(at: time))
+        counters.steps += 1
+        takeTurnSoon(of: node, process)
+    }
+
+    /// As in the runtime, inputs that come close together share a turn.
+    func takeTurnSoon(of node: SimNode, _ process: SimProcess) {
+        guard !process.isTurnDue else { return }
+        guard turnRandom.chance(250) else { return takeTurn(of: node) }
+        process.isTurnDue = true
+        schedule(
+            .turnOf(node: node.index, bootCount: node.bootCount),
+            at: time + Int64(turnRandom.below(Self.turnLength)))
+    }
+
+    /// Inputs within this time share a turn, as in a busy event loop; in nanoseconds.
+    private static let turnLength = 200_000
+
+    func takeTurn(of node: SimNode) {
+        guard let process = node.process else { return }
+        process.isTurnDue = false
+        let ports = SimPorts(world: self, node: node, process: process)
+        reportKeyDisk(of: node, process)
+        let turn = process.engine.takeTurn(
+            whileThreadsUse: ports.topologyInUse, offset: ports.streamOffset,
+            at: node.clock.now(at: time))
+        process.summary = process.engine.summary()
+        turn.carryOut(through: ports)
+        guard node.process === process else { return }
+        reportThread(of: node, process)
+        for checker in checkers { checker.stepped(node, in: self) }
+    }
+
+    /// A call of the service layer, through the control loop's queue.
+    func hand(
+        _ call: EngineCall, in cluster: ClusterID?, to process: SimProcess, of node: SimNode,
+        _ answer: SimProcess.CallAnswer
+    ) {
+        guard node.process === process else { return answer.resume(returning: Self.gone) }
+        schedule(
+            .call(call, in: cluster, node: node.index, bootCount: node.bootCount, answer), at: time)
+    }
+
+    func begin(
+        _ call: EngineCall, in cluster: ClusterID?, at node: SimNode,
+        _ answer: SimProcess.CallAnswer
+    ) {
+        guard let process = node.process else { return answer.resume(returning: Self.gone) }
+        process.lastCall += 1
+        let id = CallID(rawValue: process.lastCall)
+        process.answers.append(
+            (id: id, call: call, answer: answer, begin: node.clock.now(at: time)))
+        trace(.call, node, id.rawValue) { "call \(id.rawValue): \(call)" }
+        input(node) { engine, now in engine.call(id, call, in: cluster, at: now) }
+    }
+
+    // MARK: Disk
+
+    func enqueue(_ tasks: [StoreTask], of node: SimNode, _ process: SimProcess) {
+        process.queue += tasks
+        if process.underWay.isEmpty { startDisk(of: node, process) }
+    }
+
+    private func startDisk(of node: SimNode, _ process: SimProcess) {
+        process.underWay = process.queue
+        process.queue = []
+        schedule(
+            .disk(node: node.index, bootCount: node.bootCount), at: time + drawDiskLatency(of: node)
+        )
+    }
+
+    private func drawDiskLatency(of node: SimNode) -> Int64 {
+        100_000 + node.extraDiskLatency + diskRandom.exponential(mean: plan.diskLatencyMean)
+    }
+
+    /// The disk has done what it was given. A failed flush ends the process, and a full disk is
+    /// tried again, as in the product.
+    func finishDisk(of node: SimNode) {
+        guard let process = node.process else { return }
+        let tasks = process.underWay
+        do {
+            try process.store.perform(process.isDiskFull ? [] : tasks)
+        } catch {
+            if error.isRetryable {
+                schedule(.disk(node: node.index, bootCount: node.bootCount), at: time + 200_000_000)
+                return setDisk(isFull: true, of: node, process)
+            }
+            trace(.disk, node, 1) { "the log cannot be written: \(error)" }
+            process.underWay = []
+            process.queue = []
+            end(node, .killed)
+            schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
+            return
+        }
+        trace(.disk, node, UInt64(tasks.count)) { "\(tasks.count) tasks durable" }
+        process.underWay = []
+        report(tasks, to: node, process)
+        setDisk(isFull: false, of: node, process)
+        if !process.queue.isEmpty, process.underWay.isEmpty { startDisk(of: node, process) }
+    }
+
+    private func setDisk(isFull: Bool, of node: SimNode, _ process: SimProcess) {
+        guard process.isDiskFull != isFull else { return }
+        process.isDiskFull = isFull
+        trace(.disk, node, isFull ? 2 : 3) { isFull ? "no space left" : "space again" }
+        input(node) { engine, now in engine.storage(isFull: isFull, at: now) }
+    }
+
+    private func report(_ tasks: [StoreTask], to node: SimNode, _ process: SimProcess) {
+        for case .adopt(let stored) in tasks {
+            restartStreams(of: process)
+            node.identity = stored.identity
+        }
+        input(node) { engine, now in engine.finished(tasks, at: now) }
+    }
+}
+
+extension SimProcess {
+    /// The next process may lack what was written from this time on; nil if it has everything.
+    fileprivate func startOfLoss(by ending: World.Ending) -> Int64? {
+        guard let keyDisk else { return 0 }
+        return keyDisk.flushing == .everysec && ending == .powerLost ? keyDisk.flushedTime : nil
+    }
+}

@@ -1,0 +1,63 @@
+import NodeDriver
+
+/// A connection from a replica to its primary, or between the primaries of two shards.
+final class SimDataLink {
+    /// A process, with its name for the link.
+    struct End: Equatable {
+        let node: Int
+        let bootCount: Int
+        let link: DataLink
+    }
+
+    enum Side: Int {
+        /// A replica, or the source of slots.
+        case opener
+        /// A primary that has replicas, or gets slots.
+        case listener
+
+        var other: Side { self == .opener ? .listener : .opener }
+    }
+
+    /// The way of the bytes to one side.
+    struct Way {
+        var inFlight: [(arrival: Int64, bytes: [UInt8])] = []
+        var byteCount = 0
+        var lastArrival: Int64 = 0
+        var isWakeScheduled = false
+        /// Nothing follows the bytes that are on their way.
+        var isEnded = false
+        /// The reader has closed the connection.
+        var isUnread = false
+        /// The reader takes nothing for a while.
+        var isHeld = false
+        /// Since when no packet has got through.
+        var blockedSince: Int64?
+    }
+
+    /// As `DataConnection` sets it.
+    static let userTimeout: Int64 = 10_000_000_000
+
+    private let ends: [End]
+    private var ways = [Way(), Way()]
+    /// A machine at one end has lost power, so its kernel says nothing.
+    var isSilent = false
+
+    init(from opener: End, to listener: End) { ends = [opener, listener] }
+
+    subscript(side: Side) -> End { ends[side.rawValue] }
+
+    func way(to side: Side) -> Way { ways[side.rawValue] }
+
+    func update<Result>(to side: Side, _ body: (inout Way) -> Result) -> Result {
+        body(&ways[side.rawValue])
+    }
+
+    func side(of node: SimNode) -> Side? {
+        [.opener, .listener].first {
+            self[$0].node == node.index && self[$0].bootCount == node.bootCount
+        }
+    }
+
+    /// Neither side can hear the other any more.
+    var isOver: Bool { ways.allSatisfy { $0.isUnread || $0.isEnded && $0.inFlight.isEmpty } }
+}

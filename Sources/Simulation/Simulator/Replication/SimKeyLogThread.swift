@@ -1,0 +1,193 @@
+import ClusterService
+import DurableLog
+import EmberCluster
+import KeyStorage
+import Keyspace
+import NodeDriver
+import ShardReplication
+
+typealias SimStore = ReplicatedStore<UnguardedPartitions, UnguardedBacklog>
+
+/// The virtual thread and timer of a node's ``KeyLogWriter``. It does nothing when the process has
+/// ended, which a failing disk can bring about within a step.
+final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
+    let flushing: PersistenceStatus.Flushing
+    let disk: SimDisk
+    let journal: UnguardedBacklog
+    private unowned let world: World
+    private unowned let node: SimNode
+    private unowned let store: SimStore
+    private let bootCount: Int
+    private let signature: JournalWriter
+    private var writer: KeyLogWriter<SimDisk>
+    private var state = KeyDiskState()
+    private var isFlushPlanned = false
+    /// With the device now, and since when. The number tells its event from an outdated one.
+    private var flush: (work: KeyLogWriter<SimDisk>.Flush, begin: Int64, covers: Int64)?
+    private(set) var flushNumber = 0
+    /// The device has everything that was written before this time; 0 while it lacks a part of
+    /// another store's copy.
+    private(set) var flushedTime: Int64
+    private var copyCount = 0
+    /// Whether this process has written a checkpoint.
+    private(set) var hasFlushed = false
+    /// A base of few keys is whole before a flush ends. One of many takes seconds.
+    private var rewritePauseMean: Int64 = 0
+
+    /// Small segments and bases, so that a run has many.
+    private static var settings: KeyLogSettings {
+        var settings = KeyLogSettings()
+        settings.segmentByteLimit = 4_000
+        settings.baseByteLimit = 10_000
+        return settings
+    }
+
+    /// Reads what former processes have left.
+    init(
+        _ flushing: PersistenceStatus.Flushing, for store: SimStore, of node: SimNode,
+        in world: World
+    ) throws(KeyLogError) {
+        (self.flushing, self.store, self.node, self.world) = (flushing, store, node, world)
+        (disk, journal, bootCount, flushedTime) = (
+            node.volume.keys, store.log, node.bootCount, world.time
+        )
+        signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
+        store.keyspace.takeRecovered(in: nil)
+        let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
+        writer = KeyLogWriter(
+            log, at: store.offset, on: disk, flushesFirst: flushing == .always, Self.settings)
+        store.disk = self
+    }
+
+    private static func recover(
+        _ store: SimStore, from disk: SimDisk, as writer: JournalWriter, _ acceptsLoss: Bool
+    ) throws(KeyLogError) -> KeyLog<SimDisk> {
+        let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
+            kind, body throws(LinkEnd) in try store.recover(kind, body)
+        }
+        store.endRecovery(as: writer, lacking: recovered.loss, acceptsLoss: acceptsLoss)
+        return recovered.log
+    }
+
+    private var process: SimProcess? { node.bootCount == bootCount ? node.process : nil }
+
+    // MARK: KeyLogHost
+
+    var keyByteCount: Int { store.keyspace.copyByteCount }
+
+    func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<SimDisk>) -> Result) -> Result {
+        body(&writer)
+    }
+
+    func publish(_ state: KeyDiskState, after old: KeyDiskState) {
+        self.state = state
+        guard let process else { return }
+        let effects = process.published.effects
+        effects.admit(state.admission, through: state.admittedOffset)
+        if flushing == .always, state.flushedOffset != old.flushedOffset {
+            effects.flush(through: state.flushedOffset)
+        }
+        let isReplica = process.replicator.assignment?.isPrimary == false
+        if state.wakesDataThread(after: old, awaitsEachFlush: flushing == .always && isReplica) {
+            world.hand(.task(.disk(.changed)), to: process, of: node)
+        }
+        if state.admission.refusesWrites != old.admission.refusesWrites {
+            world.trace(.disk, node, 4) {
+                "key disk refuses writes: \(state.admission.refusesWrites)"
+            }
+        }
+    }
+
+    func scheduleFlush() {
+        guard !isFlushPlanned else { return }
+        isFlushPlanned = true
+        world.schedule(
+            .keys(.flush, node: node.index, bootCount: bootCount), at: world.time + 10_000)
+    }
+
+    func didSetAside(_ id: SetAsideID) { world.trace(.disk, node, 5) { "set aside: \(id)" } }
+
+    // MARK: StoreDisk and KeyDiskPort
+
+    var kept: UInt64 { flushing == .always ? state.flushed : state.written }
+    var flushed: UInt64 { state.flushed }
+    var admission: DiskAdmission { state.admission }
+    var mayRewrite: Bool { state.mayRewrite }
+
+    @discardableResult
+    func commit() -> Bool {
+        guard process != nil else { return false }
+        if store.histories == nil || copyCount != store.copyCount {
+            (flushedTime, copyCount) = (0, store.copyCount)
+            flush?.covers = 0
+        }
+        return writeJournal()
+    }
+
+    func requestRewriteStep() {
+        if !store.isRewriting {
+            rewritePauseMean = world.copyRandom.pick([1_000, 200_000_000, 200_000_000])
+            // Each piece of a large value is a step.
+            if world.plan.workload.largeValueShare > 0 { rewritePauseMean /= 40 }
+        }
+        // Writes wait for a rewrite on a small disk.
+        let mean = disk.capacity == nil ? rewritePauseMean : min(rewritePauseMean, 2_000_000)
+        world.schedule(
+            .dataWork(.task(.disk(.rewriteMayContinue)), node: node.index, bootCount: bootCount),
+            at: world.time + world.copyRandom.exponential(mean: mean))
+    }
+
+    func reload() {
+        endFlush()
+        guard process != nil else { return }
+        world.trace(.disk, node, 6) { "the former keys are read again" }
+        reload { () throws(KeyLogError) in
+            store.beginRecovery()
+            return try Self.recover(store, from: disk, as: signature, false)
+        }
+    }
+
+    func fail(_ message: String) {
+        guard process != nil else { return }
+        world.trace(.disk, node, 1) { message }
+        // The operator reads the message.
+        if store.isDamaged { node.acceptsKeyLoss = true }
+        world.end(node, .killed)
+        world.schedule(
+            .start(node: node.index, bootCount: node.bootCount), at: world.time + 500_000_000)
+    }
+
+    // MARK: The device
+
+    /// - Returns: Whether the device has got work.
+    func startFlush() -> Bool {
+        isFlushPlanned = false
+        guard let work = beginFlush() else { return false }
+        // A stalled writer has not got the latest effects.
+        let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
+        flush = (work, world.time, covers)
+        flushNumber += 1
+        return true
+    }
+
+    /// The device has done what it was asked for, if anything.
+    func endFlush() {
+        guard let (work, _, covers) = flush.take() else { return }
+        complete(work)
+        guard process != nil else { return }
+        (flushedTime, hasFlushed) = (covers, true)
+    }
+
+    /// When the flush began that clients wait for.
+    var flushBegin: Int64? { flushing == .always ? flush?.begin : nil }
+
+    /// The process ends in order.
+    func stop() {
+        endFlush()
+        guard process != nil else { return }
+        store.noteStop()
+        _ = flushForStop()
+    }
+
+    func checkInvariants() { writer.checkInvariants() }
+}

@@ -1,0 +1,97 @@
+// The keys of simulated nodes on their disks, and the replies that wait for disks and replicas.
+
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import KeyStorage
+import ShardReplication
+
+/// A task of the thread that writes the node's key files.
+enum KeyTask {
+    /// The keys of the former process are there.
+    case loaded
+    /// The writer has work for the device.
+    case flush
+    /// The device has done the flush with this number.
+    case flushed(Int)
+    case tick
+}
+
+extension World {
+    private static let keyInterval: Int64 = 1_000_000_000
+
+    // MARK: Settings
+
+    /// Operators ask for `sync` before clients write.
+    func promiseWrites() {
+        guard hasPromises, violation == nil else { return }
+        // A shard without a replica could not promise to keep slots that come: moves would wait.
+        let refuses = promiseRandom.chance(500) && !hasMigrations
+        let change = SettingsChange(
+            durability: .sync, withoutReplicas: refuses ? .refuse : .degrade)
+        spawn(on: nodes[0]) { api in
+            _ = try? await api.control.call(.propose(.configure(change)))
+        }
+        let isDone = run(for: 10_000_000_000) { [self] in
+            reference?.state.settings.durability == .sync && isConverged
+        }
+        if !isDone, violation == nil { fail("L0", "no settings within 10 s: \(differences)") }
+    }
+
+    // MARK: Disks
+
+    /// The process has its keys after some time. Until then it stands for no shard.
+    func beginLoading(_ node: SimNode, _ process: SimProcess) {
+        guard let keyDisk = process.keyDisk else { return }
+        process.engine.beginLoading()
+        process.published.effects.load(true)
+        let end = time + 100_000 + promiseRandom.exponential(mean: 50_000_000)
+        process.dataThread.lastTask = end
+        schedule(.keys(.loaded, node: node.index, bootCount: node.bootCount), at: end)
+        schedule(
+            .keys(.tick, node: node.index, bootCount: node.bootCount), at: end + Self.keyInterval)
+        if keyDisk.flushing == .always {
+            process.published.effects.flush(through: process.replicator.store.offset)
+        }
+        keyDisk.tick()
+    }
+
+    func carryOut(_ task: KeyTask, at node: SimNode) {
+        guard let process = node.process, let keyDisk = process.keyDisk else { return }
+        switch task {
+        case .loaded:
+            process.published.effects.load(false)
+            input(node) { engine, now in engine.endLoading(at: now) }
+        case .flush:
+            guard keyDisk.startFlush() else { return }
+            let latency = 100_000 + promiseRandom.exponential(mean: plan.diskLatencyMean)
+            schedule(
+                .keys(.flushed(keyDisk.flushNumber), node: node.index, bootCount: node.bootCount),
+                at: time + latency + node.extraDiskLatency)
+        case .flushed(let number):
+            guard number == keyDisk.flushNumber else { return }
+            if let hang = node.keyHang, time < hang.upperBound {
+                return schedule(
+                    .keys(task, node: node.index, bootCount: node.bootCount), at: hang.upperBound)
+            }
+            keyDisk.endFlush()
+            checkHeld(node)
+        case .tick:
+            schedule(
+                .keys(.tick, node: node.index, bootCount: node.bootCount),
+                at: time + Self.keyInterval)
+            keyDisk.tick()
+            checkHeld(node)
+        }
+    }
+
+    /// Tells the engine what the runtime's control loop tells it before each turn.
+    func reportKeyDisk(of node: SimNode, _ process: SimProcess) {
+        guard let keyDisk = process.keyDisk else { return }
+        let hang = node.keyHang.flatMap { $0.contains(time) ? $0.lowerBound : nil }
+        let now = node.clock.now(at: time)
+        process.engine.keysAreWritten(
+            since: (hang ?? keyDisk.flushBegin).map { now.advanced(by: .nanoseconds($0 - time)) },
+            isFull: process.published.effects.refusesWrites)
+    }
+}

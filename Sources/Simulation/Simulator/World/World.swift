@@ -1,0 +1,386 @@
+// A whole cluster in one thread and one virtual time: real engines, real wire codecs, real log
+// recovery, the real embedded store and the real service layer, between a simulated network,
+// simulated disks and simulated clocks. Everything follows from a plan and a seed.
+
+import ClusterEngine
+import ClusterService
+package import EmberCluster
+import Keyspace
+import NodeDriver
+import RaftConsensus
+import WireCodec
+
+/// A fault that a checker has found.
+package struct Violation: Hashable, Sendable {
+    /// The rule, by its name in the reference, such as `I5`.
+    package let rule: String
+    package let message: String
+    /// True time in nanoseconds.
+    package let time: Int64
+}
+
+/// The figures of a run.
+package struct RunCounters: Hashable, Sendable {
+    package var events = 0
+    package var steps = 0
+    package var messages = 0
+    package var datagrams = 0
+    /// Frames and datagrams that could not be read.
+    package var refusals = 0
+    package var faults = 0
+    /// Nodes that died at a certain step of a migration.
+    package var ambushes = 0
+    /// Operations of clients.
+    package var operations = 0
+    /// Those of which nobody knows whether they were executed.
+    package var undecided = 0
+}
+
+/// Confined to the thread that runs it, which is why clients may hold on to it from their tasks.
+package final class World: @unchecked Sendable {
+    enum Event {
+        case timer(node: Int, bootCount: Int, number: UInt64)
+        case datagram(to: Int, [UInt8])
+        case connected(SimStream, SimLink?, node: Int, bootCount: Int)
+        case link(SimLink)
+        case linkEnded(SimLink)
+        case disk(node: Int, bootCount: Int)
+        case call(EngineCall, in: ClusterID?, node: Int, bootCount: Int, SimProcess.CallAnswer)
+        case request(DataRequest, node: Int)
+        /// A long command ends.
+        case command(DataRequest, node: Int, bootCount: Int)
+        /// The thread sends what it has composed.
+        case flush(WrittenReply, node: Int, bootCount: Int)
+        case reply(DataRequest, DataReply)
+        /// Replicas have all effects up to this offset.
+        case released(node: Int, bootCount: Int, offset: UInt64)
+        case heldCheck(node: Int, bootCount: Int)
+        case thread(ThreadTask, node: Int, bootCount: Int)
+        /// The thread has been woken, because the topology has changed.
+        case refresh(node: Int, bootCount: Int)
+        /// The data thread answers the control thread.
+        case dataReport(DataReport, node: Int, bootCount: Int)
+        /// Nil: the next task of the data thread's queue.
+        case dataWork(DataWork?, node: Int, bootCount: Int)
+        case keys(KeyTask, node: Int, bootCount: Int)
+        /// A replica's connection has reached this node.
+        case dataAccept(SimDataLink.End, node: Int)
+        /// It could not be opened.
+        case dataRefused(SimDataLink.End)
+        /// It is open, or takes more again.
+        case dataWritable(SimDataLink.End)
+        case data(SimDataLink, to: SimDataLink.Side)
+        /// The next turn of a node that has new inputs.
+        case turnOf(node: Int, bootCount: Int)
+        case turn(DataClient)
+        case wake(UnsafeContinuation<Void, Never>)
+        case start(node: Int, bootCount: Int)
+        case ambushed(Fault)
+        case stop(node: Int, bootCount: Int)
+        case fault(Int)
+        case faultEnd(Int)
+    }
+
+    package let plan: Plan
+    package let seed: UInt64
+    /// True time in nanoseconds.
+    package private(set) var time: Int64 = 0
+    package internal(set) var nodes: [SimNode] = []
+    package internal(set) var history = History()
+    package internal(set) var violation: Violation?
+    package internal(set) var counters = RunCounters()
+    package var checkers: [any Checker] = []
+    /// Nobody begins anything new any more.
+    package internal(set) var isWorkloadOver = false
+    package internal(set) var log: TraceLog
+
+    var network: NetworkState
+    var links: [SimLink] = []
+    var lastLink: UInt64 = 0
+    var networkRandom: SplitMix64
+    var diskRandom: SplitMix64
+    var turnRandom: SplitMix64
+    var releaseRandom: SplitMix64
+    /// Whether replies wait until pretended replicas have the effects they depend on.
+    let isSynchronous: Bool
+    /// Whether the cluster's durability is `sync`.
+    let hasPromises: Bool
+    /// How the nodes keep their keys; nil if they do not.
+    let persistence: PersistenceStatus.Flushing?
+    var promiseRandom: SplitMix64
+    var copyRandom: SplitMix64
+    /// Whether nodes find wrong topologies on their disks.
+    let hasDisputes: Bool
+    /// Whether slots move with their keys.
+    let hasMigrations: Bool
+    var threadRandom: SplitMix64
+    var flushRandom: SplitMix64
+    var faultRandom: SplitMix64
+    var dataRandom: SplitMix64
+    /// Between replicas and their primaries.
+    var dataLinks: [SimDataLink] = []
+    let executor = JobExecutor()
+    let streams: RandomStreams
+    private var queue = EventQueue<Event>()
+    /// Client tasks that have not returned.
+    var runningTasks = 0
+    private var nodeOfPort: [UInt16: Int] = [:]
+    var activeFaults: [Int: Fault] = [:]
+    var ambushes: [Ambush] = []
+    /// They wait for copies, with the nanoseconds until the victims are started again.
+    var interruptions: [(failure: CopyFailure, absence: Int64)] = []
+    /// The cluster that the warm-up has made.
+    package internal(set) var cluster: ClusterID?
+    var attacker: (any Attacker)?
+    /// Meetings of a scattered run that succeeded.
+    var meetings: [Meeting] = []
+    /// Nothing is lost any more: the phases that ask for liveness.
+    var isHealed = false
+    private var isOver = false
+
+    package init(plan: Plan, seed: UInt64, keepsText: Bool = false) {
+        self.plan = plan
+        self.seed = seed
+        streams = RandomStreams(seed: seed)
+        networkRandom = streams.stream("network")
+        diskRandom = streams.stream("disk")
+        turnRandom = streams.stream("turns")
+        releaseRandom = streams.stream("release")
+        isSynchronous = releaseRandom.chance(plan.synchronousShare)
+        promiseRandom = streams.stream("promises")
+        hasPromises = promiseRandom.chance(plan.promisingShare)
+        let keepsKeys = promiseRandom.chance(plan.keepingShare)
+        let flushing = promiseRandom.pick(PersistenceStatus.Flushing.allCases)
+        persistence = keepsKeys ? flushing : nil
+        hasMigrations =
+            plan.openSlotClients > 0
+            || plan.schedule.faults.contains { fault in
+                if case .migrate = fault.action { true } else { false }
+            }
+        copyRandom = streams.stream("copies")
+        hasDisputes = plan.schedule.faults.contains { fault in
+            if case .mislead = fault.action { true } else { false }
+        }
+        threadRandom = streams.stream("threads")
+        flushRandom = streams.stream("flushes")
+        faultRandom = streams.stream("faults")
+        dataRandom = streams.stream("data")
+        let count = plan.nodeCount + plan.spareCount
+        network = NetworkState(count: count)
+        log = TraceLog(nodeCount: count, keepsText: keepsText)
+        var clocks = streams.stream("clocks")
+        for index in 0..<count {
+            let address = Self.address(port: UInt16(7_001 + index))
+            var clock = SimClock(offset: Int64(1 + clocks.below(1_000)) * 1_000_000_000)
+            if plan.driftMax > 0 {
+                let drift = Int64.random(in: -plan.driftMax...plan.driftMax, using: &clocks)
+                clock.setDrift(drift, at: 0)
+            }
+            let node = SimNode(
+                index: index, address: address, clock: clock,
+                random: streams.stream("node \(index)"))
+            if plan.startsOld { node.highestLevel = .first }
+            nodes.append(node)
+            nodeOfPort[address.busPort] = index
+        }
+    }
+
+    static func address(port: UInt16) -> NodeAddress {
+        NodeAddress(
+            host: "127.0.0.1", respPort: port, httpPort: port + 1_000, busPort: port + 10_000)
+    }
+
+    // MARK: Looking up
+
+    /// The node that listens at an address now; nil when nobody does.
+    func index(of address: NodeAddress) -> Int? { nodeOfPort[address.busPort] }
+
+    /// By `host:port` of the RESP listener, as a redirect names it.
+    func index(ofRESP text: [UInt8]) -> Int? {
+        nodes.first { Array($0.address.resp.utf8) == text }?.index
+    }
+
+    func move(_ node: SimNode, to address: NodeAddress) {
+        nodeOfPort[node.address.busPort] = nil
+        node.address = address
+        nodeOfPort[address.busPort] = node.index
+    }
+
+    package func describe(_ node: SimNode) -> String { "n\(node.index)" }
+
+    // MARK: Time
+
+    func schedule(_ event: Event, at time: Int64) {
+        queue.schedule(event, at: time)
+    }
+
+    /// Runs until the claim holds, a checker objects, or the time is over.
+    ///
+    /// - Parameter isDone: Looked at every 10 ms.
+    /// - Returns: Whether the claim holds.
+    @discardableResult
+    func run(for duration: Int64, until isDone: () -> Bool = { false }) -> Bool {
+        let end = time + duration
+        var nextCheck = time
+        while violation == nil {
+            if time >= nextCheck {
+                if isDone() { return true }
+                nextCheck = time + 10_000_000
+            }
+            guard let next = queue.nextTime, next <= end else {
+                time = end
+                return isDone()
+            }
+            guard let (when, event) = queue.next() else { return false }
+            precondition(when >= time, "time went back from \(time) to \(when)")
+            time = when
+            counters.events += 1
+            dispatch(event)
+            if !executor.isIdle { executor.drain() }
+        }
+        return false
+    }
+
+    private func dispatch(_ event: Event) {
+        if let node = target(of: event), node.isPaused { return defer_(event, node) }
+        if let end = endOfDataStall(before: event) { return schedule(event, at: end + 1) }
+        switch event {
+        case .timer(let index, let bootCount, let number):
+            let node = nodes[index]
+            guard node.bootCount == bootCount, let process = node.process,
+                process.timer?.number == number
+            else { return }
+            process.timer = nil
+            trace(.timer, node, 0) { "tick" }
+            tick(node)
+        case .datagram(let index, let bytes): receiveDatagram(bytes, at: nodes[index])
+        case .connected(let stream, let link, let index, let bootCount):
+            guard nodes[index].bootCount == bootCount else { return }
+            finishConnecting(stream, link, of: nodes[index])
+        case .link(let link): advance(link)
+        case .linkEnded(let link): reportEnd(of: link)
+        case .disk(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { finishDisk(of: nodes[index]) }
+        case .call(let call, let cluster, let index, let bootCount, let answer):
+            guard nodes[index].bootCount == bootCount else {
+                return answer.resume(returning: Self.gone)
+            }
+            begin(call, in: cluster, at: nodes[index], answer)
+        case .request(let request, let index): receive(request, at: nodes[index])
+        case .command(let request, let index, let bootCount):
+            execute(request, at: nodes[index], bootCount: bootCount)
+        case .flush(let written, let index, let bootCount):
+            flush(written, of: nodes[index], bootCount: bootCount)
+        case .reply(let request, let reply): receive(reply, to: request)
+        case .released(let index, let bootCount, let offset):
+            if nodes[index].bootCount == bootCount { release(through: offset, at: nodes[index]) }
+        case .heldCheck(let index, let bootCount):
+            guard nodes[index].bootCount == bootCount, nodes[index].process?.nextHeldCheck == time
+            else {
+                return
+            }
+            nodes[index].process?.nextHeldCheck = nil
+            checkHeld(nodes[index])
+        case .thread(let task, let index, let bootCount):
+            if nodes[index].bootCount == bootCount { carryOut(task, at: nodes[index]) }
+        case .refresh(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { refreshGate(nodes[index]) }
+        case .dataReport(let report, let index, let bootCount):
+            guard nodes[index].bootCount == bootCount, let process = nodes[index].process else {
+                return
+            }
+            input(nodes[index]) { process.dispatcher.receive(report, for: &$0, at: $1) }
+        case .dataWork(let work, let index, let bootCount):
+            if nodes[index].bootCount == bootCount { carryOut(work, at: nodes[index]) }
+        case .keys(let task, let index, let bootCount):
+            if nodes[index].bootCount == bootCount { carryOut(task, at: nodes[index]) }
+        case .dataAccept(let end, let index): acceptData(end, at: nodes[index])
+        case .dataRefused(let end): refuseData(end)
+        case .dataWritable(let end): noteWritable(end)
+        case .data(let link, let side): deliver(link, to: side)
+        case .turnOf(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { takeTurn(of: nodes[index]) }
+        case .turn(let client): takeTurn(client)
+        case .wake(let continuation): continuation.resume()
+        case .start(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { start(nodes[index]) }
+        case .ambushed(let fault):
+            begin(fault, number: plan.schedule.faults.count + counters.faults)
+        case .stop(let index, let bootCount):
+            if nodes[index].bootCount == bootCount { stop(nodes[index]) }
+        case .fault(let index): begin(plan.schedule.faults[index], number: index)
+        case .faultEnd(let index): end(faultNumber: index)
+        }
+    }
+
+    /// The node whose process must run for the event.
+    private func target(of event: Event) -> SimNode? {
+        switch event {
+        case .timer(let index, _, _), .datagram(let index, _), .connected(_, _, let index, _),
+            .disk(let index, _), .call(_, _, let index, _, _), .request(_, let index),
+            .stop(let index, _), .turnOf(let index, _), .released(let index, _, _),
+            .thread(_, let index, _),
+            .heldCheck(let index, _), .refresh(let index, _), .command(_, let index, _),
+            .flush(_, let index, _), .dataReport(_, let index, _),
+            .dataWork(_, let index, _), .dataAccept(_, let index), .keys(_, let index, _):
+            nodes[index]
+        case .dataRefused(let end), .dataWritable(let end): nodes[end.node]
+        case .data(let link, let side): nodes[link[side].node]
+        case .link, .linkEnded, .reply, .turn, .wake, .start, .ambushed, .fault, .faultEnd: nil
+        }
+    }
+
+    /// Nil unless the event is for a data thread that is stuck.
+    private func endOfDataStall(before event: Event) -> Int64? {
+        switch event {
+        case .dataWork, .dataAccept, .dataRefused, .data:
+            target(of: event)?.process.flatMap { time <= $0.dataBusyUntil ? $0.dataBusyUntil : nil }
+        default: nil
+        }
+    }
+
+    /// A stopped process finds everything when it goes on, but for datagrams that its socket's
+    /// buffer had no room for.
+    private func defer_(_ event: Event, _ node: SimNode) {
+        if case .datagram = event, node.backlog.count > 512 { return }
+        node.backlog.append(event)
+    }
+
+    // MARK: Reports
+
+    /// The first violation ends the run.
+    package func fail(_ rule: String, _ message: String) {
+        guard violation == nil else { return }
+        violation = Violation(rule: rule, message: message, time: time)
+    }
+
+    @inline(__always)
+    func trace(_ kind: TraceLog.Kind, _ node: SimNode, _ detail: UInt64, _ text: () -> String) {
+        log.add(kind, node: node.index, at: time, detail, text)
+    }
+
+    /// A client's pause.
+    func sleep(_ duration: Int64) async {
+        if isOver { return }
+        await withUnsafeContinuation { continuation in
+            schedule(.wake(continuation), at: time + duration)
+        }
+    }
+
+    /// Ends every process and every client, so that nothing is left waiting.
+    func close() {
+        isOver = true
+        isWorkloadOver = true
+        for node in nodes { end(node, .killed) }
+        executor.drain()
+        while let (_, event) = queue.next() {
+            switch event {
+            case .wake(let continuation): continuation.resume()
+            case .call(_, _, _, _, let answer): answer.resume(returning: Self.gone)
+            default: break
+            }
+            executor.drain()
+        }
+        precondition(runningTasks == 0, "\(runningTasks) clients never return")
+    }
+}

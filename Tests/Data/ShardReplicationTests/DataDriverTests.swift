@@ -1,0 +1,141 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Keyspace
+import NodeDriver
+import Testing
+import WireCodec
+
+@testable import ShardReplication
+
+/// A driver whose ports remember what they are asked for. It has at most one link.
+private final class DrivenNode: DataPorts {
+    let node: TestNode
+    let effects = EffectProgress()
+    /// Set by `init`, which has to pass `self`.
+    private(set) var driver: DataDriver<UnguardedPartitions, UnguardedBacklog>!
+    var link: DataLink?
+    var takesBytes = true
+    var output: [UInt8] = []
+    private(set) var deadlines: [Instant] = []
+    private(set) var proposals: [ClusterCommand] = []
+    private(set) var pauseCount = 0
+
+    init(
+        _ number: Int, _ role: ReplicationAssignment.Role, _ settings: ClusterSettings,
+        at now: Instant
+    ) {
+        node = TestNode(number, boot: 1, backlog: 1_000)
+        driver = DataDriver(node.replicator, effects: effects, ports: self)
+        node.replicator.store.log.onChange = { [effects] end, _ in effects.write(through: end) }
+        let assignment = ReplicationAssignment(
+            role, of: ShardWorld.shard, since: 1, as: node.replicator.boot)
+        driver.handle(.follow(MemberAssignment(assignment, settings)), at: now)
+    }
+
+    func connect(_ link: DataLink, to node: NodeID) { self.link = link }
+    func isWritable(_ link: DataLink) -> Bool { takesBytes }
+    func send(_ bytes: [UInt8], on link: DataLink) { output += bytes }
+    func setReading(_ isReading: Bool, on link: DataLink) {}
+    func close(_ link: DataLink, farewell: [UInt8]) { self.link = nil }
+    var disk: (any KeyDiskPort)? { nil }
+    func setTimer(to deadline: Instant) { deadlines.append(deadline) }
+    var wallMilliseconds: Int64 { 0 }
+    func propose(_ command: ClusterCommand) { proposals.append(command) }
+    func claim(_ slots: SlotSet) {}
+    func report(_ report: DataReport) { if case .paused = report { pauseCount += 1 } }
+    func note(_ event: DataEvent) { if case .stepped = event { driver.checkInvariants() } }
+}
+
+@Suite struct DataDriverTests {
+    private let now = Instant(nanoseconds: 1_000_000_000)
+
+    private func linked(
+        _ settings: ClusterSettings = ClusterSettings()
+    ) -> (primary: DrivenNode, replica: DrivenNode) {
+        let primary = DrivenNode(1, .primary(isFollowed: true), settings, at: now)
+        let replica = DrivenNode(2, .replica(of: TestNode.id(1)), settings, at: now)
+        primary.link = primary.driver.accept(.replication, at: now)
+        exchange(primary, replica)
+        return (primary, replica)
+    }
+
+    /// Carries bytes both ways until there are none. No time passes.
+    private func exchange(_ first: DrivenNode, _ second: DrivenNode) {
+        for _ in 0..<100 where !(first.output + second.output).isEmpty {
+            for (from, to) in [(first, second), (second, first)] {
+                let bytes = from.output
+                from.output = []
+                if let link = to.link { to.driver.receive(bytes, on: link, at: now) }
+            }
+        }
+    }
+
+    @Test func `a replica that has caught up is proposed for the in-sync set without a tick`() {
+        var settings = ClusterSettings()
+        settings.durability = .sync
+        let (primary, replica) = linked(settings)
+        let members = [primary, replica].map {
+            InSyncMember(node: $0.driver.replicator.node, boot: $0.driver.replicator.boot)
+        }
+        #expect(primary.proposals == [.setInSync(ShardWorld.shard, primarySince: 1, members)])
+        #expect(replica.driver.replicator.current == now)
+    }
+
+    @Test func `waits that are answered leave no timers behind`() {
+        let (primary, replica) = linked()
+        let timerCount = primary.deadlines.count
+        var answers: [Int] = []
+        for id in 0..<UInt64(100) {
+            primary.node.send("SET", "a", "\(id)")
+            primary.driver.wait(
+                id, for: 1, through: primary.driver.store.offset,
+                until: now.advanced(by: .seconds(3_600)), at: now
+            ) { answers.append($0) }
+            #expect(answers.count == id)
+            exchange(primary, replica)
+        }
+        #expect(answers == Array(repeating: 1, count: 100))
+        #expect(primary.deadlines.count == timerCount)
+    }
+
+    @Test func `a wait ends with its time, or when its client is gone`() {
+        let node = DrivenNode(1, .primary(isFollowed: false), ClusterSettings(), at: now)
+        let deadline = now.advanced(by: .seconds(5))
+        var ended: [UInt64] = []
+        for id: UInt64 in [1, 2] {
+            node.driver.wait(id, for: 1, through: 1, until: deadline, at: now) { _ in
+                ended.append(id)
+            }
+        }
+        node.driver.cancelWait(2)
+        #expect((ended, node.deadlines) == ([2], [deadline]))
+        node.driver.timerFired(at: deadline)
+        #expect(ended == [2, 1])
+    }
+
+    @Test func `writers wait while a link takes nothing, and go on when it has sent more`() throws {
+        let (primary, replica) = linked()
+        primary.takesBytes = false
+        primary.node.send("SET", "a", String(repeating: "v", count: 400))
+        #expect(!primary.effects.isThrottled)
+        primary.node.send("SET", "b", String(repeating: "v", count: 400))
+        #expect(primary.effects.isThrottled)
+        primary.takesBytes = true
+        primary.driver.becameWritable(try #require(primary.link), at: now)
+        #expect(!primary.effects.isThrottled)
+        exchange(primary, replica)
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+    }
+
+    @Test func `a pause that a resume has overtaken stops nothing`() {
+        let node = DrivenNode(1, .primary(isFollowed: true), ClusterSettings(), at: now)
+        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1)
+        node.driver.handle(.resume, at: now)
+        for count in [0, 1] {
+            let pause = PauseRequest(request, as: DataPauseID(rawValue: 1), resumeCount: count)
+            node.driver.handle(.pause(pause), at: now)
+            #expect((node.pauseCount, node.driver.replicator.isPaused) == (count, count == 1))
+        }
+    }
+}

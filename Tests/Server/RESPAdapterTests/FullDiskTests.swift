@@ -1,0 +1,164 @@
+import ClusterService
+import EmberCluster
+import HostSystem
+import Keyspace
+import RESPAdapter
+import Testing
+
+/// The disk takes no more effects. The words are those of `redis-server`.
+@Suite struct FullDiskTests {
+    private static let refusal =
+        "-MISCONF Errors writing to the AOF file: No space left on device\r\n"
+
+    @Test func `writes are refused, reads go on, and all is well when there is room`() async throws
+    {
+        try await withNode { node, client in
+            try await client.expect("SET", "k", "1", is: "+OK\r\n")
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("SET", "k", "2", is: "+QUEUED\r\n")
+            let effects = node.control.published.effects
+            effects.admit(.stalled)
+            try await client.expect("EXEC", is: Self.refusal)
+            try await client.expect("SET", "k", "3", is: Self.refusal)
+            try await client.expect("FLUSHALL", is: Self.refusal)
+            try await client.expect("GET", "k", is: "$1\r\n1\r\n")
+            try await client.expect("KEYS", "*", is: "*1\r\n$1\r\nk\r\n")
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("GET", "k", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: "*1\r\n$1\r\n1\r\n")
+            effects.admit(.unlimited)
+            try await client.expect("SET", "k", "4", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `deletions pass when other writes have no room`() async throws {
+        try await withNode { node, client in
+            try await client.expect("MSET", "{k}1", "1", "{k}2", "2", is: "+OK\r\n")
+            node.control.published.effects.admit(
+                DiskAdmission(requestByteLimit: 0, admitsDeletions: true))
+            try await client.expect("SET", "k", "3", is: Self.refusal)
+            try await client.expect("EXPIRE", "{k}1", "100", is: Self.refusal)
+            try await client.expect("DEL", "{k}1", is: ":1\r\n")
+            for (last, reply) in [("INCR", Self.refusal), ("UNLINK", "*2\r\n:0\r\n:1\r\n")] {
+                try await client.expect("MULTI", is: "+OK\r\n")
+                try await client.expect("DEL", "{k}1", is: "+QUEUED\r\n")
+                try await client.expect(last, "{k}2", is: "+QUEUED\r\n")
+                try await client.expect("EXEC", is: reply)
+            }
+            try await client.expect("FLUSHALL", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a write that is too large is refused, or waits for a rewrite`() async throws {
+        try await withNode { node, client in
+            let (effects, large) = (
+                node.control.published.effects, String(repeating: "x", count: 200)
+            )
+            effects.admit(DiskAdmission(requestByteLimit: 100, admitsDeletions: true))
+            try await client.expect("SET", "k", "1", is: "+OK\r\n")
+            try await client.expect("SET", "k", large, is: Self.refusal)
+            effects.admit(
+                DiskAdmission(requestByteLimit: 100, admitsDeletions: true, isRewriting: true))
+            try await client.send("PING\r\nSET k \(large)\r\n")
+            try await client.expectReply(is: "+PONG\r\n")
+            let other = try await RESPClient.connect(port: node.server.port)
+            try await other.expect("STRLEN", "k", is: ":1\r\n")
+            effects.admit(.unlimited)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a compressed value needs room for its full size`() async throws {
+        // One literal byte, and 10,000 times 264 more: 2,640,001 bytes from 30,002.
+        let head: [UInt8] = [0xC3, 0x80, 0, 0, 0x75, 0x32, 0x80, 0, 0x28, 0x48, 0x81, 0, 0x61]
+        let encoded = head + (0..<10_000).flatMap { _ -> [UInt8] in [0xE0, 255, 0] }
+        let payload = encoded.withUnsafeBytes { ValuePayload.payload(of: .string, $0, version: 10) }
+        let start = "*4\r\n$7\r\nRESTORE\r\n$1\r\nk\r\n$1\r\n0\r\n$\(payload.count)\r\n"
+        let restore = Array(start.utf8) + payload + Array("\r\n".utf8)
+        try await withNode { node, client in
+            let effects = node.control.published.effects
+            effects.admit(DiskAdmission(requestByteLimit: 1 << 20, admitsDeletions: true))
+            try await client.send(restore)
+            try await client.expectReply(is: Self.refusal)
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.send(restore)
+            try await client.expectReply(is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: Self.refusal)
+            effects.admit(DiskAdmission(requestByteLimit: 4 << 20, admitsDeletions: true))
+            try await client.send(restore)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    /// A disk whose kernel takes nothing.
+    private struct RefusingDisk: KeyPersistence {
+        var status: PersistenceStatus { PersistenceStatus(.everysec) }
+        var isDamaged: Bool { false }
+        func commit() -> Bool { false }
+        func listSetAside() async throws(ClusterError) -> [SetAsideData] { [] }
+        func removeSetAside(_ id: String) async throws(ClusterError) -> Bool { false }
+    }
+
+    @Test(arguments: [
+        "SET k 1", "SET k 1\r\nQUIT", "GET k\r\nINCR k\r\nGET k", "EXEC", "FLUSHALL",
+        "SET k 1\r\nWAIT 0 0",
+    ])
+    func `no reply leaves for a write that the kernel has not taken`(requests: String) async throws
+    {
+        let node = try await TestNode.start(persistence: RefusingDisk())
+        let client = try await RESPClient.connect(port: node.server.port)
+        try await client.expect("GET", "other", is: "$-1\r\n")
+        // In one batch with `EXEC`, these replies would leave whenever the turn ends before it.
+        if requests == "EXEC" {
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("SET", "k", "1", is: "+QUEUED\r\n")
+        }
+        try await client.send(requests + "\r\n")
+        await #expect(throws: (any Error).self) { try await client.reply() }
+        await node.server.stop(draining: .seconds(1))
+    }
+
+    @Test func `reads do not wait for a stalled disk, and writes lose their connection`()
+        async throws
+    {
+        try await withNode { node, client in
+            let effects = node.control.published.effects
+            effects.flush(through: 0)
+            effects.write(through: 1)
+            try await client.send("SET k 1\r\n")
+            let reader = try await RESPClient.connect(port: node.server.port)
+            try await reader.wait { effects.hasWaiting }
+            effects.admit(.stalled)
+            await #expect(throws: (any Error).self) { try await client.reply() }
+            try await reader.expect("EXISTS", "other", is: ":0\r\n")
+        }
+    }
+
+    @Test func `a reply waits for the disk as it waits for replicas`() async throws {
+        try await withNode { node, client in
+            let effects = node.control.published.effects
+            effects.flush(through: 0)
+            effects.write(through: 1)
+            try await client.send("SET k 1\r\n")
+            effects.release(through: 1)
+            #expect(effects.safeOffset == 0)
+            effects.flush(through: 1)
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    @Test func `while the keys are being read, clients hear that`() async throws {
+        try await withNode { node, client in
+            let published = node.control.published
+            published.effects.load(true)
+            published.publishLease(until: .zero)
+            let refusal = "-LOADING Redis is loading the dataset in memory\r\n"
+            try await client.expect("GET", "k", is: refusal)
+            try await client.expect("FLUSHALL", is: refusal)
+            try await client.expect("INFO", "persistence", shows: "loading:1\r\n")
+            published.effects.load(false)
+            published.publishLease(until: .distantFuture)
+            try await client.expect("GET", "k", is: "$-1\r\n")
+        }
+    }
+}
