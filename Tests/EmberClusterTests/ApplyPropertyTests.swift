@@ -31,9 +31,9 @@ import Testing
             if isFirst { #expect(stolen == [], comment) }
             note(command, outcome, in: &tally)
 
-            let before = journal.state
+            let applied = journal.state
             let again = journal.apply(command)
-            #expect(journal.state == before, "repeated: \(comment)")
+            #expect(journal.state == applied, "repeated: \(comment)")
             #expect(again != .changed, "repeated: \(comment)")
         }
         #expect(tally.refusals > 10, "seed \(seed)")
