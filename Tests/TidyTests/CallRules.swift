@@ -21,12 +21,12 @@ enum CallRules {
         Ban(
             call: ".hashValue", reason: "hashes are seeded anew by each process",
             remedy: "use a hash of our own over the bytes"),
-        Ban(call: "Task {", reason: thread, remedy: "use an effect"),
-        Ban(call: "Task(", reason: thread, remedy: "use an effect"),
-        Ban(call: "Task.detached", reason: thread, remedy: "use an effect"),
+        Ban(call: "Task {", reason: thread, remedy: "return an action"),
+        Ban(call: "Task(", reason: thread, remedy: "return an action"),
+        Ban(call: "Task.detached", reason: thread, remedy: "return an action"),
         Ban(call: "Mutex", reason: thread, remedy: "use a mutating function"),
-        Ban(call: "DispatchQueue", reason: thread, remedy: "use an effect"),
-        Ban(call: "print(", reason: "the pure ring has no output", remedy: "use an effect"),
+        Ban(call: "DispatchQueue", reason: thread, remedy: "return an action"),
+        Ban(call: "print(", reason: "the pure ring has no output", remedy: "return an action"),
         Ban(
             call: "assert(", reason: "a release build skips it",
             remedy: "use precondition with the values in its message"),

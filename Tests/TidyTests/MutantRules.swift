@@ -21,7 +21,9 @@ enum MutantRules {
 
     /// A bug that is listed, but stands nowhere in the code, could never be caught.
     static func unplanted(in files: [SourceFile]) -> [Finding] {
-        guard let list = files.first(where: { $0.path == definition }) else { return [] }
+        guard let list = files.first(where: { $0.path == definition }) else {
+            return [Finding(path: definition, line: 0, reason: "missing", remedy: "mend this rule")]
+        }
         let sources = files.filter { $0.path.hasPrefix("Sources/") && $0.path != definition }
         return String(decoding: list.code, as: UTF8.self).matches(of: #/case (\w+) = /#).compactMap
         {

@@ -28,6 +28,20 @@ import Testing
         #expect(repository.files.contains { $0.path == "Package.swift" })
     }
 
+    /// A rule that goes by the target of a file checks nothing once it cannot tell the target.
+    @Test(arguments: ImportRules.allowed.keys.filter { $0.wholeMatch(of: /C[A-Z].*/) == nil })
+    func `a violation that is planted in a target is found`(target: String) throws {
+        let real = try #require(repository.files.first { $0.isSwift && $0.sourceTarget == target })
+        let planted = SourceFile(path: real.path, text: "import Foundation\ntry! Date()\n")
+        #expect(ImportRules.imports(planted).map(\.line) == [1])
+        #expect(CallRules.forcedCasts(planted).count == 1)
+        #expect(CallRules.pureRing(planted).count == (ImportRules.sansIO.contains(target) ? 1 : 0))
+    }
+
+    @Test func `names are the terms of the field`() {
+        expectNone(of: NameRules.privateWords)
+    }
+
     @Test func `targets import in one direction`() {
         expectNone(of: ImportRules.imports)
     }
