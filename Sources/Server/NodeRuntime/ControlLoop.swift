@@ -324,7 +324,7 @@ extension ControlLoop: NodePorts {
         if let witness { bus.keep(engine.deathNotice, in: cluster, with: witness) }
     }
 
-    func runTurn(_ request: QuiesceRequest, as id: DataPauseID) {
+    func quiesce(_ request: QuiesceRequest, as id: DataPauseID) {
         dispatcher.pause(request, as: id, through: self)
     }
 

@@ -247,7 +247,7 @@ struct ImportAttempt {
                 return "the source has let its writers go on too early"
             }
         }
-        let count = run.order.merges ? nil : try? await run.primaries(on: loop).keyCount()
+        let count = run.order.merges ? nil : try? await run.targets(on: loop).keyCount()
         await run.noteKeys(count ?? progress.copiedKeyCount)
         if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
         let isDone = await run.end(.succeeded, by: deadline)

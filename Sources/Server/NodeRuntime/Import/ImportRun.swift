@@ -51,7 +51,7 @@ struct ImportRun: Sendable {
 
     /// No key arrives after the end of the job.
     private func fence(on loop: any EventLoop) async {
-        if hasNoEnd { await primaries(on: loop).fence() }
+        if hasNoEnd { await targets(on: loop).fence() }
     }
 
     private func fail(_ error: ImportError) async {
@@ -98,7 +98,7 @@ struct ImportRun: Sendable {
                 history: topology.history))
     }
 
-    func primaries(on loop: any EventLoop) -> ClusterPrimaries {
+    func targets(on loop: any EventLoop) -> ClusterPrimaries {
         ClusterPrimaries(loop: loop) { [service] in ImportRoutes(service.view.state) }
     }
 
@@ -156,7 +156,7 @@ struct ImportRun: Sendable {
     ) async throws(ImportError) -> Bool {
         if isFirst, !order.merges {
             await fence(on: loop)
-            let count = try await primaries(on: loop).keyCount()
+            let count = try await targets(on: loop).keyCount()
             guard count == 0 else { throw .notEmpty(count) }
         }
         var primaries: [SourceReport] = []
@@ -172,7 +172,7 @@ struct ImportRun: Sendable {
         }
         guard await confirm(.copying) else { return false }
         if isFirst { return true }
-        return try await empty(primaries(on: loop), for: primaries)
+        return try await empty(targets(on: loop), for: primaries)
     }
 
     /// Removes the keys of the last copy. Waits for primaries that are restarting.
@@ -180,15 +180,15 @@ struct ImportRun: Sendable {
     /// - Returns: Whether the job goes on. If it has ended, clients may write to the cluster.
     /// - Throws: ``ImportError/emptied`` if the cluster has keys that the source has lost.
     private func empty(
-        _ primaries: ClusterPrimaries, for sources: [SourceReport]
+        _ targets: ClusterPrimaries, for sources: [SourceReport]
     ) async throws(ImportError) -> Bool {
         var failure = ImportError.emptied
         let age = (service.wallMilliseconds() - (state?.createdAt ?? 0)) / 1_000
         for _ in 0..<Self.emptyingLimit where isRunning {
             do throws(ImportError) {
-                let count = try await primaries.keyCount()
+                let count = try await targets.keyCount()
                 if sources.haveLostKeys(of: count, age: age) { throw .emptied }
-                return try await primaries.empty(for: self)
+                return try await targets.empty(for: self)
             } catch {
                 if error == .emptied { throw error }
                 failure = error

@@ -207,7 +207,7 @@ final class RESPConnection: ChannelInboundHandler {
             }
         }
         // The slow requests of many clients in one turn do not make this thread a stuck one.
-        if thread.state.pointee.gate.refreshedAt >= end { thread.checkBlockedClient() }
+        if thread.state.pointee.gate.refreshedAt >= end { thread.refresh() }
         state.pointee.isBusy = false
         endIfServed()
     }
