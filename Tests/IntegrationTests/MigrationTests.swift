@@ -54,11 +54,11 @@ extension RealProcesses {
             try await withNodes(2) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                let clients = ClusterConnections(clients.map(\.port))
+                let connections = ClusterConnections(clients.map(\.port))
                 for number in 0..<2_000 {
                     // A tenth of the keys has almost all the memory.
                     let value = String(repeating: "x", count: number % 10 == 0 ? 10_000 : 10)
-                    #expect(clients.ask(["SET", "key:\(number)", value], in: "") == "+OK")
+                    #expect(connections.ask(["SET", "key:\(number)", value], in: "") == "+OK")
                 }
                 let heavy = try await Cluster.shard(of: clients[1].id, seenFrom: clients[0])
                 try await rebalance(
@@ -83,10 +83,10 @@ extension RealProcesses {
             try await withNodes(2, options: ["--max-memory", "8000000"]) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)
-                let clients = ClusterConnections(clients.map(\.port))
+                let connections = ClusterConnections(clients.map(\.port))
                 let value = String(repeating: "x", count: 10_000)
                 for number in 0..<900 {
-                    #expect(clients.ask(["SET", "key:\(number)", value], in: "") == "+OK")
+                    #expect(connections.ask(["SET", "key:\(number)", value], in: "") == "+OK")
                 }
                 let target = try await Cluster.shard(of: clients[1].id, seenFrom: clients[0])
                 let all = #"{"slots":["0-8191"],"target_shard_id":"\#(target)"}"#
@@ -103,7 +103,7 @@ extension RealProcesses {
                 #expect(try job.json["state"].string == "failed", "\(job.text)")
                 // Slot 15495, and most of the tenth that is left.
                 for number in 0..<60 {
-                    #expect(clients.ask(["SET", "{a}\(number)", value], in: "") == "+OK")
+                    #expect(connections.ask(["SET", "{a}\(number)", value], in: "") == "+OK")
                 }
             }
         }

@@ -161,9 +161,9 @@ import Testing
         var count = 0
         for _ in 0..<5_000 {
             published.requireFullCoverage(true)
-            async let published: Void = published.publish(view, at: .zero)
+            async let publishing: Void = published.publish(view, at: .zero)
             published.requireFullCoverage(false)
-            await published
+            await publishing
             count += published.isHeldBack ? 1 : 0
         }
         #expect(count == 0)
