@@ -140,7 +140,7 @@ let data: [Target] = [
         "ShardReplicationTests",
         [
             "EmberCluster", "RESPCodec", "Keyspace", "ShardReplication", "WireCodec",
-            "ClusterEngine", "ClusterService", "NodeDriver",
+            "ClusterEngine", "ClusterService", "NodeDriver", "DataPath",
         ]),
     Layer.data.tests(
         "SlotMigrationTests",
@@ -157,23 +157,26 @@ let data: [Target] = [
 
 /// One node, as the server and the simulator both run it: it reaches the world through ports.
 let node: [Target] = [
-    Layer.node.target(
-        "DataPath", ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "ClusterService"]),
+    Layer.node.target("DataPath", ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine"]),
     Layer.node.target(
         "ClusterService",
-        ["EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine"]),
+        [
+            "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
+            "DataPath",
+        ]),
     Layer.node.target(
         "NodeDriver",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
             "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine", "ClusterService",
+            "DataPath",
         ]),
 
     Layer.node.tests(
         "ClusterServiceTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService",
+            "ClusterService", "DataPath",
         ]),
 ]
 
@@ -201,7 +204,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
             "ClusterEngine", "ClusterService", "NodeDriver", "Keyspace", "ShardReplication",
             "SlotMigration", "KeyStorage", "KeyImport", "BusSecurity", "HostSystem", nioCore,
-            nioPosix, nioConcurrency, logging,
+            nioPosix, nioConcurrency, logging, "DataPath",
         ]),
     // The `malloc` of the C library is slower than mimalloc, and keeps the memory of deleted keys.
     Layer.server.executable(
@@ -209,7 +212,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
-            "HostSystem", logging, lifecycle, signals,
+            "HostSystem", logging, lifecycle, signals, "DataPath",
         ], linking: ["mimalloc"]),
 
     Layer.server.tests(
@@ -227,7 +230,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
             "ClusterEngine", "ClusterService", "NodeDriver", "BusSecurity", "NodeRuntime",
             "RESPCodec", "Keyspace", "ShardReplication", "SlotMigration", "KeyStorage", "KeyImport",
-            "RESPAdapter", nioCore, nioPosix, logging,
+            "RESPAdapter", nioCore, nioPosix, logging, "DataPath",
         ]),
     Layer.server.tests(
         "ContractTests",

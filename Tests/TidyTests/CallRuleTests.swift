@@ -35,6 +35,15 @@ import Testing
         #expect(CallRules.pureRing(file).isEmpty)
     }
 
+    @Test func `only the shared state of the data path has locks, and no clock`() {
+        func count(_ path: String) -> Int {
+            let path = "Sources/Node/DataPath/\(path)"
+            return CallRules.pureRing(SourceFile(path: path, text: "Mutex(Date())")).count
+        }
+        #expect(count("Shared/Sample.swift") == 1)
+        #expect(count("Sample.swift") == 2)
+    }
+
     @Test func `a finding names file, line, reason and remedy`() {
         let found = ring("// one\n\nlet x = Date()\n")
         #expect(

@@ -43,7 +43,9 @@ enum CallRules {
     static func pureRing(_ file: SourceFile) -> [Finding] {
         guard let target = file.sourceTarget, file.isSwift, ImportRules.sansIO.contains(target)
         else { return [] }
-        let bans = bannedInRing.flatMap { ban in
+        // The state that the threads of a node share.
+        let mayLock = file.path.hasPrefix("Sources/Node/DataPath/Shared/")
+        let bans = bannedInRing.filter { !mayLock || $0.call != "Mutex" }.flatMap { ban in
             file.code(has: ban.call)
                 .filter { !isMember(ban.call, at: $0, in: file) }
                 .map { file.finding(at: $0, "`\(ban.call)`: \(ban.reason)", ban.remedy) }

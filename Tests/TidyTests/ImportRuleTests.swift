@@ -18,6 +18,7 @@ import Testing
     @Test(arguments: [
         ("RaftConsensus", "import Glibc"), ("RaftConsensus", "public import GossipProtocol"),
         ("ClusterEngine", "import ClusterService"), ("HTTPAdapter", "import NIOCore"),
+        ("DataPath", "import ClusterService"),
         ("NodeRuntime", "import FoundationEssentials"), ("Misc", "import EmberCluster"),
         ("WireCodec", "@testable import struct DurableLog.Segment"),
     ])

@@ -8,8 +8,7 @@ enum ImportRules {
         "ClusterEngine",
     ]
 
-    /// The rules for calls hold here, too. These targets know the service layer's board, which has
-    /// a lock.
+    /// The rules for calls hold here, too. Only `DataPath/Shared` has locks.
     static let sansIO = pureRing.union(["DataPath", "NodeDriver"])
 
     static let allowed: [String: Set<String>] = [
@@ -36,15 +35,16 @@ enum ImportRules {
         "NodeDriver": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "Keyspace", "ShardReplication",
             "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine", "ClusterService",
+            "DataPath",
         ],
 
         // Use cases speak the words of the machines, and know no wire, no disk and no adapter.
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
-            "Keyspace", "KeyImport", "ClusterEngine", "Synchronization",
+            "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
         ],
         // What an I/O thread decides, without the thread.
-        "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "ClusterService"],
+        "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization"],
         "Simulator": sansIO.union(["ClusterService"]),
         "ember-sim": ["EmberCluster", "Simulator", "Glibc"],
 
@@ -74,14 +74,14 @@ enum ImportRules {
             "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage", "ClusterEngine",
             "ClusterService",
             "NodeDriver", "BusSecurity", "HostSystem", "NIOCore", "NIOPosix",
-            "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization",
+            "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "DataPath",
         ],
         "BusSecurity": ["EmberCluster", "CSodium"],
         "ember-node": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", "NIOCore", "NIOPosix", "Logging", "ServiceLifecycle", "UnixSignals",
-            "ArgumentParser", "Glibc", "Synchronization",
+            "ArgumentParser", "Glibc", "Synchronization", "DataPath",
         ],
 
         "CMicrohttpd": [],

@@ -5,9 +5,12 @@
 ///
 /// 32 bits are enough because ``RequestLimits/requestByteLimit`` may not exceed them.
 public struct ArgumentRange {
+    /// Bytes from the base of the frame to the first byte of the argument.
     public let offset: UInt32
+    /// Length of the argument in bytes, without the RESP framing; 0 for an empty string.
     public let count: UInt32
 
+    /// The range is not checked: it must lie within the memory of the frame that uses it.
     @inlinable
     public init(offset: UInt32, count: UInt32) {
         self.offset = offset
@@ -25,6 +28,12 @@ public struct CommandFrame {
     /// Number of arguments, the command's name included; at least 1.
     public let count: Int
 
+    /// Borrows memory that must stay valid for as long as the frame is used.
+    ///
+    /// - Parameters:
+    ///   - base: The address that the offsets of the ranges count from.
+    ///   - ranges: The first of `count` ranges, in the order of the arguments.
+    ///   - count: At least 1.
     @inlinable
     public init(base: UnsafeRawPointer, ranges: UnsafePointer<ArgumentRange>, count: Int) {
         self.base = base
@@ -32,6 +41,7 @@ public struct CommandFrame {
         self.count = count
     }
 
+    /// The bytes of one argument, not copied. An index outside of `0..<count` traps.
     public subscript(index: Int) -> UnsafeRawBufferPointer {
         @inlinable @inline(__always) get {
             precondition(index >= 0 && index < count, "argument \(index) of \(count)")
@@ -56,7 +66,7 @@ extension CommandFrame {
     }
 
     /// The bytes of the whole request, when it came as an array of bulk strings. Its first argument
-    /// then stands behind two numbers: `*3\r\n$3\r\nSET`. Words of other frames do not.
+    /// then stands behind two numbers: `*3\r\n$3\r\nSET`. Nil for other frames.
     package var encoded: UnsafeRawBufferPointer? {
         let first = ranges[0]
         guard
@@ -70,7 +80,7 @@ extension CommandFrame {
 }
 
 /// Calls `body` with a frame over copies of the arguments, for callers that did not read a request
-/// from a connection (tools, tests, the HTTP door).
+/// from a connection (tools, tests, the HTTP API).
 package func withCommandFrame<Result>(
     _ arguments: [[UInt8]], _ body: (CommandFrame) throws -> Result
 ) rethrows -> Result {

@@ -15,6 +15,7 @@ public struct ReplyWriter: ~Copyable {
     /// Given back by ``removeAll()`` when a large reply made the block larger than this.
     private static let retainedCapacity = 256 << 10
 
+    /// Decides the form of nulls, maps, sets, doubles and verbatim strings.
     package var version: RESPVersion
     private var base: UnsafeMutableRawPointer
     private var capacity: Int
@@ -41,6 +42,7 @@ public struct ReplyWriter: ~Copyable {
     /// The composed bytes; valid until the next change.
     package var bytes: UnsafeRawBufferPointer { UnsafeRawBufferPointer(start: base, count: count) }
 
+    /// Keeps the memory for the next batch, unless the block has grown large.
     package mutating func removeAll() {
         count = 0
         if capacity > Self.retainedCapacity { reallocate(capacity: 4_096) }

@@ -14,9 +14,9 @@ package struct RequestLimits: Sendable {
     package init() {}
 }
 
-/// Why a request cannot be read. There is no way back into step: write the error, close.
+/// Why a request cannot be read. The parser cannot recover: write the error, and close.
 ///
-/// The words are those of Redis 7.0, save for ``requestTooLarge``, where Redis closes in silence.
+/// The texts are those of Redis 7.0, except for ``requestTooLarge``, where Redis only closes.
 package enum ProtocolError: Error, Hashable, Sendable {
     case argumentCountInvalid
     case argumentCountLineTooLong

@@ -3,12 +3,12 @@
 //
 // The parser never copies an argument of the first form: it notes where the arguments lie. What it
 // has understood of an incomplete request is kept as offsets from the request's first byte, because
-// the bytes may have moved when more of them arrive; each byte is looked at once.
+// the bytes may have moved when more of them arrive; each byte is read once.
 
 /// Cuts one connection's input into requests.
 ///
-/// The caller shows the unconsumed input, from the first byte after the last request. After
-/// ``Step/incomplete(missing:)`` it shows the same bytes again with more behind them.
+/// The caller passes the unconsumed input, from the first byte after the last request. After
+/// ``Step/incomplete(missing:)`` it passes the same bytes again with more behind them.
 package struct RequestParser: ~Copyable {
     package enum Step {
         /// A request of `consumed` bytes. The frame is valid until the next step.
@@ -17,7 +17,7 @@ package struct RequestParser: ~Copyable {
         case blank(consumed: Int)
         /// At least `missing` more bytes are needed: a hint for the size of the next read.
         case incomplete(missing: Int)
-        /// Out of step for good.
+        /// The input is not RESP. The parser must not be used again.
         case invalid(ProtocolError)
     }
 
@@ -68,7 +68,7 @@ package struct RequestParser: ~Copyable {
             let missing = bulkLength &+ 2 &- (input.count &- cursor)
             guard missing <= 0 else { return .incomplete(missing: missing) }
             arguments.append(offset: cursor, count: bulkLength)
-            // As Redis, we do not look at the two bytes that end an argument.
+            // Like Redis, the parser does not check the two bytes that end an argument.
             cursor &+= bulkLength &+ 2
             bulkLength = -1
         }
@@ -148,7 +148,7 @@ package struct RequestParser: ~Copyable {
         return .value(length)
     }
 
-    /// Offset of the first `byte` from the cursor on; remembers how far it has looked.
+    /// Offset of the first `byte` from the cursor on; remembers how far it has searched.
     private mutating func lineEnd(_ byte: UInt8, in input: UnsafeRawBufferPointer) -> Int? {
         var position = max(searched, cursor)
         while position < input.count {

@@ -1,4 +1,5 @@
 import ClusterEngine
+import DataPath
 package import EmberCluster
 import RaftConsensus
 
@@ -37,7 +38,7 @@ extension ClusterService {
         if let seal = view.state.seal { return .no(owned + "is joining cluster \(seal.target)") }
         if let stall = threadStall { return .no(owned + "cannot serve them, because \(stall)") }
         guard holdsLease else { return .no(owned + "has no lease to serve them") }
-        guard !published.isHeldBack else {
+        guard !published.serving.isHeldBack else {
             return .no(owned + "serves none, because the cluster requires full coverage")
         }
         guard let refusal = writeRefusal else { return .yes(owned + "serves them") }

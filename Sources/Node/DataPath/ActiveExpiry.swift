@@ -17,6 +17,7 @@ package struct ActiveExpiry {
     package static let idleInterval = Duration.seconds(1)
     /// Between two cycles while keys are overdue: enough for the thread to read its sockets.
     package static let pause = Duration.microseconds(100)
+    /// The time of a cycle while expiry keeps up with the writes.
     package static let budgetMin = Duration.milliseconds(1)
     /// Well below the time after which a thread counts as stuck.
     package static let budgetMax = Duration.milliseconds(250)
@@ -36,7 +37,7 @@ package struct ActiveExpiry {
     /// Removes expired keys for a limited time.
     ///
     /// A removal is a write, so it needs the lease: the data of a primary must not change after it
-    /// has told the leader how far the data goes.
+    /// has reported its offset to the leader.
     ///
     /// - Parameters:
     ///   - gate: The thread's own, just brought up to date.

@@ -1,5 +1,5 @@
-// `MULTI`, `EXEC`, `DISCARD`, `WATCH` and `UNWATCH`, with the words of Redis 7.0 in cluster mode,
-// and its order of checks.
+// `MULTI`, `EXEC`, `DISCARD`, `WATCH` and `UNWATCH`, with the replies and the order of checks of
+// Redis 7.0 in cluster mode.
 //
 // A command is checked twice: when it is queued, so that the client learns early where its keys
 // are, and at `EXEC`, because this node may have lost the slot or the lease in between.
@@ -17,6 +17,7 @@ package final class ClientSession {
     /// Maximum number of keys that one client watches, so that a client which never ends its
     /// watches does not use all memory.
     private static let watchLimit = 100_000
+    /// Maximum memory of the watches of one client, in bytes.
     package static let watchByteLimit = 64 << 20
     /// Memory of one watch without its key.
     private static let watchByteCount = 128
@@ -35,6 +36,7 @@ package final class ClientSession {
 
     // MARK: Transactions
 
+    /// `MULTI`
     package func begin(into reply: inout ReplyWriter) {
         guard transaction == nil else { return reply.error("ERR MULTI calls can not be nested") }
         transaction = Transaction()
@@ -42,7 +44,7 @@ package final class ClientSession {
         reply.ok()
     }
 
-    /// Keeps a command for `EXEC`, or aborts the transaction and says why.
+    /// Keeps a command for `EXEC`, or aborts the transaction and writes the reason.
     ///
     /// - Parameter byteLimit: Maximum memory of the transaction.
     package func queue(
@@ -74,6 +76,7 @@ package final class ClientSession {
     /// After an error between `MULTI` and `EXEC`.
     package func abort() { transaction?.abort() }
 
+    /// `DISCARD` also ends the watches.
     package func discard(_ thread: some CommandThread, into reply: inout ReplyWriter) {
         guard transaction != nil else { return reply.error("ERR DISCARD without MULTI") }
         reset(thread)
@@ -235,6 +238,7 @@ package final class ClientSession {
         reply.ok()
     }
 
+    /// `UNWATCH` without its reply.
     package func unwatch(_ thread: some CommandThread) {
         guard !watched.isEmpty else { return }
         thread.keyspace.release(watched)
@@ -318,7 +322,7 @@ package protocol CommandThread {
     associatedtype Partitions: PartitionAccess
     var gate: ServingGate { get }
     var keyspace: EmbeddedKeyspace<Partitions> { get }
-    /// Wall clock at the last look of the gate, in Unix milliseconds.
+    /// Wall clock at the last refresh of the gate, in Unix milliseconds.
     var wallMilliseconds: Int64 { get }
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies: Bool { get }
@@ -339,6 +343,6 @@ package protocol CommandThread {
 }
 
 extension CommandThread {
-    /// For lanes whose clients never send `HELLO`.
+    /// For threads whose clients never send `HELLO`.
     package func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
 }

@@ -10,6 +10,7 @@ import ClusterEngine
 /// error: a client that repeats an `INCR` after an error would count twice. So when a reply cannot
 /// leave, its connection is closed.
 package struct HeldReplies<Reply> {
+    /// What the I/O thread does with the first reply.
     package enum Step {
         /// Write this reply now.
         case write(Reply)
@@ -22,7 +23,7 @@ package struct HeldReplies<Reply> {
     private struct Entry {
         let reply: Reply
         let offset: UInt64
-        /// Whether it tells of a write.
+        /// Whether it acknowledges a write.
         let isOfWrite: Bool
         /// When this node became primary, as of the execution.
         let primarySince: Revision
@@ -46,7 +47,7 @@ package struct HeldReplies<Reply> {
     ///
     /// - Parameters:
     ///   - offset: Of the last effect that the reply depends on.
-    ///   - isOfWrite: Whether it tells of a write.
+    ///   - isOfWrite: Whether it acknowledges a write.
     ///   - primarySince: ``RoutingSnapshot/primarySince`` when the first command of the reply was
     ///     executed.
     package mutating func hold(
@@ -77,7 +78,9 @@ package struct HeldReplies<Reply> {
         guard entry.primarySince == gate.routing.primarySince else {
             return .close(removeFirst().reply)
         }
-        if gate.holdsLease || Mutant.replyWithoutLease.isPlanted {
+        var holdsLease = gate.holdsLease
+        if Mutant.replyWithoutLease.isPlanted { holdsLease = true }
+        if holdsLease {
             leaseSeenAt = gate.refreshedAt
         } else if handedOverOffset == 0 || entry.offset > min(handedOverOffset, safeOffset) {
             let end = leaseSeenAt.advanced(by: Self.leaselessLimit)

@@ -1,4 +1,4 @@
-// Commands for open slots, in the words of the Redis Cluster specification. The routing keeps these
+// Commands for open slots, as the Redis Cluster specification defines them. The routing keeps these
 // slots off the usual path, so commands for other slots never come here.
 
 package import ClusterEngine

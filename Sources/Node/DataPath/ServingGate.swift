@@ -1,5 +1,4 @@
 package import ClusterEngine
-package import ClusterService
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 package import RESPCodec
@@ -10,19 +9,20 @@ package import RESPCodec
 /// Each I/O thread has a gate of its own. The thread brings it up to date before each batch of
 /// commands, and again within long batches, so that a batch stops when the lease ends.
 package struct ServingGate {
-    /// Number of request and reply bytes between two looks. 16 KiB are several hundred small
+    /// Number of request and reply bytes between two refreshes. 16 KiB are several hundred small
     /// commands or one large one: about a tenth of a millisecond.
     private static let refreshInterval = 16 << 10
 
+    /// As of the last refresh, like all other properties.
     package private(set) var routing: RoutingSnapshot
-    /// No routing has generation 0, so the first look loads the topology.
+    /// No routing has generation 0, so the first refresh loads the topology.
     private var generation: UInt64 = 0
     /// The name of this thread among those that follow the topology.
     private var reader: TopologyReaders.ID?
     private var term = ServingTerm(leaseDeadline: .zero, waitDeadline: .zero)
-    /// The time of the last look.
+    /// The time of the last refresh, on the lease clock.
     package private(set) var refreshedAt = Instant.zero
-    /// Whether the lease was valid at the last look.
+    /// Whether the lease was valid at the last refresh.
     package private(set) var holdsLease = false
     /// Whether this node will soon have a lease, or know who has it. Commands wait for that and are
     /// not refused.
@@ -46,70 +46,71 @@ package struct ServingGate {
     package private(set) var isThrottled = false
     /// Whether every command for these slots is executed at once.
     package private(set) var isClear = false
-    /// Number of request and reply bytes in the batch at which the thread looks again. A command
-    /// that may have taken long sets it to 0.
+    /// Number of request and reply bytes in the batch at which the thread refreshes the gate. A
+    /// command that may have taken long sets it to 0.
     package var nextRefresh = 0
 
-    package init(_ published: PublishedState) {
-        routing = published.routing
+    /// The gate admits nothing until its first refresh.
+    package init(_ serving: ServingState) {
+        routing = serving.routing
     }
 
-    /// From now on the gate tells the board which topology this thread uses.
+    /// From now on each refresh reports which topology this thread uses.
     package mutating func report(as reader: TopologyReaders.ID) {
         self.reader = reader
         generation = 0
     }
 
-    /// Says that the thread has looked since it read the number of this round.
-    package func acknowledgeRound(to published: PublishedState, in round: Int) {
-        if let reader { published.readers.acknowledge(by: reader, in: round) }
+    /// Reports that the thread has refreshed the gate since it read the number of this round.
+    package func acknowledgeRound(to serving: ServingState, in round: Int) {
+        if let reader { serving.readers.acknowledge(by: reader, in: round) }
     }
 
     /// Brings clock, lease and routing up to date.
     ///
     /// - Parameters:
     ///   - progress: Number of bytes of this batch so far.
-    ///   - follow: Has the store follow a new topology.
+    ///   - follow: Applies a new topology to the store.
     package mutating func refresh(
-        _ published: PublishedState, at progress: Int = 0, clock: () -> Instant,
+        _ serving: ServingState, at progress: Int = 0, clock: () -> Instant,
         follow: (OwnedSlots, Instant) -> Void
     ) {
         refreshedAt = clock()
         // A lease that grows is published after the routing that it belongs to. If the routing has
         // moved since it was read, the lease may be that of the next one.
         repeat {
-            if published.routingGeneration != generation {
-                generation = published.routingGeneration
-                routing = published.routing
+            if serving.routingGeneration != generation {
+                generation = serving.routingGeneration
+                routing = serving.routing
                 follow(routing.owned, refreshedAt)
-                if let reader { published.readers.saw(generation, by: reader) }
+                if let reader { serving.readers.saw(generation, by: reader) }
                 // Loading the topology may have taken some time.
                 refreshedAt = clock()
             }
-            term = published.servingTerm
-        } while published.routingGeneration != generation
-        isHeldBack = published.isHeldBack
+            term = serving.servingTerm
+        } while serving.routingGeneration != generation
+        isHeldBack = serving.isHeldBack
         holdsLease = holdsLease(at: refreshedAt)
         mustWait = !holdsLease && refreshedAt < term.waitDeadline
-        disk = published.effects.diskAdmission
+        disk = serving.effects.diskAdmission
         writeByteLimit = disk.requestByteLimit
-        isLoading = published.effects.isLoading
-        readsWhenDown = published.allowsReadsWhenDown
+        isLoading = serving.effects.isLoading
+        readsWhenDown = serving.allowsReadsWhenDown
         mayRead = holdsLease && !isHeldBack
         mayServe = mayRead && (!disk.refusesWrites || disk.admitsDeletions)
-        isThrottled = mayServe && (published.effects.isThrottled || disk.delaysWrites)
+        isThrottled = mayServe && (serving.effects.isThrottled || disk.delaysWrites)
         isClear = mayServe && !isThrottled
         nextRefresh = progress &+ Self.refreshInterval
     }
 
-    /// Whether the lease that was found at the last look is still valid.
+    /// Whether the lease that was found at the last refresh is still valid.
     package func holdsLease(at now: Instant) -> Bool {
         routing.mayServe(at: now, leaseUntil: term.leaseDeadline)
     }
 
     // MARK: Replies
 
-    /// The lease under which commands are executed since the last look; nil without one.
+    /// The lease under which commands are executed since the last refresh; nil without one.
     package var replyLease: ReplyLease? {
         guard holdsLease else { return nil }
         return ReplyLease(until: term.leaseDeadline, primarySince: routing.primarySince)
@@ -117,11 +118,12 @@ package struct ServingGate {
 
     /// Whether replies of commands that were executed under this lease may leave now (DESIGN D5).
     ///
-    /// A process can be stopped between the two, and another node can be the primary when it goes
-    /// on. Nobody is while the lease lasts, unless this node has given it back; then the successor
-    /// has what the replies tell.
+    /// A process can be stopped between execution and release, and another node can be the primary
+    /// when it resumes. No other node is the primary while the lease lasts, unless this node has
+    /// returned the lease; then the successor has all writes that the replies depend on.
     package func mayRelease(_ lease: ReplyLease, at now: Instant) -> Bool {
-        if now < lease.until || Mutant.repliesLeaveLate.isPlanted { return true }
+        if Mutant.repliesLeaveLate.isPlanted { return true }
+        if now < lease.until { return true }
         return holdsLease(at: now) && routing.primarySince == lease.primarySince
     }
 
@@ -168,7 +170,7 @@ package struct ServingGate {
         return routing.isReplica ? keyspace.isCopy : readsWhenDown
     }
 
-    /// The same for a command that may only read: the disk does not matter then.
+    /// Like ``admits(_:)``, but a full disk does not refuse a read.
     package func admits(_ slot: HashSlot, isWrite: Bool) -> Bool {
         (isWrite ? mayServe : mayRead) && routing.isOwnedHere(slot)
     }
@@ -195,6 +197,7 @@ package struct ServingGate {
         room(forWriteOf: frame.byteCount + frame.uncompressedByteCount, isDeletion: id.isDeletion)
     }
 
+    /// Writes the error for a full disk.
     package func refuseWrite(into reply: inout ReplyWriter) {
         reply.error("MISCONF Errors writing to the AOF file: No space left on device")
     }
@@ -226,6 +229,7 @@ package struct ServingGate {
 
 /// The lease that a node had when it executed a command.
 package struct ReplyLease: Hashable, Sendable {
+    /// The end of the lease, on the lease clock.
     package let until: Instant
     /// ``RoutingSnapshot/primarySince`` at that time.
     package let primarySince: Revision

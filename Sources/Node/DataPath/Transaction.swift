@@ -23,6 +23,7 @@ package struct Transaction {
     package private(set) var routing = KeyRouting.anywhere
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
     package private(set) var touchesAllKeys = false
+    /// Whether a command may change keys.
     package private(set) var hasWrites = false
     /// Whether all its writes are deletions.
     private var onlyDeletes = true
@@ -36,7 +37,7 @@ package struct Transaction {
     /// Whether a command reads or writes keys, so that this node must be able to serve them.
     package var needsKeys: Bool { routing != .anywhere || touchesAllKeys }
 
-    /// Whether a command of the keyspace looks beyond the slot.
+    /// Whether a command of the keyspace reads other slots too.
     private var spansSlots = false
 
     /// Number of commands that visit every slot, and that `EXEC` cannot leave out.
@@ -46,6 +47,7 @@ package struct Transaction {
     /// Each command takes time and gets a reply, also when it is refused for lack of either.
     private static let commandLimit = 1 << 20
 
+    /// Number of queued commands.
     package var count: Int { commands.count }
 
     /// Whether all commands change the topology. A transaction has only such commands, or none.
@@ -94,6 +96,7 @@ package struct Transaction {
             + "need a transaction of their own"
     }
 
+    /// Copies a command whose keys are at `route`. The transaction must not be aborted.
     package mutating func append(_ id: CommandID, _ frame: CommandFrame, _ route: KeyRouting) {
         precondition(!isAborted, "\(id) is added to an aborted transaction")
         commands.append(Command(id: id, start: ranges.count, count: frame.count))
@@ -153,7 +156,7 @@ extension CommandID {
 
     fileprivate var isCostly: Bool { changesSlots || touchesAllKeys && isWrite }
 
-    /// Whether the command is answered later, or looks at many slots, of which a transaction holds
+    /// Whether the command is answered later, or reads many slots, of which a transaction holds
     /// one.
     fileprivate var standsAlone: Bool {
         switch server {

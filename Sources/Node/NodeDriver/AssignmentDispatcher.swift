@@ -1,5 +1,6 @@
 package import ClusterEngine
 package import ClusterService
+import DataPath
 @_spi(Mutants) package import EmberCluster
 import RaftConsensus
 import ShardReplication

@@ -1,6 +1,7 @@
 // The links of the data plane: their events, and the bytes that they get.
 
 import ClusterService
+import DataPath
 package import EmberCluster
 import Keyspace
 import ShardReplication

@@ -5,7 +5,8 @@
 // links, the journal for the disk, proposals, answers and the next deadline.
 
 import ClusterEngine
-package import ClusterService
+import ClusterService
+package import DataPath
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 package import ShardReplication

@@ -2,7 +2,7 @@
 // the order in which the other has sent them.
 
 package import ClusterEngine
-package import ClusterService
+package import DataPath
 package import EmberCluster
 package import SlotMigration
 package import WireCodec

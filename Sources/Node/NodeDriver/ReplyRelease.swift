@@ -1,4 +1,4 @@
-import ClusterService
+import DataPath
 
 /// Tells the I/O threads which replies may leave.
 ///

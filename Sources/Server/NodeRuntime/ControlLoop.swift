@@ -1,6 +1,7 @@
 import BusSecurity
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import GossipProtocol
 import HostSystem

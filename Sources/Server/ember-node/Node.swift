@@ -1,5 +1,6 @@
 import BusSecurity
 import ClusterService
+import DataPath
 import EmberCluster
 import HTTPAdapter
 import HTTPServer
@@ -25,11 +26,12 @@ struct Node: Service {
         guard let directory = try await claimDirectory() else { return }
         let runtime = try NodeRuntime.open(directory, log: log)
         runtime.published.requireFullCoverage(settings.requiresFullCoverage)
-        runtime.published.allowReadsWhenDown(settings.allowsReadsWhenDown)
+        runtime.published.serving.allowsReadsWhenDown = settings.allowsReadsWhenDown
         let keyspace = makeKeyspace()
         let replication = ReplicationService(
             keyspace, backlogByteLimit: settings.replicationBacklog << 20,
-            effects: runtime.published.effects, witness: witness, claim: runtime.published.claim,
+            effects: runtime.published.effects, witness: witness,
+            claim: runtime.published.serving.claim,
             log: log)
 
         var ports = BusyPorts(log: log)

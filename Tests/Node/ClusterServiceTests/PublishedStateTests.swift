@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
@@ -59,23 +60,23 @@ import Testing
 
     @Test func `a slot is held by one at a time, also under a new topology`() async {
         let published = PublishedState(view: draft.view)
-        let generation = published.routingGeneration
-        #expect(await published.hold(slot(7)))
-        #expect(published.routingGeneration > generation)
+        let generation = published.serving.routingGeneration
+        #expect(await published.serving.hold(slot(7)))
+        #expect(published.serving.routingGeneration > generation)
         #expect(published.routing.isHeld(slot(7)) && published.routing.hasPausedSlots)
         #expect(!published.routing.isOwnedHere(slot(7)) && published.routing.isOwnedHere(slot(8)))
-        #expect(await !published.hold(slot(7)))
+        #expect(await !published.serving.hold(slot(7)))
         var changed = draft
         changed.apply(.unassignSlots(slots(8, 8), from: nil))
         published.publish(changed.view, at: .zero)
         #expect(published.routing.isHeld(slot(7)) && !published.routing.isOwnedHere(slot(8)))
-        published.release(slot(7))
+        published.serving.release(slot(7))
         #expect(published.routing.isOwnedHere(slot(7)) && !published.routing.hasPausedSlots)
     }
 
     @Test func `the routing generation moves with the routing alone`() {
         let published = PublishedState(view: draft.view)
-        let start = published.routingGeneration
+        let start = published.serving.routingGeneration
         #expect(start != 0)
         // Changes that do not affect routing: gossip, the position of the log, jobs.
         var changed = later(draft)
@@ -87,37 +88,37 @@ import Testing
         #expect(changed.apply(.createJob(job)) == .job(job.id))
         let before = ObjectIdentifier(published.routing)
         published.publish(changed.view, at: .zero)
-        #expect(published.routingGeneration == start)
+        #expect(published.serving.routingGeneration == start)
         #expect(ObjectIdentifier(published.routing) == before)
         #expect(published.view.state.jobs.count == 1)
 
         changed.apply(.unassignSlots(slots(0, 9), from: nil))
         published.publish(changed.view, at: .zero)
-        #expect(published.routingGeneration == start + 1)
+        #expect(published.serving.routingGeneration == start + 1)
         #expect(published.routing.route(slot(0)) == .unassigned)
         published.publish(changed.view, at: .zero)
-        #expect(published.routingGeneration == start + 1)
+        #expect(published.serving.routingGeneration == start + 1)
     }
 
     @Test func `a seal and another cluster are other routings, too`() {
         let alone = ViewDraft.one
         let published = PublishedState(view: alone.view)
-        let start = published.routingGeneration
+        let start = published.serving.routingGeneration
         var sealed = alone
         sealed.apply(.seal(seal))
         published.publish(sealed.view, at: .zero)
-        #expect(published.routingGeneration == start + 1)
+        #expect(published.serving.routingGeneration == start + 1)
         #expect(published.routing.isSealed)
         var adopted = alone
         adopted.state = ClusterState(id: seal.target)
         published.publish(adopted.view, at: .zero)
-        #expect(published.routingGeneration == start + 2)
+        #expect(published.serving.routingGeneration == start + 2)
         #expect(!published.routing.isSealed)
         // The same revision, the same slots, another cluster.
         var again = adopted
         again.state = ClusterState(id: ClusterID(high: 0xE, middle: 0, low: 0))
         published.publish(again.view, at: .zero)
-        #expect(published.routingGeneration == start + 3)
+        #expect(published.serving.routingGeneration == start + 3)
     }
 
     /// After a wrong topology is corrected, clients must not be routed by the old one.
@@ -125,29 +126,31 @@ import Testing
         var wrong = draft
         wrong.topologyHash = 1
         let published = PublishedState(view: wrong.view)
-        let start = published.routingGeneration
+        let start = published.serving.routingGeneration
         published.publish(wrong.view, at: .zero)
-        #expect(published.routingGeneration == start)
+        #expect(published.serving.routingGeneration == start)
         wrong.topologyHash = 2
         published.publish(wrong.view, at: .zero)
-        #expect(published.routingGeneration == start + 1)
+        #expect(published.serving.routingGeneration == start + 1)
     }
 
     @Test func `full coverage is asked for, or not`() {
         var draft = ViewDraft.three
         draft.health[2] = .left
         let published = PublishedState(view: draft.view)
-        #expect(published.isOK(draft.view) && !published.isHeldBack, "one shard is gone, two serve")
+        #expect(
+            published.isOK(draft.view) && !published.serving.isHeldBack,
+            "one shard is gone, two serve")
         published.requireFullCoverage(true)
-        #expect(!published.isOK(draft.view) && published.isHeldBack)
+        #expect(!published.isOK(draft.view) && published.serving.isHeldBack)
         draft.health = [:]
         published.publish(draft.view, at: .zero)
-        #expect(published.isOK(draft.view) && !published.isHeldBack)
+        #expect(published.isOK(draft.view) && !published.serving.isHeldBack)
         draft.apply(.unassignSlots(slots(7, 7), from: nil))
         published.publish(draft.view, at: .zero)
-        #expect(!published.isOK(draft.view) && published.isHeldBack)
+        #expect(!published.isOK(draft.view) && published.serving.isHeldBack)
         published.requireFullCoverage(false)
-        #expect(published.isOK(draft.view) && !published.isHeldBack)
+        #expect(published.isOK(draft.view) && !published.serving.isHeldBack)
         draft.leader = nil
         #expect(!published.isOK(draft.view))
     }
@@ -164,23 +167,23 @@ import Testing
             async let publishing: Void = published.publish(view, at: .zero)
             published.requireFullCoverage(false)
             await publishing
-            count += published.isHeldBack ? 1 : 0
+            count += published.serving.isHeldBack ? 1 : 0
         }
         #expect(count == 0)
     }
 
     @Test func `the death of a member changes the routing, and nothing for the store`() {
         let published = PublishedState(view: draft.view)
-        let start = published.routingGeneration
+        let start = published.serving.routingGeneration
         let followed = published.routing.owned.number
         var changed = draft
         changed.health[2] = .dead
         published.publish(changed.view, at: .zero)
-        #expect(published.routingGeneration == start + 1)
+        #expect(published.serving.routingGeneration == start + 1)
         #expect(published.routing.owned.number == followed)
         changed.health[2] = .alive
         published.publish(changed.view, at: .zero)
-        #expect(published.routingGeneration == start + 2)
+        #expect(published.serving.routingGeneration == start + 2)
         #expect(published.routing.owned.number == followed)
         changed.apply(.unassignSlots(slots(0, 9), from: nil))
         published.publish(changed.view, at: .zero)
@@ -192,10 +195,10 @@ import Testing
         #expect(published.leaseDeadline == .zero)
         published.publishLease(until: Instant(nanoseconds: 77))
         #expect(published.leaseDeadline == Instant(nanoseconds: 77))
-        #expect(published.servingTerm.waitDeadline == .zero)
+        #expect(published.serving.servingTerm.waitDeadline == .zero)
         published.publishLease(until: .zero, orWaitUntil: Instant(nanoseconds: 99))
         #expect(published.leaseDeadline == .zero)
-        #expect(published.servingTerm.waitDeadline == Instant(nanoseconds: 99))
+        #expect(published.serving.servingTerm.waitDeadline == Instant(nanoseconds: 99))
     }
 
     /// One writer, four readers. A reader that has seen a view must find the routing that goes with
@@ -231,7 +234,7 @@ import Testing
         while !isLast {
             isLast = isOver.isOpen
             let view = published.view.state.revision
-            let generation = published.routingGeneration
+            let generation = published.serving.routingGeneration
             let routing = published.routing.owned.revision
             if view < lastRevision { faults.append("a view went back to \(view)") }
             if generation < lastGeneration { faults.append("the generation went back") }

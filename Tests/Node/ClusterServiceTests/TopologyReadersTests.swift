@@ -3,7 +3,7 @@ import EmberCluster
 import Synchronization
 import Testing
 
-@testable import ClusterService
+@testable import DataPath
 
 struct TopologyReadersTests {
     private func version(_ revision: Revision) -> TopologyVersion {

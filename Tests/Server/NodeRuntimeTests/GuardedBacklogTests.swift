@@ -1,4 +1,4 @@
-import ClusterService
+import DataPath
 import EmberCluster
 import Keyspace
 import RESPAdapter

@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import GossipProtocol
 import NodeDriver
@@ -52,7 +53,7 @@ import WireCodec
         let data = EmptyDataSide(isReady: false)
         let node = try await TestNode.start(directory("a"), data: data)
         let published = node.runtime.published
-        await node.sees("commands wait") { _ in published.servingTerm.waitDeadline > .zero }
+        await node.sees("commands wait") { _ in published.serving.servingTerm.waitDeadline > .zero }
         #expect(published.leaseDeadline == .zero)
         data.becomeReady()
         await node.isReady()

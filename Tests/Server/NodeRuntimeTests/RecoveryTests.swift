@@ -1,4 +1,5 @@
 import ClusterService
+import DataPath
 import EmberCluster
 import KeyStorage
 import RESPAdapter

@@ -45,8 +45,8 @@ private final class VirtualThread {
     /// - Returns: The time until the next cycle.
     func runCycle() -> Duration {
         let start = time
-        var gate = ServingGate(published)
-        gate.refresh(published, clock: { start }, follow: { _, _ in })
+        var gate = ServingGate(published.serving)
+        gate.refresh(published.serving, clock: { start }, follow: { _, _ in })
         var count = keyspace.storedKeyCount()
         let now = start.nanoseconds / 1_000_000
         let delay = expiry.runCycle(on: keyspace, gate: gate, now: now) { [keyspace] in

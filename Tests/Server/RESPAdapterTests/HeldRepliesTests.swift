@@ -14,13 +14,13 @@ import Testing
         var now = Instant.zero.advanced(by: .seconds(100))
 
         init() {
-            gate = ServingGate(published)
+            gate = ServingGate(published.serving)
             published.publishLease(until: now.advanced(by: .seconds(10)))
             refresh()
         }
 
         mutating func refresh() {
-            gate.refresh(published, clock: { now }, follow: { _, _ in })
+            gate.refresh(published.serving, clock: { now }, follow: { _, _ in })
         }
 
         mutating func hold(_ reply: String, until offset: UInt64) {

@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
@@ -38,10 +39,10 @@ import Testing
             try await client.expect("MULTI", is: "+OK\r\n")
             try await client.expect("SET", "foo", "1", is: "+QUEUED\r\n")
             try await client.expect("FLUSHALL", is: "+QUEUED\r\n")
-            node.control.published.claim(SlotSet(keySlot("bar")))
+            node.control.published.serving.claim(SlotSet(keySlot("bar")))
             try await client.send(words: ["EXEC"])
             for _ in 0..<50 { try await other.expect("GET", "kept", is: "$1\r\n1\r\n") }
-            node.control.published.claim(SlotSet())
+            node.control.published.serving.claim(SlotSet())
             #expect(try await client.reply() == "*2\r\n+OK\r\n+OK\r\n")
             #expect(node.keyspace.totalKeyCount() == 0)
         }

@@ -13,7 +13,7 @@ package final class EffectProgress: Sendable {
     /// ``safeOffset`` while replies wait for no effect, but some of them may never leave.
     private static let everything = UInt64.max - 1
 
-    /// Names a call of ``holdAll()``. What was found out before it releases nothing.
+    /// Names a call of ``holdAll()``. A release that was computed before that call is ignored.
     package struct Hold: Hashable, Sendable {
         fileprivate var number = 0
 
@@ -49,7 +49,7 @@ package final class EffectProgress: Sendable {
     /// Replies that depend on effects up to this offset may leave.
     ///
     /// Sequentially consistent: an I/O thread first says that replies wait, then reads this; a
-    /// writer first moves this, then looks whether replies wait. So at least one of them sees the
+    /// writer first moves this, then checks whether replies wait. So at least one of them sees the
     /// other.
     package var safeOffset: UInt64 {
         min(
@@ -100,7 +100,7 @@ package final class EffectProgress: Sendable {
 
     // MARK: Releasing
 
-    /// From now on all replies wait, until somebody releases them who knows of this.
+    /// From now on all replies wait, until a release names the returned hold.
     package func holdAll() -> Hold {
         hold.withLock { hold in
             hold.number += 1
@@ -110,15 +110,15 @@ package final class EffectProgress: Sendable {
         }
     }
 
-    /// Lets go of the replies that depend on effects up to `offset`. Any thread may call this.
+    /// Releases the replies that depend on effects up to `offset`. Any thread may call this.
     ///
     /// - Parameter known: The last hold that the caller knows of; nil if there is none.
     package func release(through offset: UInt64, after known: Hold? = nil) {
         release(through: offset, abandoningAfter: Self.unlimited, known)
     }
 
-    /// Lets go of all replies but those to writes with later effects than `offset`. The store takes
-    /// no further write.
+    /// Releases all replies except those to writes with effects after `offset`. The store takes no
+    /// further write.
     package func releaseReads(abandoningAfter offset: UInt64, after known: Hold? = nil) {
         release(through: Self.everything, abandoningAfter: offset, known)
     }
@@ -133,7 +133,7 @@ package final class EffectProgress: Sendable {
         if isCurrent { notifyListeners() }
     }
 
-    /// Lets go of replies whose effects are safe although this node serves nothing any more. An I/O
+    /// Releases replies whose effects are safe although this node serves nothing any more. An I/O
     /// thread may miss this, so it is to be repeated while ``hasWaiting``.
     package func handOver(through offset: UInt64) {
         handedOver.store(offset, ordering: .releasing)
@@ -149,6 +149,7 @@ package final class EffectProgress: Sendable {
     /// Whether the keys are being read from the disk, so that none can be served.
     package var isLoading: Bool { loads.load(ordering: .relaxed) }
 
+    /// Sets ``isLoading``.
     package func load(_ isLoading: Bool) { loads.store(isLoading, ordering: .relaxed) }
 
     /// - Parameter offset: The admission holds until the stream passes it.
@@ -173,6 +174,7 @@ package final class EffectProgress: Sendable {
     /// Whether replies wait in some I/O thread.
     package var hasWaiting: Bool { waiting.load(ordering: .acquiring) > 0 }
 
+    /// - Parameter change: 1 when a thread holds a reply, -1 when the reply leaves or is dropped.
     package func noteWaiting(_ change: Int) {
         waiting.wrappingAdd(change, ordering: .acquiringAndReleasing)
     }

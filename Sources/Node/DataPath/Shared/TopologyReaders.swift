@@ -3,7 +3,7 @@ import Synchronization
 
 /// Which topology the threads of the data path use.
 ///
-/// A thread looks at the board between two batches of commands. So when the topology changes, some
+/// A thread refreshes its gate between two batches of commands. So when the topology changes, some
 /// threads still use the former one for a while. Slots that the change takes from this node may be
 /// given to another node only when every thread has seen it.
 package final class TopologyReaders: Sendable {
@@ -12,7 +12,7 @@ package final class TopologyReaders: Sendable {
 
     private struct Reader {
         let id: ID
-        /// Has the thread look at the board soon, even if no client sends commands.
+        /// Makes the thread refresh its gate soon, even if no client sends commands.
         let wake: @Sendable () -> Void
         /// The routing generation that it uses.
         var seen: UInt64 = 0
@@ -30,7 +30,7 @@ package final class TopologyReaders: Sendable {
         /// Topologies that some thread may still use, each with its first routing generation.
         var published: [(version: TopologyVersion, generation: UInt64)]
         var caughtUp: @Sendable () -> Void = {}
-        /// Those who wait until every thread has looked at the board.
+        /// Callers that wait until every thread has refreshed its gate.
         var rounds: [Round] = []
         var lastRound = 0
 
@@ -50,15 +50,15 @@ package final class TopologyReaders: Sendable {
     /// The topology that the slowest thread uses; the latest one if there is no thread.
     package var oldest: TopologyVersion { state.withLock { $0.published[$0.oldest].version } }
 
-    /// Has `notify` called whenever all threads use the latest topology again.
+    /// Calls `notify` whenever all threads use the latest topology again.
     package func whenCaughtUp(_ notify: @escaping @Sendable () -> Void) {
         state.withLock { $0.caughtUp = notify }
     }
 
     // MARK: Threads
 
-    /// Adds a thread that has not looked at the board yet. `wake` is called under a lock, so it
-    /// must only leave a message.
+    /// Adds a thread that has not read the routing yet. `wake` is called under a lock, so it
+    /// must only schedule work.
     package func add(wake: @escaping @Sendable () -> Void) -> ID {
         state.withLock { state in
             state.lastID += 1
@@ -79,8 +79,8 @@ package final class TopologyReaders: Sendable {
 
     // MARK: Rounds
 
-    /// Wakes every thread, and calls `done` when each of them has looked at the board after this
-    /// call. From then on nobody executes commands by what the board showed before.
+    /// Wakes every thread, and calls `done` when each of them has refreshed its gate after this
+    /// call. From then on no thread executes commands under an earlier routing or lease.
     package func whenAllHaveRefreshed(_ done: @escaping @Sendable () -> Void) {
         let isAlone = state.withLock { state in
             guard !state.readers.isEmpty else { return true }
@@ -93,10 +93,10 @@ package final class TopologyReaders: Sendable {
         if isAlone { done() }
     }
 
-    /// To be read before a look, for ``looked(by:in:)``.
+    /// A thread reads this before a refresh, for ``acknowledge(by:in:)``.
     package var round: Int { state.withLock { $0.lastRound } }
 
-    /// The thread has looked at the board since it read the number of this round.
+    /// The thread has refreshed its gate since it read the number of this round.
     package func acknowledge(by id: ID, in number: Int) {
         let done = state.withLock { state in
             precondition(number <= state.lastRound, "round \(number) has not begun")
@@ -129,7 +129,7 @@ package final class TopologyReaders: Sendable {
 
     // MARK: The control thread
 
-    /// The board has another routing. If its topology is another one too, every thread is woken.
+    /// A new routing is published. If its topology is new too, every thread is woken.
     func published(_ version: TopologyVersion, as generation: UInt64) {
         state.withLock { state in
             let last = state.published[state.published.count - 1]

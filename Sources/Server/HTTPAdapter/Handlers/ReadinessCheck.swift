@@ -55,7 +55,7 @@ struct ReadinessCheck {
         return [
             joined(view), leaderKnown(view), caughtUp(view),
             keysLoaded(
-                isLoading: service.published.effects.isLoading,
+                isLoading: service.published.isLoading,
                 isDamaged: service.persistence?.isDamaged == true),
             threads(service),
             lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),

@@ -1,4 +1,5 @@
 import ClusterService
+import DataPath
 import DurableLog
 import EmberCluster
 import HostSystem

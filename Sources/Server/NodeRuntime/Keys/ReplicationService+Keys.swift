@@ -1,4 +1,5 @@
 package import ClusterService
+import DataPath
 import DurableLog
 package import EmberCluster
 import Glibc

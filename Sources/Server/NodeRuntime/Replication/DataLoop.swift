@@ -1,4 +1,5 @@
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace

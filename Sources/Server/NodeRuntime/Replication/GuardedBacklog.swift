@@ -1,4 +1,4 @@
-package import ClusterService
+package import DataPath
 package import HostSystem
 package import Keyspace
 package import ShardReplication

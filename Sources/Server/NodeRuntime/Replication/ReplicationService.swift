@@ -1,4 +1,5 @@
 package import ClusterService
+package import DataPath
 package import EmberCluster
 package import HostSystem
 package import Keyspace

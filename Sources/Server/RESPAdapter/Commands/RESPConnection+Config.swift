@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import Keyspace
 import RESPCodec
@@ -39,7 +40,7 @@ extension RESPConnection {
             ("appendonly", server.persistence == nil ? "no" : "yes"),
             ("bind", settings.host),
             ("client-query-buffer-limit", "\(settings.heldInputLimit)"),
-            (readsWhenDownName, server.published.allowsReadsWhenDown ? "yes" : "no"),
+            (readsWhenDownName, server.published.serving.allowsReadsWhenDown ? "yes" : "no"),
             (replicaMigrationName, shared.migratesReplicas ? "yes" : "no"),
             ("cluster-enabled", "yes"),
             (migrationBarrierName, "\(shared.replicaMigrationBarrier)"),
@@ -135,7 +136,7 @@ private let sharedNames = [replicaMigrationName, migrationBarrierName]
 
 /// The parameters that can change while the node runs.
 private let switches: [(name: StaticString, change: @Sendable (PublishedState, Bool) -> Void)] = [
-    (readsWhenDownName, { $0.allowReadsWhenDown($1) }),
+    (readsWhenDownName, { $0.serving.allowsReadsWhenDown = $1 }),
     (fullCoverageName, { $0.requireFullCoverage($1) }),
 ]
 

@@ -114,8 +114,10 @@ struct KeyShipment: Sendable {
         _ key: [UInt8], to target: any KeyTarget
     ) async throws(ImportError) -> String? {
         // Another `MIGRATE` may have the slot.
-        while !(await service.published.hold(slot)) { try? await Task.sleep(for: .milliseconds(1)) }
-        defer { service.published.release(slot) }
+        while !(await service.published.serving.hold(slot)) {
+            try? await Task.sleep(for: .milliseconds(1))
+        }
+        defer { service.published.serving.release(slot) }
         let parcel = try here { (node) throws(ImportError) in try node.pack(key, in: slot) }
         guard let parcel else { return nil }
         try await target.send(KeyDelivery.request(for: parcel, replaces: order.replaces))

@@ -3,6 +3,7 @@
 // wait behind them, whatever they depend on, so the order is kept.
 
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import Logging

@@ -63,7 +63,7 @@ final class IOThread: @unchecked Sendable {
         fileprivate var expiry = ActiveExpiry()
 
         init(_ published: PublishedState) {
-            gate = ServingGate(published)
+            gate = ServingGate(published.serving)
         }
 
         /// Brings the clocks, the lease and the routing up to date.
@@ -73,7 +73,7 @@ final class IOThread: @unchecked Sendable {
         mutating func refresh(_ server: ServerContext, at progress: Int) {
             // A commit measures the free space again, before more writes are admitted.
             if server.published.effects.isCommitDue { server.persistence?.commit() }
-            gate.refresh(server.published, at: progress, clock: NodeClock.now) {
+            gate.refresh(server.published.serving, at: progress, clock: NodeClock.now) {
                 server.keyspace.follow($0, at: $1)
             }
             wallMilliseconds = NodeClock.wallMilliseconds()
@@ -154,7 +154,7 @@ final class IOThread: @unchecked Sendable {
     func refresh() {
         let round = server.published.readers.round
         state.pointee.refresh(server, at: 0)
-        state.pointee.gate.acknowledgeRound(to: server.published, in: round)
+        state.pointee.gate.acknowledgeRound(to: server.published.serving, in: round)
     }
 
     /// Moves what is composed into a buffer for NIO.

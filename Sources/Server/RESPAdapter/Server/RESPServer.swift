@@ -1,4 +1,5 @@
 package import ClusterService
+import DataPath
 import EmberCluster
 import Glibc
 import HostSystem

@@ -190,7 +190,7 @@ package final class SimProcess {
     ) throws(KeyLogError) {
         var engine = engine
         published = PublishedState(view: engine.makeView())
-        gate = ServingGate(published)
+        gate = ServingGate(published.serving)
         // The world lets an idle thread look whenever it matters.
         gate.report(as: published.readers.add {})
         summary = engine.summary()

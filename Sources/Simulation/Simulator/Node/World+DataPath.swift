@@ -238,10 +238,10 @@ extension World {
     private func refresh(_ node: SimNode, _ process: SimProcess) {
         let now = node.clock.now(at: time)
         let round = process.published.readers.round
-        process.gate.refresh(process.published, clock: { now }) {
+        process.gate.refresh(process.published.serving, clock: { now }) {
             process.keyspace.follow($0, at: $1)
         }
-        process.gate.acknowledgeRound(to: process.published, in: round)
+        process.gate.acknowledgeRound(to: process.published.serving, in: round)
     }
 
     /// Returns the slot of the request, or nil if this node does not serve it.

@@ -97,7 +97,7 @@ final class SimDataThread: DataPorts {
         world.propose(command, byDataOf: node)
     }
 
-    func claim(_ slots: SlotSet) { process?.published.claim(slots) }
+    func claim(_ slots: SlotSet) { process?.published.serving.claim(slots) }
 
     func report(_ report: DataReport) {
         guard let process else { return }

@@ -2,6 +2,7 @@
 
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import KeyStorage
 import ShardReplication

@@ -1,0 +1,180 @@
+// A reply depends on three facts: the routing, the lease, and the released offsets. Other threads
+// publish them here. This directory has the only locks of the data path.
+
+package import ClusterEngine
+@_spi(Mutants) package import EmberCluster
+import Synchronization
+
+/// All shared state that an I/O thread reads to admit a command and to release its reply.
+///
+/// Writers: the control thread, and the callers that hold or claim slots. Readers: any thread. A
+/// reader compares ``routingGeneration`` (one atomic load), and fetches the immutable ``routing``
+/// again only when the generation has changed.
+package final class ServingState: Sendable {
+    /// Slots whose commands wait although the topology does not say so.
+    private struct WaitingSlots {
+        var held = SlotSet()
+        var claimed = SlotSet()
+
+        var isEmpty: Bool { held.isEmpty && claimed.isEmpty }
+
+        func applied(to routing: RoutingSnapshot) -> RoutingSnapshot {
+            routing.holding(held, claiming: claimed)
+        }
+    }
+
+    private let routingState: Mutex<RoutingSnapshot>
+    /// This lock is held for every change of the routing.
+    private let waiting = Mutex(WaitingSlots())
+    private let generation = Atomic<UInt64>(1)
+    /// Positive: the end of the lease. Negative: there is none, and commands wait until then.
+    private let lease = Atomic<Int64>(0)
+    private let heldBack = Atomic<Bool>(false)
+    private let readsWhenDown = Atomic<Bool>(false)
+    /// Which replies may leave.
+    package let effects = EffectProgress()
+    /// Which topology each I/O thread uses.
+    package let readers: TopologyReaders
+
+    /// Starts with the routing of `view`, and without a lease.
+    package init(view: ClusterView) {
+        readers = TopologyReaders(view.topologyVersion, generation: 1)
+        routingState = Mutex(RoutingSnapshot(view, number: 1))
+    }
+
+    // MARK: Routing
+
+    /// Takes a lock. The path of a request uses the copy in its ``ServingGate``.
+    package var routing: RoutingSnapshot { routingState.withLock { $0 } }
+
+    /// Increases whenever ``routing`` changes; never 0.
+    package var routingGeneration: UInt64 { generation.load(ordering: .acquiring) }
+
+    /// Publishes the routing of `view` if it differs from that of `previous`.
+    package func follow(_ view: ClusterView, after previous: ClusterView) {
+        let isOtherTopology =
+            previous.topologyVersion != view.topologyVersion
+            || previous.raft.selfID != view.raft.selfID
+        guard
+            isOtherTopology || previous.state.seal != view.state.seal
+                || !previous.hasSameAbsentMembers(as: view)
+        else {
+            if Mutant.pauseTimesOut.isPlanted, routing.hasPausedSlots { dropPauses(of: view) }
+            return
+        }
+        waiting.withLock { waiting in
+            // The store has nothing to do when only other members come and go.
+            let number = self.routing.owned.number + (isOtherTopology ? 1 : 0)
+            let routing = RoutingSnapshot(view, number: number)
+            let next = publish(waiting.isEmpty ? routing : waiting.applied(to: routing))
+            readers.published(view.topologyVersion, as: next)
+        }
+    }
+
+    /// Only a planted bug calls this.
+    private func dropPauses(of view: ClusterView) {
+        var state = view.state
+        state.pausedSlots = OrderedTable()
+        let open = RoutingSnapshot(
+            state: state, selfID: view.selfID, member: view.raft.selfID,
+            number: routing.owned.number)
+        publish(open.holding(SlotSet(), claiming: routing.claimed))
+    }
+
+    /// - Returns: The generation of this routing.
+    @discardableResult
+    private func publish(_ routing: RoutingSnapshot) -> UInt64 {
+        routingState.withLock { $0 = routing }
+        return generation.wrappingAdd(1, ordering: .releasing).newValue
+    }
+
+    /// Makes all commands for a slot of this node wait until ``release(_:)``. Returns when no
+    /// thread executes one any more.
+    ///
+    /// - Returns: False if another caller holds the slot.
+    package func hold(_ slot: HashSlot) async -> Bool {
+        let isFree = waiting.withLock { waiting in
+            guard waiting.held.insert(slot) else { return false }
+            publish(waiting.applied(to: routing))
+            return true
+        }
+        guard isFree else { return false }
+        await withCheckedContinuation { continuation in
+            readers.whenAllHaveRefreshed { continuation.resume() }
+        }
+        return true
+    }
+
+    /// Ends a successful ``hold(_:)``.
+    package func release(_ slot: HashSlot) {
+        waiting.withLock { waiting in
+            precondition(waiting.held.contains(slot), "slot \(slot) is not held")
+            waiting.held = waiting.held.subtracting(SlotSet(slot))
+            publish(waiting.applied(to: routing))
+        }
+    }
+
+    /// This node asks the log for exactly these slots. Their commands wait until the next call, or
+    /// until the slots are here. Otherwise source and target would send clients to each other.
+    package func claim(_ slots: SlotSet) {
+        if Mutant.targetRedirects.isPlanted { return }
+        waiting.withLock { waiting in
+            waiting.claimed = slots
+            publish(waiting.applied(to: routing))
+        }
+    }
+
+    // MARK: Lease
+
+    /// Until when this node may serve its slots, on the lease clock.
+    ///
+    /// A longer lease is published after its routing. So lease and routing belong together if
+    /// ``routingGeneration`` is the same before and after the lease is read.
+    package var servingTerm: ServingTerm {
+        let word = lease.load(ordering: .acquiring)
+        return ServingTerm(
+            leaseDeadline: Instant(nanoseconds: max(word, 0)),
+            waitDeadline: Instant(nanoseconds: max(-word, 0)))
+    }
+
+    /// - Parameters:
+    ///   - deadline: Zero if there is no lease.
+    ///   - end: Until when commands wait if there is no lease.
+    package func publishLease(until deadline: Instant, orWaitUntil end: Instant) {
+        lease.store(
+            deadline > .zero ? deadline.nanoseconds : -end.nanoseconds, ordering: .releasing)
+    }
+
+    // MARK: Settings
+
+    /// Whether this node serves nothing because full coverage is required, and some slots of other
+    /// nodes are not served.
+    package var isHeldBack: Bool {
+        get { heldBack.load(ordering: .relaxed) }
+        set { heldBack.store(newValue, ordering: .relaxed) }
+    }
+
+    /// `cluster-allow-reads-when-down` of this node: if true, a primary answers reads also without
+    /// a lease, and the data may be old (DESIGN D5). Off by default.
+    package var allowsReadsWhenDown: Bool {
+        get { readsWhenDown.load(ordering: .relaxed) }
+        set { readsWhenDown.store(newValue, ordering: .relaxed) }
+    }
+}
+
+/// Until when a node serves its slots. Without a lease it may expect one, or its successor, within
+/// moments: then commands wait and are not refused.
+package struct ServingTerm: Hashable, Sendable {
+    /// Zero without a lease.
+    package let leaseDeadline: Instant
+    /// Zero with a lease, and when nothing is expected.
+    package let waitDeadline: Instant
+}
+
+extension RoutingSnapshot {
+    fileprivate convenience init(_ view: ClusterView, number: UInt64) {
+        self.init(
+            state: view.state, selfID: view.selfID, member: view.raft.selfID, number: number,
+            at: view.selfAddress, absent: view.absentMembers)
+    }
+}
