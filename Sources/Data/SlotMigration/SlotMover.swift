@@ -156,8 +156,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         if let last = sender.pause, last != pause?.entry.id {
             return portionDecided(sender.portion, rest: move, at: now)
         }
-        if case .pausing = sender.phase,
-            let open = assignment?.pauses.first(where: { $0.move.slots == sender.portion })
+        // The pause of an earlier link may have come first. Both are ended then.
+        if case .pausing = sender.phase, let open = pause?.entry, open.move.slots == sender.portion
         {
             self.sender?.paused(at: open.id)
         }
