@@ -65,7 +65,7 @@ package protocol Checker: AnyObject {
     /// The client of a write hears that it is done. The write ended at this place of the stream.
     func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World)
     /// The process is gone, and a fault is about to change its flushed key files.
-    func keysWillBeDamaged(at node: SimNode, in world: World)
+    func keysWillBeDamaged(at node: SimNode, flushed: [String: Int])
     /// The run is over, without an objection so far.
     func finished(in world: World)
 }
@@ -104,7 +104,7 @@ extension Checker {
     package func released(under lease: ReplyLease, by node: SimNode, in world: World) {}
     package func reported(_ report: StreamReport, by node: SimNode, in world: World) {}
     package func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {}
-    package func keysWillBeDamaged(at node: SimNode, in world: World) {}
+    package func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) {}
     package func finished(in world: World) {}
 }
 

@@ -65,8 +65,9 @@ final class KeyFileChecker: Checker {
 
     // MARK: Damage
 
-    func keysWillBeDamaged(at node: SimNode, in world: World) {
-        beforeDamage[node.index] = files(of: node).held
+    /// The device may have more than a flush has promised. The node cannot know that.
+    func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) {
+        beforeDamage[node.index] = files(of: node, cutTo: flushed).held
     }
 
     func started(_ node: SimNode, from recovered: RecoveredLog<ClusterCommand>, in world: World) {
@@ -133,10 +134,11 @@ final class KeyFileChecker: Checker {
     }
 
     /// What a new process would recover, without the keys themselves.
-    private func files(of node: SimNode) -> Files {
+    private func files(of node: SimNode, cutTo sizes: [String: Int]? = nil) -> Files {
         let volume = SimVolume()
+        let disk = node.volume.keys.snapshot(on: volume, cutTo: sizes ?? node.volume.keys.sizes)
         var (files, histories, offset) = (Files(), HistoryChain?.none, 0 as UInt64)
-        _ = try? KeyLog.recover(on: node.volume.keys.snapshot(on: volume), acceptsLoss: true) {
+        _ = try? KeyLog.recover(on: disk, acceptsLoss: true) {
             kind, body throws(LinkEnd) in
             if kind == .effects { offset += UInt64(body.count) }
             guard kind != .effects, kind != .copy else { return }

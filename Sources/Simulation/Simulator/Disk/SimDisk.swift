@@ -206,12 +206,19 @@ package final class SimDisk: Disk {
 
     func removeAll() { (names, durableNames, unflushedChanges, byteCount) = ([:], [:], [], 0) }
 
+    /// Bytes of each file, as a process finds them.
+    var sizes: [String: Int] { names.mapValues(\.cached.count) }
+
     /// The content that a new process would find, as a separate copy.
-    func snapshot(on volume: SimVolume) -> SimDisk {
+    ///
+    /// - Parameter sizes: Only these files are copied, and only so many bytes of each.
+    func snapshot(on volume: SimVolume, cutTo sizes: [String: Int]) -> SimDisk {
         let copy = SimDisk(on: volume)
         for (name, file) in names {
+            guard let size = sizes[name] else { continue }
             let content = File()
-            (content.cached, content.durable) = (file.cached, file.cached)
+            content.cached = size < file.cached.count ? Array(file.cached[..<size]) : file.cached
+            content.durable = content.cached
             copy.names[name] = content
         }
         copy.byteCount = byteCount

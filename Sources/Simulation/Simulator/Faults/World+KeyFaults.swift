@@ -37,10 +37,10 @@ extension World {
 
     /// Flips a flushed bit, or cuts a file, while the process is down.
     func damageKeys(of node: SimNode) {
-        let isKnown = node.process?.keyDisk?.hasFlushed == true
+        let flushed = node.process?.keyDisk?.flushedSizes
         end(node, .killed)
-        guard isKnown else { return }
-        for checker in checkers { checker.keysWillBeDamaged(at: node, in: self) }
+        guard let flushed else { return }
+        for checker in checkers { checker.keysWillBeDamaged(at: node, flushed: flushed) }
         guard let place = node.volume.keys.damageSegment(using: &faultRandom) else { return }
         node.hadKeyDamage = true
         node.keyLosses.append(0...time)

@@ -30,8 +30,9 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     /// another store's copy.
     private(set) var flushedTime: Int64
     private var copyCount = 0
-    /// Whether this process has written a checkpoint.
-    private(set) var hasFlushed = false
+    /// The size of each file when the last completed flush began; nil before the first one.
+    private(set) var flushedSizes: [String: Int]?
+    private var flushingSizes: [String: Int] = [:]
     /// A base of few keys is whole before a flush ends. One of many takes seconds.
     private var rewritePauseMean: Int64 = 0
 
@@ -166,7 +167,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         guard let work = beginFlush() else { return false }
         // A stalled writer has not got the latest effects.
         let covers = store.histories == nil ? 0 : admission.isStalled ? flushedTime : world.time
-        flush = (work, world.time, covers)
+        (flush, flushingSizes) = ((work, world.time, covers), disk.sizes)
         flushNumber += 1
         return true
     }
@@ -176,7 +177,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         guard let (work, _, covers) = flush.take() else { return }
         complete(work)
         guard process != nil else { return }
-        (flushedTime, hasFlushed) = (covers, true)
+        (flushedTime, flushedSizes) = (covers, flushingSizes)
     }
 
     /// When the flush began that clients wait for.
