@@ -1,7 +1,7 @@
 // swift-tools-version: 6.2
 
-// The targets stand in layers, each a directory of `Sources` with its tests in the same directory of
-// `Tests`. Imports point only to earlier layers. `.github/ARCHITECTURE.md` has the picture.
+// The targets stand in layers, each a directory of `Sources` with its tests in the same directory
+// of `Tests`. Imports point only to earlier layers. `.github/ARCHITECTURE.md` has the picture.
 
 import PackageDescription
 

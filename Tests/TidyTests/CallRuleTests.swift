@@ -48,8 +48,8 @@ import Testing
         let found = ring("// one\n\nlet x = Date()\n")
         #expect(
             found.map(\.description) == [
-                "Sources/Control/RaftConsensus/Sample.swift:3: `Date()`: the pure ring has no clock, "
-                    + "use the Instant of the call"
+                "Sources/Control/RaftConsensus/Sample.swift:3: `Date()`: the pure ring has no "
+                    + "clock, use the Instant of the call"
             ])
     }
 

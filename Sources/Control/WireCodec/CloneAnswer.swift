@@ -2,8 +2,8 @@ package import EmberCluster
 
 // CloneAnswer  u8: 0 unknown, 1 unsure, 2 lives: boot, address; 3 heard
 
-/// The answer to ``BusRequest/findClone(of:_:)``: what the member knows about another process of the
-/// node.
+/// The answer to ``BusRequest/findClone(of:_:)``: what the member knows about another process of
+/// the node.
 package enum CloneAnswer: Hashable, Sendable {
     /// The member knows no other process, and would know one if it existed.
     case unknown

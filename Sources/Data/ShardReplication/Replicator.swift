@@ -336,8 +336,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
-    /// Appends a sign of life. Call it every ``ReplicationSettings/heartbeatInterval`` for a link whose
-    /// connection has sent everything.
+    /// Appends a heartbeat. Call it every ``ReplicationSettings/heartbeatInterval`` for a link
+    /// whose connection has sent everything.
     package func writeHeartbeat(_ id: LinkID, into output: inout [UInt8]) {
         replicas.first { $0.id == id }?.writeHeartbeat(into: &output, end: store.offset)
     }

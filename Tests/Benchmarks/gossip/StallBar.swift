@@ -68,15 +68,15 @@ struct StallBar {
         var stalls = [Stall](repeating: Stall(), count: count)
         var counted: Set<Run> = []
         fleet.healthChanged = { [unowned fleet] observer, event in
-            let bootCount = Run(
+            let run = Run(
                 id: event.id, boot: event.boot, incarnation: event.incarnation)
-            guard event.new == .dead, counted.insert(bootCount).inserted else { return }
+            guard event.new == .dead, counted.insert(run).inserted else { return }
             let stall = stalls[GossipFleet.index(of: event.id)]
             guard !stall.excuses(fleet.now) else { return outcome.excusedDeaths += 1 }
             outcome.falseDeaths += 1
             guard outcome.examples.count < 5 else { return }
             outcome.examples.append(
-                "node \(bootCount.id.low) at \((Double(fleet.now) / 1e9).text(3)) s by \(observer); "
+                "node \(run.id.low) at \((Double(fleet.now) / 1e9).text(3)) s by \(observer); "
                     + "stopped \((Double(fleet.now - stall.from) / 1e9).text(3)) s before for "
                     + "\((Double(stall.length) / 1e9).text(3)) s")
         }

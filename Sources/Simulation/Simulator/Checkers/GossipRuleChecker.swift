@@ -118,10 +118,10 @@ final class GossipRuleChecker: Checker {
     private func checkRumors(_ rumors: [GossipRumor], from node: SimNode, in world: World) {
         let own = node.process?.summary.identity.node
         for rumor in rumors {
-            let bootCount = Run(node: rumor.subject, boot: rumor.boot)
-            let known = announced[bootCount] ?? .zero
+            let run = Run(node: rumor.subject, boot: rumor.boot)
+            let known = announced[run] ?? .zero
             if rumor.subject == own {
-                announced[bootCount] = max(known, rumor.incarnation)
+                announced[run] = max(known, rumor.incarnation)
             } else if rumor.incarnation > known {
                 world.fail(
                     "S8",
@@ -149,8 +149,8 @@ final class GossipRuleChecker: Checker {
 
     private func noteDeaths(in rumors: [GossipRumor], to receiver: Int, at time: Int64) {
         for rumor in rumors where rumor.health == .dead {
-            let bootCount = Run(node: rumor.subject, boot: rumor.boot)
-            reportedDead[receiver, default: [:]][bootCount] = time
+            let run = Run(node: rumor.subject, boot: rumor.boot)
+            reportedDead[receiver, default: [:]][run] = time
         }
     }
 
@@ -163,29 +163,29 @@ final class GossipRuleChecker: Checker {
         guard new == .dead, let report = node.process?.engine.gossipReport(of: subject),
             report.health == .dead
         else { return }
-        let bootCount = Run(node: subject, boot: report.boot)
-        checkOrigin(of: bootCount, from: old, at: node, in: world)
-        checkTruth(of: bootCount, at: node, in: world)
+        let run = Run(node: subject, boot: report.boot)
+        checkOrigin(of: run, from: old, at: node, in: world)
+        checkTruth(of: run, at: node, in: world)
     }
 
     /// S13: nobody is dead before it was suspected here, or a rumor has said that its time to
     /// refute ran out elsewhere. The full state of a peer is no such rumor.
     private func checkOrigin(
-        of bootCount: Run, from old: MemberHealth, at node: SimNode, in world: World
+        of run: Run, from old: MemberHealth, at node: SimNode, in world: World
     ) {
-        guard old == .alive, reportedDead[node.index]?[bootCount] == nil else { return }
+        guard old == .alive, reportedDead[node.index]?[run] == nil else { return }
         world.fail(
             "S13",
-            "\(world.describe(node)) holds \(bootCount.node.short) for dead, which nobody has said in a "
+            "\(world.describe(node)) holds \(run.node.short) for dead, which nobody has said in a "
                 + "rumor")
     }
 
     /// S7: who was well for a long time, in a network that was, is not dead, however unwell the
     /// node is that says so.
-    private func checkTruth(of bootCount: Run, at node: SimNode, in world: World) {
+    private func checkTruth(of run: Run, at node: SimNode, in world: World) {
         guard
             let subject = world.nodes.first(where: {
-                $0.process?.engine.identity.node == bootCount.node
+                $0.process?.engine.identity.node == run.node
             }
             )
         else { return }

@@ -276,9 +276,7 @@ package final class World: @unchecked Sendable {
             if nodes[index].bootCount == bootCount { release(through: offset, at: nodes[index]) }
         case .heldCheck(let index, let bootCount):
             guard nodes[index].bootCount == bootCount, nodes[index].process?.nextHeldCheck == time
-            else {
-                return
-            }
+            else { return }
             nodes[index].process?.nextHeldCheck = nil
             checkHeld(nodes[index])
         case .thread(let task, let index, let bootCount):
