@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import GossipProtocol
+import HostSystem
 import RaftConsensus
 
 /// One claim about the cluster that should hold, and whether it does.

@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import HostSystem
 
 extension ControlHandlers {
     func listFailovers(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {

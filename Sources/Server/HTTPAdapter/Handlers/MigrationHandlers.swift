@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import HostSystem
 
 extension ControlHandlers {
     func startMigration(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {

@@ -1,5 +1,6 @@
 import APIDocuments
 import EmberCluster
+import HostSystem
 
 extension MigrationDocument {
     /// Adds the answers of the sources, and estimates the end if the log does not tell enough.

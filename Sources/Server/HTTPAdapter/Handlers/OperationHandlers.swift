@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import HostSystem
 
 extension ControlHandlers {
     /// Operations in a page when nobody asks for more or fewer.
