@@ -98,8 +98,8 @@ struct ImportRun: Sendable {
                 history: topology.history))
     }
 
-    func targets(on loop: any EventLoop) -> ClusterPrimaries {
-        ClusterPrimaries(loop: loop) { [service] in ImportRoutes(service.view.state) }
+    func targets(on loop: any EventLoop) -> ImportTargets {
+        ImportTargets(loop: loop) { [service] in ImportRoutes(service.view.state) }
     }
 
     /// Copies until one copy is complete or the job has ended.
@@ -180,7 +180,7 @@ struct ImportRun: Sendable {
     /// - Returns: Whether the job goes on. If it has ended, clients may write to the cluster.
     /// - Throws: ``ImportError/emptied`` if the cluster has keys that the source has lost.
     private func empty(
-        _ targets: ClusterPrimaries, for sources: [SourceReport]
+        _ targets: ImportTargets, for sources: [SourceReport]
     ) async throws(ImportError) -> Bool {
         var failure = ImportError.emptied
         let age = (service.wallMilliseconds() - (state?.createdAt ?? 0)) / 1_000

@@ -64,7 +64,7 @@ final class ImportRunner: KeyImports {
     }
 
     func fence(_ routes: ImportRoutes) async {
-        await withImportThread { loop in await ClusterPrimaries(loop: loop) { routes }.fence() }
+        await withImportThread { loop in await ImportTargets(loop: loop) { routes }.fence() }
     }
 
     func survey(
@@ -84,7 +84,7 @@ final class ImportRunner: KeyImports {
                 survey.blockers.append(error)
             }
             do throws(ImportError) {
-                targets = try await ClusterPrimaries(loop: loop) { routes }.surveyTargets()
+                targets = try await ImportTargets(loop: loop) { routes }.survey()
             } catch {
                 survey.blockers.append(error)
             }

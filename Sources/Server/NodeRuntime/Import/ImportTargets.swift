@@ -5,7 +5,7 @@ import KeyImport
 import NIOCore
 
 /// The primaries of this cluster, for requests that concern all keys.
-struct ClusterPrimaries: Sendable {
+struct ImportTargets: Sendable {
     let loop: any EventLoop
     let routes: @Sendable () -> ImportRoutes
 
@@ -15,7 +15,7 @@ struct ClusterPrimaries: Sendable {
         return count
     }
 
-    func surveyTargets() async throws(ImportError) -> [ImportSurvey.Target] {
+    func survey() async throws(ImportError) -> [ImportSurvey.Target] {
         var targets: [ImportSurvey.Target] = []
         for address in routes().addresses {
             let info = try await ask("INFO", address).text ?? ""
