@@ -242,8 +242,8 @@ let server: [Target] = [
     Layer.server.tests(
         "NodeTests",
         [
-            "ember-node", "ClusterEngine", "GossipProtocol", "BusSecurity", "NodeRuntime",
-            "HostSystem", logging,
+            "ember-node", "EmberCluster", "ClusterEngine", "GossipProtocol", "BusSecurity",
+            "NodeRuntime", "HostSystem", "APIDocuments", "HTTPAdapter", "RESPAdapter", logging,
         ]),
 ]
 

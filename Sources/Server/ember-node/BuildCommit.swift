@@ -1,7 +1,8 @@
+// The commit that the program was built from, for `/version`. The build scripts write it into a
+// file beside the program, so that a new commit does not compile anything again.
+
 import Glibc
 
-/// The commit that the program was built from. The build scripts write it into a file beside the
-/// program, so that a new commit does not compile anything again.
 enum BuildCommit {
     /// Nil when the program was built in another way.
     static let ofThisProgram = beside("/proc/self/exe")

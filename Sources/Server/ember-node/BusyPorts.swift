@@ -1,11 +1,14 @@
+// A supervisor may start a node while its old process still listens. The new one waits for the
+// ports, so that such a restart does not fail.
+
 import HostSystem
 import Logging
 import ServiceLifecycle
 
 /// Opens listeners on ports that another process may still hold.
 struct BusyPorts {
-    /// For all listeners together. A node that stops keeps its bus port until it has told the
-    /// others, which takes up to two seconds.
+    /// For all listeners together. A node that stops keeps its bus port until it has notified
+    /// the others, which takes up to two seconds.
     static let timeout = Duration.seconds(5)
 
     private let log: Logger
@@ -17,7 +20,7 @@ struct BusyPorts {
         deadline = .now + timeout
     }
 
-    /// Tries again while the port is busy, and says so once.
+    /// Tries again while the port is busy, and logs that once.
     mutating func wait<Listener>(
         for open: () async throws -> Listener
     ) async throws -> Listener {

@@ -1,3 +1,6 @@
+// The entry point. It reads the settings, sets up logging and signals, and runs a `Node`. It turns
+// an error into one sentence and an exit status: 64 for wrong settings, 69 for everything else.
+
 import Glibc
 import HostSystem
 import Logging
@@ -5,7 +8,6 @@ import NodeRuntime
 import ServiceLifecycle
 import UnixSignals
 
-/// The command line: reads settings, starts the node, and turns what stops it into one sentence.
 @main
 enum EmberNode {
     static func main() async {
@@ -13,20 +15,20 @@ enum EmberNode {
             arguments: Array(CommandLine.arguments.dropFirst()), environment: environment())
         if sources.wantsHelp { return print(Help.text, terminator: "") }
         if sources.wantsVersion { return print("ember-node \(Node.version)") }
-        var reader = SettingsReader(sources)
-        let settings = reader.read()
+        let reader = SettingsReader(sources)
+        let settings = reader.settings
         guard reader.problems.isEmpty else {
             for problem in reader.problems { complain(problem) }
             exit(EX_USAGE)
         }
         if sources.wantsForcedConfiguration { return forceConfiguration(settings.dataDirectory) }
-        // Peers and clients that go away are errors of a write, not of the process.
+        // A write to a closed connection must fail, and not end the process.
         signal(SIGPIPE, SIG_IGN)
         await run(settings, warnings: reader.warnings)
     }
 
     private static func run(_ settings: NodeSettings, warnings: [String]) async {
-        // Before anything that takes memory.
+        // The witness is a fork, so it starts while this process has little memory.
         let witness = settings.hasWitness ? Witness() : nil
         let queue = LogQueue(format: settings.logFormat)
         LoggingSystem.bootstrap { _ in LineLogHandler(logLevel: settings.logLevel, queue: queue) }
@@ -60,7 +62,7 @@ enum EmberNode {
         }
     }
 
-    /// The lifecycle library's own lines say nothing that ours do not.
+    /// The log lines of the lifecycle library only repeat ours.
     private static var quiet: Logger {
         var log = Logger(label: "lifecycle")
         log.logLevel = .critical

@@ -1,3 +1,6 @@
+// The composition root: the only place that knows the runtime and both adapters. It connects them,
+// and fixes the order in which they start and stop.
+
 import BusSecurity
 import ClusterService
 import DataPath
@@ -12,7 +15,7 @@ import RESPAdapter
 import ServiceLifecycle
 import UnixSignals
 
-/// One node from start to stop: both doors first, so that their ports are known; then the engine.
+/// The HTTP and RESP listeners open before the engine starts, because it announces their ports.
 struct Node: Service {
     static let version = FeatureLevel.highest.release
 
@@ -29,10 +32,9 @@ struct Node: Service {
         runtime.published.serving.allowsReadsWhenDown = settings.allowsReadsWhenDown
         let keyspace = makeKeyspace()
         let replication = ReplicationService(
-            keyspace, backlogByteLimit: settings.replicationBacklog << 20,
+            keyspace, backlogByteLimit: settings.backlogByteLimit,
             effects: runtime.published.effects, witness: witness,
-            claim: runtime.published.serving.claim,
-            log: log)
+            claim: runtime.published.serving.claim, log: log)
 
         var ports = BusyPorts(log: log)
         let api = ControlAPI(httpSettings(descriptors))
@@ -55,7 +57,7 @@ struct Node: Service {
         let address = try await ports.wait { [listening] in
             try await runtime.start(
                 listening: listening, settings: settings.engine,
-                protection: settings.secret?.protection, data: replication, witness: witness)
+                protection: settings.protection, data: replication, witness: witness)
         }
         try directory.writePorts(address)
         api.open(service, metrics: metrics(runtime, resp, service, keyspace, replication))
@@ -130,7 +132,7 @@ struct Node: Service {
 
     /// Reads the secret file again at every SIGHUP, until it is time to stop.
     private func waitForShutdown(reloading runtime: NodeRuntime) async throws {
-        let (file, log) = (settings.secret?.file, log)
+        let (file, log) = (settings.secretFile, log)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 for await _ in await UnixSignalsSequence(trapping: .sighup) {
@@ -152,7 +154,7 @@ struct Node: Service {
             return log.notice("SIGHUP: there is no --cluster-secret-file to read again")
         }
         do throws(SecretProblem) {
-            let ring = try SecretSettings.read(file)
+            let ring = try SecretFile.read(file)
             runtime.replaceRing(ring)
             log.notice(
                 "cluster secrets read again",
@@ -172,9 +174,9 @@ struct Node: Service {
     /// must always have some.
     private func divideDescriptors() -> DescriptorBudget {
         let limit = DescriptorBudget.raiseLimit()
-        let budget = DescriptorBudget(
-            limit: limit, clients: settings.maxClients, http: settings.httpConnections)
-        if budget.clients < settings.maxClients || budget.http < settings.httpConnections {
+        let (clients, http) = (settings.resp.connectionLimit, settings.http.connectionLimit)
+        let budget = DescriptorBudget(limit: limit, clients: clients, http: http)
+        if budget.clients < clients || budget.http < http {
             log.warning(
                 "fewer connections than configured; raise the limit of open files (ulimit -n)",
                 metadata: [
@@ -186,7 +188,7 @@ struct Node: Service {
     }
 
     private func httpSettings(_ descriptors: DescriptorBudget) -> ControlAPI.Settings {
-        var server = HTTPServerConfiguration()
+        var server = settings.http
         server.host = settings.bind
         server.port = UInt16(settings.httpPort)
         server.connectionLimit = descriptors.http
@@ -219,16 +221,11 @@ struct Node: Service {
     }
 
     private func respSettings(_ descriptors: DescriptorBudget) -> RESPServerSettings {
-        var resp = RESPServerSettings()
+        var resp = settings.resp
         resp.host = settings.bind
         resp.port = UInt16(settings.port)
-        resp.threads = settings.ioThreads
-        resp.memoryLimit = settings.maxMemory
         resp.connectionLimit = descriptors.clients
-        resp.outdatedKeyLifetime = settings.outdatedKeyLifetime
-        resp.heldInputLimit = settings.clientBuffer << 20
-        resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, settings.maxMemory ?? .max))
-        resp.totalHeldInputLimit = settings.clientBuffers << 20
+        resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, resp.memoryLimit ?? .max))
         resp.version = Self.version
         return resp
     }
@@ -244,7 +241,7 @@ private struct UnwrittenKeys: Error, CustomStringConvertible {
     }
 }
 
-/// The result of the work, or the other value when the time is over. The work may go on then.
+/// The result of the work, or `late` when the time is over. The work may go on then.
 private func within<Result: Sendable>(
     _ limit: Duration, or late: Result, _ work: @escaping @Sendable () async -> Result
 ) async -> Result {

@@ -1,3 +1,6 @@
+// The part of `/metrics` that `HTTPAdapter` cannot write, because it does not know the RESP server,
+// the keys, the bus or the disk. Dashboards and alerts depend on these names.
+
 import ClusterService
 import EmberCluster
 import HTTPAdapter
@@ -7,13 +10,13 @@ import RESPAdapter
 import Synchronization
 
 extension Node {
-    /// The node's metrics outside the REST API.
+    /// Each source runs at every scrape.
     func metrics(
         _ runtime: NodeRuntime, _ resp: RESPServer, _ service: ClusterService,
         _ keyspace: NodeKeyspace, _ replication: ReplicationService<LockedPartitions>
     ) -> [MetricsSource] {
         let keys = service.keys
-        let memoryLimit = settings.maxMemory ?? 0
+        let memoryLimit = settings.resp.memoryLimit ?? 0
         let logQueue = logQueue
         return [
             { page in Self.write(resp, to: &page) },
@@ -79,7 +82,7 @@ extension Node {
             Double(status.recoveryTime.wholeMilliseconds) / 1_000)
     }
 
-    /// A primary tells of its replicas, and a replica of itself, so each may be seen twice: use
+    /// A primary reports its replicas, and a replica reports itself, so each may appear twice: use
     /// `max by (node_id)`.
     private static func write(
         _ status: ReplicationStatus, of node: NodeID, to page: inout MetricsText

@@ -4,6 +4,7 @@ import Glibc
 import GossipProtocol
 import Logging
 import NodeRuntime
+import RESPAdapter
 import Testing
 
 @testable import ember_node
@@ -12,10 +13,8 @@ import Testing
     private func read(
         _ arguments: [String], environment: [String] = []
     ) -> (settings: NodeSettings, problems: [String]) {
-        var reader = SettingsReader(
-            SettingSources(arguments: arguments, environment: environment))
-        let settings = reader.read()
-        return (settings, reader.problems)
+        let reader = SettingsReader(SettingSources(arguments: arguments, environment: environment))
+        return (reader.settings, reader.problems)
     }
 
     @Test func `a data directory and a port are enough`() {
@@ -50,9 +49,8 @@ import Testing
 
     @Test func `an address that only this machine can use is warned about`() {
         func warnings(_ arguments: String...) -> [String] {
-            var reader = SettingsReader(
+            let reader = SettingsReader(
                 SettingSources(arguments: ["--data-dir", "/tmp/d"] + arguments, environment: []))
-            _ = reader.read()
             #expect(reader.problems == [])
             return reader.warnings
         }
@@ -70,12 +68,12 @@ import Testing
 
     @Test func `memory has no limit, or one that keys fit into`() {
         let data = ["--data-dir", "/tmp/d"]
-        #expect(read(data).settings.maxMemory == nil)
-        #expect(read(data + ["--max-memory", "0"]).settings.maxMemory == nil)
+        #expect(read(data).settings.resp.memoryLimit == nil)
+        #expect(read(data + ["--max-memory", "0"]).settings.resp.memoryLimit == nil)
         let (settings, problems) = read(
             data + ["--max-memory", "1073741824"], environment: ["EMBER_MAX_MEMORY=7"])
         #expect(problems == [])
-        #expect(settings.maxMemory == 1 << 30)
+        #expect(settings.resp.memoryLimit == 1 << 30)
         let few = read(data, environment: ["EMBER_MAX_MEMORY=7"]).problems
         #expect(few.count == 1 && few[0].contains("EMBER_MAX_MEMORY"), "\(few)")
         #expect(read(data + ["--max-memory", "1gb"]).problems.count == 1)
@@ -93,12 +91,12 @@ import Testing
         #expect(read(data + ["--port", "0"]).problems == [])
     }
 
-    @Test func `the offline act for disasters takes no value`() {
+    @Test func `the option for disasters takes no value`() {
         let sources = SettingSources(
             arguments: ["--force-new-configuration", "--data-dir", "/tmp/d"], environment: [])
         #expect(sources.wantsForcedConfiguration)
         #expect(sources.problems == [])
-        #expect(sources.values[.dataDir]?.text == "/tmp/d")
+        #expect(sources.values["data-dir"]?.text == "/tmp/d")
         #expect(Help.text.contains("--force-new-configuration"))
     }
 
@@ -131,7 +129,7 @@ import Testing
         #expect(sources.warnings.first?.contains("EMBER_PROT") == true)
     }
 
-    @Test func `what Kubernetes sets for a service called ember is ignored, and said once`() {
+    @Test func `what Kubernetes sets for a service called ember is ignored, with one warning`() {
         let sources = SettingSources(
             arguments: ["--data-dir", "/tmp/d"],
             environment: [
@@ -142,8 +140,8 @@ import Testing
         #expect(sources.problems == [])
         #expect(sources.warnings.count == 1)
         #expect(sources.warnings.first?.contains("enableServiceLinks") == true)
-        #expect(sources.values[.port] == nil)
-        #expect(sources.values[.busPort]?.text == "17000")
+        #expect(sources.values["port"] == nil)
+        #expect(sources.values["bus-port"]?.text == "17000")
     }
 
     @Test func `quotes around a value are taken off`() {
@@ -202,8 +200,8 @@ import Testing
         write("# ours\n\(secret)\n", mode: 0o600)
         let (settings, problems) = read(arguments + ["--cluster-secret-phase", "sending"])
         #expect(problems == [])
-        #expect(settings.secret?.protection.phase == .sending)
-        #expect(settings.secret?.file == path)
+        #expect(settings.protection?.phase == .sending)
+        #expect(settings.secretFile == path)
         #expect(read(arguments + ["--cluster-secret-phase", "on"]).1.count == 1)
         let alone = ["--data-dir", "/tmp/d", "--cluster-secret-phase", "sending"]
         #expect(read(alone).1.first?.contains("needs --cluster-secret-file") == true)
@@ -218,10 +216,35 @@ import Testing
     }
 
     @Test func `the help lists every setting with its variable`() {
-        for key in SettingKey.allCases {
-            #expect(Help.text.contains("--\(key.rawValue) "))
-            #expect(Help.text.contains(key.environmentName))
+        for setting in Setting.all {
+            #expect(Help.text.contains("--\(setting.name) "))
+            #expect(Help.text.contains(setting.variable))
         }
+    }
+
+    @Test func `no two rows have one name, and only the data directory has no default`() {
+        #expect(Set(Setting.all.map(\.name)).count == Setting.all.count)
+        #expect(Setting.all.filter { $0.defaultText == nil }.map(\.name) == ["data-dir"])
+    }
+
+    @Test func `a number is taken up to its limits, in the unit of its field`() {
+        let base = ["--data-dir", "/tmp/d", "--client-buffer-mb"]
+        #expect(read(base + ["0"]).settings.resp.heldInputLimit == 0)
+        #expect(read(base + ["1024"]).settings.resp.heldInputLimit == 1 << 30)
+        for text in ["1025", "-1", "+1", ""] {
+            #expect(
+                read(base + [text]).problems
+                    == ["--client-buffer-mb: '\(text)' is not a number from 0 to 1024"])
+        }
+        #expect(
+            read(base + ["8", "--client-buffers-mb", "7"]).problems
+                == ["client-buffers-mb must not be below client-buffer-mb"])
+    }
+
+    @Test func `persistence can be turned off`() {
+        let (settings, problems) = read(["--data-dir", "/tmp/d", "--persistence", "none"])
+        #expect(problems == [])
+        #expect(settings.persistence == nil)
     }
 
     @Test func `log values are quoted when they need it`() {

@@ -31,7 +31,7 @@ extension ControlHandlers {
 }
 
 extension ClusterConfigDocument {
-    fileprivate init(_ settings: ClusterSettings) {
+    init(_ settings: ClusterSettings) {
         self.init(
             durability: settings.durability.name,
             sync_without_replicas: settings.withoutReplicas.name,

@@ -43,7 +43,8 @@ package struct RESPServerSettings: Sendable {
     /// all clients wait longer.
     package var transactionTimeLimit = Duration.seconds(2)
     /// Bytes that keys, values and tables may take before commands that need memory are refused;
-    /// nil for no limit.
+    /// nil for no limit. Client buffers, the backlog and the allocator need memory too: about three
+    /// quarters of the machine's are safe. Higher: the system may kill the process.
     package var memoryLimit: Int?
     /// How long a peer may be silent before it is suspected, in milliseconds; what
     /// `CONFIG GET cluster-node-timeout` reports.

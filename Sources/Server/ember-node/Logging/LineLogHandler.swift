@@ -1,9 +1,11 @@
+// The backend of swift-log. It writes each event as one line, of `key=value` pairs for people or of
+// JSON for log collectors, and needs no Foundation.
+
 import EmberCluster
 import HostSystem
 import Logging
 
-/// How a log line looks.
-enum LogFormat: String, Sendable {
+enum LogFormat: String, CaseIterable, Sendable {
     /// `2026-10-02T09:14:05.123Z info node started node=… port=7001`
     case text
     /// One JSON object a line.

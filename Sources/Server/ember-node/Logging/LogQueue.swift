@@ -1,3 +1,6 @@
+// A separate thread writes the log. A full pipe (a stuck log collector, a paused `less`) blocks its
+// writer, and the control thread must go on sending heartbeats.
+
 import EmberCluster
 import Glibc
 import HostSystem
@@ -5,10 +8,9 @@ import Synchronization
 
 /// A queue of log lines for standard error.
 ///
-/// A separate thread writes them. A full pipe (a stuck log collector, a paused `less`) blocks its
-/// writer, and the control thread must send heartbeats. Lines that do not fit are dropped and
-/// counted. The count is logged when there is room again. Repetitions of a line are counted too.
-/// Their number is logged before the next different line, or after some seconds.
+/// Lines that do not fit are dropped and counted. The count is logged when there is room again.
+/// Repetitions of a line are counted too. Their number is logged before the next different line, or
+/// after some seconds.
 final class LogQueue: Sendable {
     private struct State {
         var bytes: [UInt8] = []

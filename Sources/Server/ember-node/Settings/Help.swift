@@ -1,4 +1,5 @@
-/// The text of `--help`: every setting with its unit and default, from the one table.
+// The text of `--help`. It is made from the table of settings, so that it cannot miss one.
+
 enum Help {
     static var text: String {
         var lines = [
@@ -15,10 +16,11 @@ enum Help {
             "  --config FILE (EMBER_CONFIG)",
             "      file to read settings from",
         ]
-        for key in SettingKey.allCases {
-            lines.append("  --\(key.rawValue) \(key.unit) (\(key.environmentName))")
-            let remark = key.defaultText.map { "default: \($0)" } ?? "required"
-            lines.append("      \(key.help) [\(remark)]")
+        for setting in Setting.all {
+            lines.append("  --\(setting.name) \(setting.unit) (\(setting.variable))")
+            let limits = setting.limits.map { "; \($0)" } ?? ""
+            let remark = setting.defaultText.map { "default: \($0)" } ?? "required"
+            lines.append("      \(setting.help)\(limits) [\(remark)]")
         }
         lines += [
             "  --force-new-configuration",

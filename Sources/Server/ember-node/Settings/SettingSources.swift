@@ -1,6 +1,10 @@
+// Collects the texts of settings from the command line, the environment and a file. It checks the
+// syntax and the names; `SettingsReader` checks the values.
+
 import Glibc
 
-/// Values by key, with where each came from. Later sources win: file, environment, command line.
+/// Texts by the name of their setting, with where each came from. The command line beats the
+/// environment, which beats the file.
 struct SettingSources {
     struct Value {
         let text: String
@@ -8,7 +12,7 @@ struct SettingSources {
         let origin: String
     }
 
-    private(set) var values: [SettingKey: Value] = [:]
+    private(set) var values: [String: Value] = [:]
     /// Every problem found, each one sentence.
     private(set) var problems: [String] = []
     private(set) var warnings: [String] = []
@@ -16,15 +20,15 @@ struct SettingSources {
     private(set) var wantsVersion = false
     private(set) var wantsForcedConfiguration = false
     private(set) var wantsKeyRepair = false
+    private var configFile: String?
+    private let table = Setting.all
 
     /// - Parameters:
     ///   - arguments: Without the program's name.
     ///   - environment: `NAME=value`.
     init(arguments: [String], environment: [String]) {
-        var commandLine: [SettingKey: Value] = [:]
-        var configFile: String?
-        parse(arguments, into: &commandLine, configFile: &configFile)
-        let fromEnvironment = parse(environment: environment, configFile: &configFile)
+        let commandLine = parse(arguments)
+        let fromEnvironment = parse(environment: environment)
         if let configFile { read(file: configFile) }
         values.merge(fromEnvironment) { $1 }
         values.merge(commandLine) { $1 }
@@ -32,62 +36,55 @@ struct SettingSources {
 
     // MARK: Command line
 
-    private mutating func parse(
-        _ arguments: [String], into values: inout [SettingKey: Value],
-        configFile: inout String?
-    ) {
+    private mutating func parse(_ arguments: [String]) -> [String: Value] {
+        var found: [String: Value] = [:]
         var rest = arguments[...]
         while let argument = rest.popFirst() {
-            if argument == "--help" || argument == "-h" {
-                wantsHelp = true
-                continue
-            }
-            if argument == "--force-new-configuration" {
-                wantsForcedConfiguration = true
-                continue
-            }
-            if argument == "--repair-keys" {
-                wantsKeyRepair = true
-                continue
-            }
-            if argument == "--version" {
-                wantsVersion = true
-                continue
-            }
-            guard argument.hasPrefix("--") else {
-                problems.append("'\(argument)' is not an option; options start with --")
-                continue
-            }
-            let parts = argument.dropFirst(2).split(
-                separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-            let name = String(parts[0])
-            let isKnown = name == "config" || SettingKey(rawValue: name) != nil
-            guard isKnown else {
-                problems.append("unknown option --\(name); ember-node --help lists all")
-                // Its value, if it has one, is not another problem.
-                if parts.count == 1, let next = rest.first, !next.hasPrefix("--") {
-                    rest = rest.dropFirst()
+            switch argument {
+            case "--help", "-h": wantsHelp = true
+            case "--force-new-configuration": wantsForcedConfiguration = true
+            case "--repair-keys": wantsKeyRepair = true
+            case "--version": wantsVersion = true
+            default:
+                guard let (name, text) = option(argument, &rest) else { continue }
+                if name == "config" {
+                    configFile = text
+                } else {
+                    found[name] = Value(text: Self.unquoted(text), origin: "--\(name)")
                 }
-                continue
-            }
-            guard let text = parts.count == 2 ? String(parts[1]) : rest.popFirst() else {
-                problems.append("--\(name) needs a value")
-                continue
-            }
-            if let key = SettingKey(rawValue: name) {
-                values[key] = Value(text: Self.unquoted(text), origin: "--\(name)")
-            } else {
-                configFile = text
             }
         }
+        return found
+    }
+
+    /// Reads `--name=value`, or `--name` and the next argument. Nil after a problem.
+    private mutating func option(
+        _ argument: String, _ rest: inout ArraySlice<String>
+    ) -> (name: String, text: String)? {
+        guard argument.hasPrefix("--") else {
+            problems.append("'\(argument)' is not an option; options start with --")
+            return nil
+        }
+        let parts = argument.dropFirst(2).split(
+            separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+        let name = String(parts[0])
+        guard name == "config" || table.contains(where: { $0.name == name }) else {
+            problems.append("unknown option --\(name); ember-node --help lists all")
+            // Its value, if it has one, is not another problem.
+            if parts.count == 1, rest.first?.hasPrefix("--") == false { rest.removeFirst() }
+            return nil
+        }
+        guard let text = parts.count == 2 ? String(parts[1]) : rest.popFirst() else {
+            problems.append("--\(name) needs a value")
+            return nil
+        }
+        return (name, text)
     }
 
     // MARK: Environment
 
-    private mutating func parse(
-        environment: [String], configFile: inout String?
-    ) -> [SettingKey: Value] {
-        var found: [SettingKey: Value] = [:]
+    private mutating func parse(environment: [String]) -> [String: Value] {
+        var found: [String: Value] = [:]
         var serviceLinks: [String] = []
         for line in environment where line.hasPrefix("EMBER_") {
             let parts = line.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
@@ -97,8 +94,8 @@ struct SettingSources {
                 serviceLinks.append(name)
             } else if name == "EMBER_CONFIG" {
                 configFile = configFile ?? Self.unquoted(text)
-            } else if let key = SettingKey.allCases.first(where: { $0.environmentName == name }) {
-                found[key] = Value(text: Self.unquoted(text), origin: name)
+            } else if let setting = table.first(where: { $0.variable == name }) {
+                found[setting.name] = Value(text: Self.unquoted(text), origin: name)
             } else {
                 // Other programs may use variables with this prefix, so this is only a warning.
                 warnings.append("unknown variable \(name); ember-node --help lists all")
@@ -164,7 +161,7 @@ struct SettingSources {
         let name = content.prefix { !Self.isBlank($0) && $0 != "=" && $0 != "#" }
         var rest = content.dropFirst(name.count).drop(while: Self.isBlank)
         if name.isEmpty, rest.isEmpty || rest.first == "#" { return }
-        guard let key = SettingKey(rawValue: String(name)) else {
+        guard table.contains(where: { $0.name == name }) else {
             problems.append("\(origin): unknown setting '\(name)'")
             return
         }
@@ -174,7 +171,7 @@ struct SettingSources {
                 "\(origin): write '\(name) = value', with quotes around a value that has spaces")
             return
         }
-        values[key] = Value(text: text, origin: origin)
+        values[String(name)] = Value(text: text, origin: origin)
     }
 
     /// The single value at the start of `text`; nil if there is none, or if more text follows it.

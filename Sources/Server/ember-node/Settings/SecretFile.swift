@@ -1,18 +1,11 @@
+// Reads the secrets of the bus, at the start and at each SIGHUP. They stand in a file, because
+// other users of the machine can see a command line.
+
 import BusSecurity
 import Glibc
-import NodeRuntime
 
-/// The cluster's secret: where it stands, and what was read there.
-struct SecretSettings {
-    let file: String
-    let protection: BusProtection
-
-    init(file: String, phase: BusProtection.Phase) throws(SecretProblem) {
-        self.file = file
-        protection = BusProtection(ring: try Self.read(file), phase: phase)
-    }
-
-    /// Reads a secret file, which nobody but its owner may read.
+enum SecretFile {
+    /// - Throws: Also when anybody but its owner may read the file.
     static func read(_ file: String) throws(SecretProblem) -> KeyRing {
         let text = try contents(of: file)
         do throws(SecretFileError) {

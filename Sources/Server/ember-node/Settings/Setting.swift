@@ -1,0 +1,186 @@
+// A row of the settings table, and the types that a row can have. A type says once how its values
+// are read, limited and shown, so that errors, `--help` and the reference cannot disagree.
+
+import EmberCluster
+
+/// One setting of a node. ``all`` is the table.
+struct Setting {
+    /// The key in a file. With `--` before it, the option.
+    let name: String
+    /// What stands for the value in `--help`, such as `PORT` or `yes|no`.
+    let unit: String
+    /// Nil when the unit says all.
+    let limits: String?
+    /// Nil when the setting is required.
+    let defaultText: String?
+    let help: String
+    /// Stores a value, and returns what is wrong with it. A refused value leaves the default.
+    let read: (_ text: String, _ settings: inout NodeSettings) -> [String]
+
+    /// - Parameters:
+    ///   - field: Where the value goes. The initial value of that field is the default.
+    ///   - defaultText: For a default that is not a value, or that follows another setting.
+    ///   - applies: The value is ignored unless this holds after the earlier rows.
+    init<Value>(
+        _ name: String, _ field: WritableKeyPath<NodeSettings, Value>, _ type: SettingType<Value>,
+        default defaultText: String? = nil,
+        onlyIf applies: @escaping (NodeSettings) -> Bool = { _ in true }, help: String
+    ) {
+        (self.name, unit, limits, self.help) = (name, type.unit, type.limits, help)
+        self.defaultText = defaultText ?? type.show(NodeSettings()[keyPath: field])
+        read = { text, settings in
+            var problems: [String] = []
+            if applies(settings), let value = type.parse(text, &problems) {
+                settings[keyPath: field] = value
+            }
+            return problems
+        }
+    }
+
+    /// `EMBER_DATA_DIR` for `data-dir`.
+    var variable: String { "EMBER_" + String(name.uppercased().map { $0 == "-" ? "_" : $0 }) }
+}
+
+/// How the text of a setting becomes a `Value`, and back.
+struct SettingType<Value> {
+    let unit: String
+    var limits: String?
+    /// Nil for a value that has no text.
+    let show: (Value) -> String?
+    /// Adds a sentence for each fault. The caller puts the origin of the text before it.
+    let parse: (_ text: String, _ problems: inout [String]) -> Value?
+
+    /// - Parameter refusal: Follows the text in the sentence for a value that `parse` refuses.
+    fileprivate static func simple(
+        _ unit: String, limits: String? = nil, refusal: String,
+        show: @escaping (Value) -> String?, parse: @escaping (String) -> Value?
+    ) -> Self {
+        Self(unit: unit, limits: limits, show: show) { text, problems in
+            if let value = parse(text) { return value }
+            problems.append("'\(text)' \(refusal)")
+            return nil
+        }
+    }
+
+    /// A whole number without a sign, which the field holds in another unit.
+    fileprivate static func scaled(
+        _ unit: String, _ range: ClosedRange<Int>, value: @escaping (Int) -> Value,
+        number: @escaping (Value) -> Int
+    ) -> Self {
+        let limits = "\(range.lowerBound) to \(range.upperBound)"
+        return simple(unit, limits: limits, refusal: "is not a number from \(limits)") {
+            String(number($0))
+        } parse: { text in
+            guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) }), let number = Int(text),
+                range.contains(number)
+            else { return nil }
+            return value(number)
+        }
+    }
+
+    /// For a field that is nil until the setting is given.
+    static func optional<Wrapped>(_ type: SettingType<Wrapped>) -> Self where Value == Wrapped? {
+        Self(unit: type.unit, limits: type.limits, show: { $0.flatMap(type.show) }) {
+            type.parse($0, &$1).map(Optional.some)
+        }
+    }
+}
+
+extension SettingType where Value: Equatable {
+    /// One of a few words. With a `unit`, the words are shown as the limits.
+    static func choice(
+        _ words: [(word: String, value: Value)], unit: String? = nil, refusal: String
+    ) -> Self {
+        let all = words.map(\.word).joined(separator: "|")
+        return simple(unit ?? all, limits: unit == nil ? nil : all, refusal: refusal) { value in
+            words.first { $0.value == value }?.word
+        } parse: { text in
+            words.first { $0.word == text }?.value
+        }
+    }
+}
+
+extension SettingType where Value: Equatable & CaseIterable & RawRepresentable<String> {
+    static func cases(unit: String? = nil, refusal: String) -> Self {
+        choice(Value.allCases.map { ($0.rawValue, $0) }, unit: unit, refusal: refusal)
+    }
+}
+
+extension SettingType<Bool> {
+    static var flag: Self {
+        choice([("yes", true), ("no", false)], refusal: "is neither yes nor no")
+    }
+}
+
+extension SettingType<Int> {
+    static func number(_ range: ClosedRange<Int>, unit: String = "COUNT") -> Self {
+        scaled(unit, range, value: { $0 }, number: { $0 })
+    }
+
+    static func port(from lowest: Int) -> Self { number(lowest...65_535, unit: "PORT") }
+
+    /// The field holds bytes.
+    static func mebibytes(_ range: ClosedRange<Int>) -> Self {
+        scaled("MEBIBYTES", range, value: { $0 << 20 }, number: { $0 >> 20 })
+    }
+}
+
+extension SettingType<Int?> {
+    /// 0 means no limit, which the field holds as nil.
+    static func byteLimit(_ range: ClosedRange<Int>) -> Self {
+        let limits = "0, or \(range.lowerBound) to \(range.upperBound)"
+        return Self(unit: "BYTES", limits: limits, show: { $0.map { "\($0)" } }) { text, problems in
+            let limit = SettingType<Int>.number(0...range.upperBound).parse(text, &problems) ?? 0
+            if limit > 0, limit < range.lowerBound {
+                problems.append(
+                    "\(limit) bytes are too few for any key; give at least \(range.lowerBound), "
+                        + "or 0 for no limit")
+            }
+            return .some(limit > 0 ? limit : nil)
+        }
+    }
+}
+
+extension SettingType<Duration> {
+    static func milliseconds(_ range: ClosedRange<Int>) -> Self {
+        scaled(
+            "MILLISECONDS", range, value: { .milliseconds($0) },
+            number: { Int($0.wholeMilliseconds) })
+    }
+}
+
+extension SettingType<String> {
+    static func path(_ unit: String) -> Self {
+        Self(unit: unit, show: { $0.isEmpty ? nil : $0 }, parse: { text, _ in text })
+    }
+
+    static var host: Self {
+        simple(
+            "HOST", refusal: "is not a host; write a name or an address, without a port",
+            show: { $0 }, parse: { NodeAddress.host($0) })
+    }
+
+    static var zone: Self {
+        let limits = "up to \(ClusterNode.zoneByteLimit) visible ASCII characters"
+        return simple("LABEL", limits: limits, refusal: "is not a zone; use \(limits)") {
+            $0
+        } parse: { text in
+            let isVisible = text.utf8.allSatisfy { (0x21...0x7E).contains($0) }
+            return isVisible && text.utf8.count <= ClusterNode.zoneByteLimit ? text : nil
+        }
+    }
+}
+
+extension SettingType<[String]> {
+    static var hosts: Self {
+        Self(unit: "NAME,NAME", show: { $0.joined(separator: ",") }) { text, problems in
+            text.split { $0 == "," || $0 == " " }.compactMap { name in
+                if let host = NodeAddress.host(String(name)) { return host }
+                problems.append(
+                    "'\(name)' is not a host; write whole names without scheme and port, "
+                        + "separated by commas")
+                return nil
+            }
+        }
+    }
+}

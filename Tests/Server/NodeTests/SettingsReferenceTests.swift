@@ -1,0 +1,100 @@
+import APIDocuments
+import EmberCluster
+import Foundation
+import Testing
+
+@testable import HTTPAdapter
+@testable import ember_node
+
+/// The reference of the settings is made from the table of `ember-node`, from `openapi.json` and
+/// from the defaults of `ClusterSettings`. `EMBER_REWRITE=1` writes it instead of comparing it.
+@Suite struct SettingsReferenceTests {
+    private static let path = "deploy/docs/reference/settings.md"
+    private let root = (0..<4).reduce(URL(fileURLWithPath: #filePath)) { url, _ in
+        url.deletingLastPathComponent()
+    }
+
+    @Test func `the reference of the settings is current`() throws {
+        let file = root.appendingPathComponent(Self.path)
+        let nodeTables = Setting.groups.map { nodeTable($0.title, $0.rows) }
+        let parts = [Self.head] + nodeTables + [Self.clusterHead, try clusterTable()]
+        let text = parts.joined(separator: "\n\n") + "\n"
+        if ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1" {
+            try text.write(to: file, atomically: true, encoding: .utf8)
+        }
+        let isCurrent = try String(contentsOf: file, encoding: .utf8) == text
+        #expect(isCurrent, "run EMBER_REWRITE=1 swift test --filter SettingsReferenceTests")
+    }
+
+    private static let head = """
+        # Settings
+
+        <!-- Generated: EMBER_REWRITE=1 swift test --filter SettingsReferenceTests -->
+
+        [Node settings](#node-settings) belong to one process and are read at its start.
+        [Cluster settings](#cluster-settings) hold for all nodes and change while the cluster runs.
+
+        ## Node settings
+
+        A setting can stand in three places. The first of them wins:
+
+        | place | example |
+        |---|---|
+        | the command line | `--port 7001` or `--port=7001` |
+        | the environment | `EMBER_PORT=7001` |
+        | the file that `--config` or `EMBER_CONFIG` names | `port = 7001` |
+
+        In the file, `#` begins a comment, and a value with a space or a `#` needs quotes.
+        A node with wrong settings prints all problems and ends with status 64.
+        An unknown variable is only a warning.
+        `ember-node --help` also lists the options that are not settings, such as `--repair-keys`.
+        """
+
+    private static let clusterHead = """
+        ## Cluster settings
+
+        `GET /v1/cluster/config` shows them. `PATCH /v1/cluster/config` changes those that its JSON
+        body names, on all nodes and without a restart.
+        The Raft log holds them, so they outlive restarts.
+        """
+
+    private func nodeTable(_ title: String, _ settings: [Setting]) -> String {
+        let rows = settings.map { setting in
+            [
+                "`--\(setting.name)`", "`\(setting.variable)`", "`\(setting.name)`",
+                "`\(setting.unit)`", setting.defaultText ?? "none: it must be set",
+                setting.limits ?? "", setting.help,
+            ]
+        }
+        let columns = ["flag", "variable", "file key", "type", "default", "limits", "meaning"]
+        return "### \(title)\n\n" + table(columns, rows)
+    }
+
+    private func clusterTable() throws -> String {
+        let data = try Data(contentsOf: root.appendingPathComponent("openapi/openapi.json"))
+        let contract: Any? = try JSONSerialization.jsonObject(with: data)
+        let found = ["components", "schemas", "ClusterConfigChange", "properties"]
+            .reduce(contract) { ($0 as? [String: Any])?[$1] }
+        let properties = try #require(found as? [String: [String: Any]])
+        let defaults = Mirror(reflecting: ClusterConfigDocument(ClusterSettings())).children
+        #expect(Set(defaults.compactMap(\.label)) == Set(properties.keys))
+        let rows = try defaults.map { field -> [String] in
+            let name = try #require(field.label)
+            let schema = try #require(properties[name])
+            var limits = (schema["enum"] as? [String] ?? []).joined(separator: " or ")
+            if let minimum = schema["minimum"], let maximum = schema["maximum"] {
+                limits = "\(minimum) to \(maximum)"
+            }
+            let type = try #require(schema["type"] as? String)
+            let meaning = try #require(schema["description"] as? String)
+            return ["`\(name)`", type, "\(field.value)", limits, meaning]
+        }
+        return table(["field", "type", "default", "limits", "meaning"], rows)
+    }
+
+    private func table(_ columns: [String], _ rows: [[String]]) -> String {
+        ([columns, columns.map { _ in "---" }] + rows).map { cells in
+            "| " + cells.map { $0.replacing("|", with: "\\|") }.joined(separator: " | ") + " |"
+        }.joined(separator: "\n")
+    }
+}
