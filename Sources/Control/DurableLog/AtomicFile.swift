@@ -88,7 +88,8 @@ package struct AtomicFile<Storage: Disk> {
         try onDisk { () throws(DiskError) in
             try disk.create(temporaryName)
             try disk.write(bytes, to: temporaryName, at: 0)
-            if !Mutant.fileNotFlushed.isPlanted { try disk.flush(temporaryName) }
+            if Mutant.fileNotFlushed.isPlanted { return }
+            try disk.flush(temporaryName)
         }
     }
 

@@ -290,7 +290,8 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
         let name = LogSegment.name(head.sequence)
         try onDisk { () throws(DiskError) in
             try disk.rename(name + temporarySuffix, to: name)
-            if !Mutant.directoryNotFlushed.isPlanted { try disk.flushDirectory() }
+            if Mutant.directoryNotFlushed.isPlanted { return }
+            try disk.flushDirectory()
         }
     }
 }

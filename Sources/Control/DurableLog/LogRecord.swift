@@ -47,8 +47,8 @@ struct LogRecord {
         number = UInt64(word(12)) | UInt64(word(16)) << 32
         payloadByteCount = count
         let covered = bytes[(offset + 4)..<end]
-        let isIntact = crc32c(UnsafeRawBufferPointer(rebasing: covered)) == checksum
-        guard isIntact || Mutant.badRecordAccepted.isPlanted else { return nil }
+        if Mutant.badRecordAccepted.isPlanted { return }
+        guard crc32c(UnsafeRawBufferPointer(rebasing: covered)) == checksum else { return nil }
     }
 
     /// Appends a record to what will be written at the end of a segment.

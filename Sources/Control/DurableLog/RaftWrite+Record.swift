@@ -26,7 +26,8 @@ extension RaftWrite where Command: WireCodable {
     func encodeForLog(into writer: inout WireWriter) {
         // More entries than a reader takes in one list go on as further writes of the same record.
         var rest = entries[...]
-        var truncation = Mutant.truncationNotRecorded.isPlanted ? nil : truncateFrom
+        var truncation = truncateFrom
+        if Mutant.truncationNotRecorded.isPlanted { truncation = nil }
         repeat {
             let entries = rest.prefix(WireLimit.entryCount)
             rest = rest.dropFirst(entries.count)

@@ -109,8 +109,8 @@ extension GossipCore {
     /// The claim that the member must refute; nil if there is none. (A member that has left has
     /// nothing to refute.)
     func accusation(of id: NodeID) -> GossipRumor? {
-        guard !Mutant.suspectNotNotified.isPlanted, !suspicions.isEmpty || members.deadCount > 0,
-            let position = members.position(of: id)
+        if Mutant.suspectNotNotified.isPlanted { return nil }
+        guard !suspicions.isEmpty || members.deadCount > 0, let position = members.position(of: id)
         else { return nil }
         switch members[position].health {
         case .suspect, .dead: return lastKnown(at: position)

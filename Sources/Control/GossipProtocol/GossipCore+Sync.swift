@@ -49,13 +49,15 @@ extension GossipCore {
     }
 
     private func rumor(of record: GossipSync.Record, reportedBy sender: NodeID) -> GossipRumor {
-        let claim: GossipRumor.Claim =
+        var claim: GossipRumor.Claim =
             switch record.standing.health {
             case .alive: .alive(record.address)
-            case .dead where Mutant.remoteDeadBelieved.isPlanted: .dead(accuser: sender)
             case .suspect, .dead: .suspect(accuser: sender)
             case .left: .left
             }
+        if Mutant.remoteDeadBelieved.isPlanted, record.standing.health == .dead {
+            claim = .dead(accuser: sender)
+        }
         return GossipRumor(
             subject: record.id, boot: record.standing.boot,
             incarnation: record.standing.incarnation, claim: claim)

@@ -143,9 +143,7 @@ public struct GossipCore: Sendable {
         let deadline = nextDeadline
         guard deadline <= now else { return }
         let isLate = deadline.after(timing.probeInterval * 2) < now
-        if isLate, settings.usesLifeguard, !Mutant.lateTickCounts.isPlanted {
-            recoverFromStall(at: now)
-        }
+        if isLate, settings.usesLifeguard { recoverFromStall(at: now) }
         advanceProbing(at: now)
         advanceRelays(at: now)
         expireSuspicions(at: now)
@@ -294,6 +292,7 @@ public struct GossipCore: Sendable {
     // MARK: Late ticks
 
     private mutating func recoverFromStall(at now: Instant) {
+        if Mutant.lateTickCounts.isPlanted { return }
         counters.stalls += 1
         adjustHealthScore(by: 1)
         voidProbe(at: now)

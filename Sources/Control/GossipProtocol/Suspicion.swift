@@ -51,7 +51,8 @@ struct Suspicion: Identifiable, Sendable {
     }
 
     mutating func confirm(by accuser: NodeID, at now: Instant) -> Confirmation {
-        let isKnown = accusers.contains(accuser) && !Mutant.confirmationCountedTwice.isPlanted
+        var isKnown = accusers.contains(accuser)
+        if Mutant.confirmationCountedTwice.isPlanted { isKnown = false }
         guard !isKnown, accusers.count < Self.accuserLimit else { return .known }
         accusers.append(accuser)
         guard confirmations < confirmationsWanted else { return .noted }

@@ -61,10 +61,7 @@ extension ClusterState {
         guard named?.boot ?? .none == former else {
             return .refused(.notReady("another process is the node"))
         }
-        // A process that comes back may have no data. Members that have it decide, by a failover.
-        if hasInSyncSets, former != .none, let shard = shards[node.shard],
-            shard.primary == node.id, shard.choosesPrimary, !Mutant.emptyPrimaryServed.isPlanted
-        {
+        if former != .none, needsFailover(toRestart: node) {
             return .refused(.notReady("the members of its shard choose their primary"))
         }
         processes[process.id] = process
@@ -75,6 +72,13 @@ extension ClusterState {
             }
         }
         return .changed
+    }
+
+    /// A primary that comes back may have no data. Members that have it decide, by a failover.
+    private func needsFailover(toRestart node: ClusterNode) -> Bool {
+        if Mutant.emptyPrimaryServed.isPlanted { return false }
+        guard hasInSyncSets, let shard = shards[node.shard] else { return false }
+        return shard.primary == node.id && shard.choosesPrimary
     }
 
     private mutating func change(

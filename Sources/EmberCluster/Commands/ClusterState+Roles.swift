@@ -79,7 +79,9 @@ extension ClusterState {
     ) -> ApplyOutcome {
         guard hasInSyncSets else { return .refused(.needsLevelOfReplicas) }
         guard let shard = shards[id] else { return .refused(.unknownShard(id)) }
-        guard shard.primarySince == since || Mutant.formerPrimaryHeard.isPlanted else {
+        var isOfPrimary = shard.primarySince == since
+        if Mutant.formerPrimaryHeard.isPlanted { isOfPrimary = true }
+        guard isOfPrimary else {
             return .refused(.preconditionFailed(expected: since, actual: shard.primarySince))
         }
         let own = shard.inSync.first { $0.node == shard.primary }

@@ -21,9 +21,9 @@ extension RaftCore {
         let leadership = try requireProposing()
         mayHaveActions = true
         let latest = configurations.latest
-        guard committed >= leadership.firstIndex || Mutant.changeWithoutBarrier.isPlanted else {
-            throw .noCommitInTerm
-        }
+        var hasCommittedInTerm = committed >= leadership.firstIndex
+        if Mutant.changeWithoutBarrier.isPlanted { hasCommittedInTerm = true }
+        guard hasCommittedInTerm else { throw .noCommitInTerm }
         guard latest.index <= committed, !latest.configuration.isJoint else {
             throw .changeInFlight
         }

@@ -16,8 +16,8 @@ extension RaftCore {
     /// again.
     var mayCampaign: Bool {
         if isAbstaining { return false }
+        if Mutant.removedStillCampaigns.isPlanted { return true }
         return configurations.hasVote(id, since: committed)
-            || Mutant.removedStillCampaigns.isPlanted
     }
 
     /// This member's disk is not what it was in an earlier life: it may have voted otherwise than
@@ -34,7 +34,8 @@ extension RaftCore {
     /// that drew a long time protect a leader that everybody else has given up.
     func hasLiveLeader(at now: Instant) -> Bool {
         if isLeader { return true }
-        guard let leaderContact, !Mutant.stickinessMissing.isPlanted else { return false }
+        if Mutant.stickinessMissing.isPlanted { return false }
+        guard let leaderContact else { return false }
         return leaderContact.duration(to: now) < settings.electionTimeout
     }
 
@@ -143,7 +144,8 @@ extension RaftCore {
         if isGranted {
             if hardState.votedFor == nil {
                 hardState.votedFor = candidate
-                pendingWrite.hardStateChanged = !Mutant.voteNotPersisted.isPlanted
+                pendingWrite.hardStateChanged = true
+                if Mutant.voteNotPersisted.isPlanted { pendingWrite.hardStateChanged = false }
             }
             electionDeadline = now.advanced(by: electionTimeout)
         }
@@ -183,7 +185,8 @@ extension RaftCore {
         }
         if newTerm > term {
             hardState = HardState(term: newTerm)
-            pendingWrite.hardStateChanged = !Mutant.termNotPersisted.isPlanted
+            pendingWrite.hardStateChanged = true
+            if Mutant.termNotPersisted.isPlanted { pendingWrite.hardStateChanged = false }
             leaderContact = nil
             electionTimeout = settings.drawElectionTimeout(using: &timeouts)
         }

@@ -108,17 +108,18 @@ extension RaftCore {
         precondition(index > committed, "truncation at \(index), committed is \(committed)")
         let lastWritten = (pendingWrite.firstUnwritten ?? log.lastIndex.next).previous
         log.truncate(from: index)
-        if !Mutant.truncatedChangeKept.isPlanted { configurations.truncate(from: index) }
+        configurations.truncate(from: index)
         durable = min(durable, index.previous)
-        for position in issuedWrites.indices where !Mutant.oldWriteVouches.isPlanted {
-            issuedWrites[position].durableThrough = min(
-                issuedWrites[position].durableThrough, index.previous)
-        }
         if index <= lastWritten {
             pendingWrite.truncateFrom = min(pendingWrite.truncateFrom ?? index, index)
         }
         if let first = pendingWrite.firstUnwritten, first >= index {
             pendingWrite.firstUnwritten = nil
+        }
+        if Mutant.oldWriteVouches.isPlanted { return }
+        for position in issuedWrites.indices {
+            issuedWrites[position].durableThrough = min(
+                issuedWrites[position].durableThrough, index.previous)
         }
     }
 
@@ -162,7 +163,8 @@ extension RaftCore {
     }
 
     private mutating func handOutCommitted() {
-        let last = Mutant.appliedBeforeDurable.isPlanted ? committed : min(committed, durable)
+        var last = min(committed, durable)
+        if Mutant.appliedBeforeDurable.isPlanted { last = committed }
         guard last > applied else { return }
         outbox.committed += log.entries(from: applied.next, through: last)
         applied = last

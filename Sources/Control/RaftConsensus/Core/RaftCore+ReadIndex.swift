@@ -31,9 +31,11 @@ extension RaftCore {
     /// All reads since the last round share the next one.
     mutating func beginReadRound() {
         guard let leadership, !leadership.newReads.isEmpty,
-            leadership.isReadRoundDue || leadership.isHeartbeatDue,
-            committed >= leadership.firstIndex || Mutant.readBeforeOwnTerm.isPlanted
+            leadership.isReadRoundDue || leadership.isHeartbeatDue
         else { return }
+        var hasCommittedInTerm = committed >= leadership.firstIndex
+        if Mutant.readBeforeOwnTerm.isPlanted { hasCommittedInTerm = true }
+        guard hasCommittedInTerm else { return }
         let batch = Leadership.ReadBatch(
             round: leadership.round + 1, index: committed, tokens: leadership.newReads)
         self.leadership?.round = batch.round
@@ -54,12 +56,13 @@ extension RaftCore {
     mutating func confirmReads() {
         guard let leadership, !leadership.reads.isEmpty else { return }
         let confirmed = configuration.quorumValue { voter in
-            if voter == id || Mutant.readUnconfirmed.isPlanted { return leadership.round }
+            if Mutant.readUnconfirmed.isPlanted { return leadership.round }
+            if voter == id { return leadership.round }
             return leadership.peers.first { $0.id == voter }?.ackedRound ?? 0
         }
-        guard let confirmed else { return }
-        let slack: UInt64 = Mutant.olderRoundConfirms.isPlanted ? 1 : 0
-        let done = leadership.reads.prefix { $0.round <= confirmed + slack }
+        guard var confirmed else { return }
+        if Mutant.olderRoundConfirms.isPlanted { confirmed += 1 }
+        let done = leadership.reads.prefix { $0.round <= confirmed }
         self.leadership?.reads.removeFirst(done.count)
         for batch in done {
             outbox.reads += batch.tokens.map { .ready($0, index: batch.index) }

@@ -122,10 +122,7 @@ extension RaftCore {
 
     mutating func receiveAppendReply(_ reply: AppendReply, from peer: RaftID, at now: Instant) {
         guard let position = leadership?.position(of: peer) else { return }
-        let isUncounted =
-            Mutant.heartbeatsUncounted.isPlanted
-            && reply.outcome == leadership.map { .accepted(match: $0.peers[position].match) }
-        if !isUncounted { leadership?.peers[position].lastContact = now }
+        noteContact(withPeerAt: position, by: reply, at: now)
         let acked = max(leadership?.peers[position].ackedRound ?? 0, reply.round)
         leadership?.peers[position].ackedRound = acked
         switch reply.outcome {
@@ -140,15 +137,22 @@ extension RaftCore {
             handOverIfCaughtUp(peer)
         case .rejected(let previous, let hintIndex, let hintTerm):
             let isForgetful = leadership?.peers[position].hasForgotten(previous, in: reply.round)
-            if isForgetful == true, !Mutant.lostEntriesTolerated.isPlanted {
-                outbox.forgetfulPeers.append(peer)
-            }
+            if isForgetful == true { outbox.forgetfulPeers.append(peer) }
             let candidate = log.lastIndex(notAfter: hintIndex, termAtMost: hintTerm)
             _ = leadership?.peers[position].refused(at: previous, candidate: candidate)
         case .stale: break
         }
         nudgeSnapshot(to: peer)
         confirmReads()
+    }
+
+    private mutating func noteContact(
+        withPeerAt position: Int, by reply: AppendReply, at now: Instant
+    ) {
+        if Mutant.heartbeatsUncounted.isPlanted, let match = leadership?.peers[position].match {
+            if reply.outcome == .accepted(match: match) { return }
+        }
+        leadership?.peers[position].lastContact = now
     }
 
     /// Whether this is the answer to a heartbeat, of a peer that has everything, and nothing waits
@@ -174,12 +178,14 @@ extension RaftCore {
     mutating func advanceCommit(at now: Instant) {
         guard let leadership else { return }
         let agreed = configuration.quorumValue { voter in
-            if voter == id { return Mutant.ownMatchBeforeFlush.isPlanted ? log.lastIndex : durable }
+            if Mutant.ownMatchBeforeFlush.isPlanted, voter == id { return log.lastIndex }
+            if voter == id { return durable }
             return leadership.peers.first { $0.id == voter }?.match ?? .zero
         }
-        guard let agreed, agreed > committed,
-            log.term(at: agreed) == term || Mutant.olderTermCommitted.isPlanted
-        else { return }
+        guard let agreed, agreed > committed else { return }
+        var isOfThisTerm = log.term(at: agreed) == term
+        if Mutant.olderTermCommitted.isPlanted { isOfThisTerm = true }
+        guard isOfThisTerm else { return }
         let newlyCommitted = log.entries(from: committed.next, through: agreed)
         self.leadership?.uncommittedByteCount -= newlyCommitted.reduce(0) { $0 + $1.byteCount }
         committed = agreed
@@ -261,9 +267,10 @@ extension RaftCore {
         through last: LogIndex, of request: AppendRequest<Command>, to leader: RaftID
     ) {
         let agreed = max(last, committed)
-        if request.entries.isEmpty || last <= durable || Mutant.ackBeforeFlush.isPlanted {
-            let vouched = Mutant.ackBeforeFlush.isPlanted ? log.lastIndex : durable
-            let outcome = AppendReply.Outcome.accepted(match: min(agreed, vouched))
+        var flushed = durable
+        if Mutant.ackBeforeFlush.isPlanted { flushed = log.lastIndex }
+        if request.entries.isEmpty || last <= flushed {
+            let outcome = AppendReply.Outcome.accepted(match: min(agreed, flushed))
             let reply = AppendReply(outcome: outcome, round: request.round)
             if request.entries.isEmpty {
                 if let lastAnswer, lastAnswer == (term, reply) { return }

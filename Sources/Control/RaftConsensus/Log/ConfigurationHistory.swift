@@ -1,3 +1,5 @@
+@_spi(Mutants) import EmberCluster
+
 /// The configurations in the log since the last snapshot, oldest first.
 ///
 /// The last one is in force, committed or not (effective on append); truncation brings the one
@@ -37,6 +39,7 @@ struct ConfigurationHistory: Sendable {
     }
 
     mutating func truncate(from index: LogIndex) {
+        if Mutant.truncatedChangeKept.isPlanted { return }
         later.removeAll { $0.index >= index }
     }
 

@@ -123,7 +123,8 @@ struct PeerProgress: Sendable {
     /// Whether a refusal of the entry at `previous`, asked for in `round`, takes back what the peer
     /// had acknowledged before that.
     func hasForgotten(_ previous: LogIndex, in round: UInt64) -> Bool {
-        previous > .zero && previous <= match && round > matchRound
+        if Mutant.lostEntriesTolerated.isPlanted { return false }
+        return previous > .zero && previous <= match && round > matchRound
     }
 
     mutating func unreachable() {

@@ -11,7 +11,8 @@ extension RaftConfiguration {
     }
 
     func outcome(of ballot: Ballot) -> Ballot.Outcome {
-        let outgoing = Mutant.oneHalfDecides.isPlanted ? [] : outgoingVoters
+        var outgoing = outgoingVoters
+        if Mutant.oneHalfDecides.isPlanted { outgoing = [] }
         let halves = [voters, outgoing].filter { !$0.isEmpty }
         guard !halves.isEmpty else { return .lost }
         if halves.allSatisfy({ half in half.count { ballot.granted.contains($0) } * 2 > half.count }
