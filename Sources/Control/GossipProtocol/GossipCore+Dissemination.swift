@@ -60,9 +60,9 @@ extension GossipCore {
     /// One round of gossip, to members present and to those dead so recently that they may not be.
     mutating func gossipIfDue(at now: Instant) {
         guard let due = gossipAt, due <= now else { return }
-        let timeout = timing.gossipToDead
+        let window = timing.gossipToDead
         let peers = pickMembers(settings.gossipFanout) {
-            $0.health.isPresent || $0.health == .dead && now < $0.since.after(timeout)
+            $0.health.isPresent || $0.health == .dead && now < $0.since.after(window)
         }
         // With nobody to tell, waiting helps nobody: push/pull will tell who comes back.
         if peers.isEmpty {

@@ -193,8 +193,8 @@ extension GossipCore {
         guard rumor.boot <= boot, presence == .member else { return }
         guard rumor.boot == boot else { return remindOfSelf(at: now) }
         if case .alive(let claimed) = rumor.claim {
-            let isOwnWord = rumor.incarnation == incarnation && claimed == address
-            if rumor.incarnation >= incarnation, !isOwnWord {
+            let isOwnRumor = rumor.incarnation == incarnation && claimed == address
+            if rumor.incarnation >= incarnation, !isOwnRumor {
                 // A previous process that lost this count, or somebody who guessed the address.
                 incarnation = rumor.incarnation.next
                 announceSelf(at: now)

@@ -7,10 +7,6 @@ extension GossipCore {
     struct FirstSync: Sendable {
         var at: Instant
         var isRepeated = false
-
-        init(at now: Instant) {
-            at = now
-        }
     }
 
     /// Takes one message of an exchange, and answers it; see ``GossipSync``.

@@ -162,7 +162,7 @@ public struct GossipCore: Sendable {
     }
 
     /// As ``setMembers(_:at:)-(MemberDirectory,_)``, with a directory that others may share.
-    public mutating func setMembers(_ directory: MemberDirectory, at now: Instant) {
+    package mutating func setMembers(_ directory: MemberDirectory, at now: Instant) {
         guard directory != members.directory else { return }
         let wasAlone = members.isEmpty
         let old = members
@@ -184,7 +184,7 @@ public struct GossipCore: Sendable {
     /// Takes it that every member has been heard of and is well, in this life of its process, and
     /// has heard of this node: the state of a cluster after quiet hours. For simulations of large
     /// clusters, whose first minute would otherwise cost more than what is to be seen.
-    public mutating func assumeAcquainted(boot: Boot, at now: Instant) {
+    package mutating func assumeAcquainted(boot: Boot, at now: Instant) {
         precondition(boot.epoch >= 1, "boot epoch 0 means not heard of")
         for position in members.positions where members[position].boot == 0 {
             let standing = MemberStanding(

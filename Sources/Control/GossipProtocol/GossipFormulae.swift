@@ -2,10 +2,10 @@ import EmberCluster
 
 /// The formulae of SWIM and Lifeguard, with n the number of members listed, the node itself
 /// included.
-public enum GossipFormulae {
+package enum GossipFormulae {
     /// How often one node sends one rumor: `multiplier * ceil(log10(n + 1))`. One packet to one
     /// peer is one transmission. (SWIM, 4.1, with the constants of memberlist.)
-    public static func transmissionLimit(multiplier: Int, memberCount: Int) -> Int {
+    package static func transmissionLimit(multiplier: Int, memberCount: Int) -> Int {
         var digits = 0
         var power = 1
         while power < memberCount + 1 {
@@ -21,7 +21,7 @@ public enum GossipFormulae {
     /// The second part is ours. How long a process may be stopped does not depend on n, but what
     /// a wrong verdict costs does: where one of five is gone, others wait for it; among hundreds
     /// there is always one that is only slow. So it comes in between ten members and a hundred.
-    public static func suspicionMinimum(
+    package static func suspicionMinimum(
         multiplier: Int, memberCount: Int, probeInterval: Duration,
         stallTolerance: Duration = .zero
     ) -> Duration {
@@ -33,14 +33,14 @@ public enum GossipFormulae {
 
     /// How many independent confirmations make a suspicion as short as it can be:
     /// `multiplier - 2`, or none if fewer than that many members could confirm at all.
-    public static func confirmationsWanted(multiplier: Int, confirmersPossible: Int) -> Int {
+    package static func confirmationsWanted(multiplier: Int, confirmersPossible: Int) -> Int {
         let wanted = max(0, multiplier - 2)
         return confirmersPossible < wanted ? 0 : wanted
     }
 
     /// How long a suspicion with `confirmations` of `wanted` lasts from its start:
     /// `max(min, max - (max - min) * ln(c + 1) / ln(k + 1))`; the minimum if none are wanted.
-    public static func suspicionTimeout(
+    package static func suspicionTimeout(
         minimum: Duration, maximum: Duration, confirmations: Int, wanted: Int
     ) -> Duration {
         guard wanted > 0 else { return minimum }
@@ -52,12 +52,12 @@ public enum GossipFormulae {
 
     /// Time between two probes: `interval * (score + 1)`. Only the interval grows: waiting longer
     /// for a lost datagram does not bring it back, but helpers and streams get more time.
-    public static func probePeriod(interval: Duration, healthScore: Int) -> Duration {
+    package static func probePeriod(interval: Duration, healthScore: Int) -> Duration {
         interval * (healthScore + 1)
     }
 
     /// Time between two push/pulls: `base * (ceil(log2 n - log2 32) + 1)` above 32 members.
-    public static func syncPeriod(base: Duration, memberCount: Int) -> Duration {
+    package static func syncPeriod(base: Duration, memberCount: Int) -> Duration {
         var factor = 1
         var reach = 32
         while reach < memberCount {

@@ -1,17 +1,17 @@
-public import EmberCluster
+package import EmberCluster
 
 /// The members and their addresses by the log, ordered by id.
 ///
 /// Never changed once made, so that copies share their storage: in a simulation of 10,000 nodes
 /// each holds the same one.
-public struct MemberDirectory: Hashable, Sendable {
+package struct MemberDirectory: Hashable, Sendable {
     let ids: [NodeID]
     let addresses: [NodeAddress]
 
     static let empty = MemberDirectory([])
 
     /// In any order; of two entries under one id the later counts.
-    public init(_ listed: [(id: NodeID, address: NodeAddress)]) {
+    package init(_ listed: [(id: NodeID, address: NodeAddress)]) {
         let isOrdered = zip(listed, listed.dropFirst()).allSatisfy { $0.id < $1.id }
         let entries = isOrdered ? listed : Self.ordered(listed)
         ids = entries.map(\.id)
@@ -29,7 +29,7 @@ public struct MemberDirectory: Hashable, Sendable {
         }.map(\.1)
     }
 
-    public var count: Int { ids.count }
+    package var count: Int { ids.count }
 
     /// Where in the order the id stands; nil if it is not listed.
     func position(of id: NodeID) -> Int? {

@@ -46,7 +46,7 @@ public struct MemberStanding: Hashable, Comparable, Sendable {
     }
 
     /// Whether both speak of the same life and incarnation, whatever they say of its health.
-    public func concernsSameIncarnation(as other: MemberStanding) -> Bool {
+    func concernsSameIncarnation(as other: MemberStanding) -> Bool {
         boot == other.boot && incarnation == other.incarnation
     }
 }

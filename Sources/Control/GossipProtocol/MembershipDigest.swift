@@ -29,7 +29,7 @@ public struct MembershipDigest: Hashable, Sendable {
     }
 
     /// The buckets in which two digests differ.
-    public func differences(from other: MembershipDigest) -> Buckets {
+    package func differences(from other: MembershipDigest) -> Buckets {
         var differing: Buckets = 0
         for bucket in words.indices where words[bucket] != other.words[bucket] {
             differing |= 1 << Buckets(bucket)

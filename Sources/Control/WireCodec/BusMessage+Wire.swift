@@ -17,17 +17,13 @@ import RaftConsensus
 extension BusMessage: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .hello(let identity):
-            writer.uint8(0)
-            writer.value(identity)
+        case .hello(let identity): writer.kind(0, identity)
         case .raft(let from, let to, let message):
             writer.uint8(1)
             writer.varint(from.rawValue)
             writer.varint(to.rawValue)
             writer.value(message)
-        case .gossipSync(let sync):
-            writer.uint8(2)
-            writer.value(sync)
+        case .gossipSync(let sync): writer.kind(2, sync)
         case .request(let id, let request):
             writer.uint8(3)
             writer.varint(id)
@@ -85,24 +81,16 @@ extension PeerIdentity: WireCodable {
 extension BusRequest: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .introduce(let introduction):
-            writer.uint8(0)
-            writer.value(introduction)
+        case .introduce(let introduction): writer.kind(0, introduction)
         case .join(let admission, let cluster):
             writer.uint8(1)
             writer.value(admission)
             writer.value(cluster)
-        case .propose(let command):
-            writer.uint8(2)
-            writer.value(command)
+        case .propose(let command): writer.kind(2, command)
         case .readIndex: writer.uint8(3)
-        case .lease(let request):
-            writer.uint8(4)
-            writer.value(request)
+        case .lease(let request): writer.kind(4, request)
         case .standing: writer.uint8(5)
-        case .topology(let request):
-            writer.uint8(6)
-            writer.value(request)
+        case .topology(let request): writer.kind(6, request)
         case .transfer(let node):
             writer.uint8(7)
             writer.optional(node)
@@ -110,21 +98,11 @@ extension BusRequest: WireCodable {
             writer.uint8(8)
             writer.value(node)
             writer.value(boot)
-        case .quiesce(let request):
-            writer.uint8(9)
-            writer.value(request)
-        case .resume(let shard):
-            writer.uint8(10)
-            writer.value(shard)
-        case .shareImport(let access):
-            writer.uint8(20)
-            writer.value(access)
-        case .findImport(let job):
-            writer.uint8(21)
-            writer.value(job)
-        case .query(.weights(let measure)):
-            writer.uint8(11)
-            writer.value(measure)
+        case .quiesce(let request): writer.kind(9, request)
+        case .resume(let shard): writer.kind(10, shard)
+        case .shareImport(let access): writer.kind(20, access)
+        case .findImport(let job): writer.kind(21, job)
+        case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
         case .query(.room): writer.uint8(13)
         case .query(.drain(let slot, let opening)):
@@ -151,7 +129,7 @@ extension BusRequest: WireCodable {
         case 12: self = .query(.moves)
         case 13: self = .query(.room)
         case 14:
-            self = .query(.drain(try reader.hashSlot(), opening: try reader.counter("opening")))
+            self = .query(.drain(try reader.value(), opening: try reader.counter("opening")))
         case 20: self = .shareImport(try reader.value())
         case 21: self = .findImport(try reader.value())
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
@@ -162,12 +140,8 @@ extension BusRequest: WireCodable {
 extension BusReply: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .introduced(let introduction):
-            writer.uint8(0)
-            writer.value(introduction)
-        case .joined(let acceptance):
-            writer.uint8(1)
-            writer.value(acceptance)
+        case .introduced(let introduction): writer.kind(0, introduction)
+        case .joined(let acceptance): writer.kind(1, acceptance)
         case .proposed(let outcome, let revision):
             writer.uint8(2)
             writer.value(outcome)
@@ -175,46 +149,28 @@ extension BusReply: WireCodable {
         case .readIndex(let revision):
             writer.uint8(3)
             writer.varint(revision)
-        case .leased(let standing):
-            writer.uint8(4)
-            writer.value(standing)
-        case .refused(let error):
-            writer.uint8(5)
-            writer.value(error)
-        case .standing(let standing):
-            writer.uint8(6)
-            writer.value(standing)
-        case .topology(let reply):
-            writer.uint8(7)
-            writer.value(reply)
+        case .leased(let standing): writer.kind(4, standing)
+        case .refused(let error): writer.kind(5, error)
+        case .standing(let standing): writer.kind(6, standing)
+        case .topology(let reply): writer.kind(7, reply)
         case .handingOver(let member, let term):
             writer.uint8(8)
             writer.value(member)
             writer.value(term)
-        case .superseded(let boot):
-            writer.uint8(9)
-            writer.value(boot)
-        case .clone(let answer):
-            writer.uint8(10)
-            writer.value(answer)
+        case .superseded(let boot): writer.kind(9, boot)
+        case .clone(let answer): writer.kind(10, answer)
         case .withdrawn(let nonce):
             writer.uint8(11)
             writer.uint64(nonce)
-        case .quiesced(let member):
-            writer.uint8(12)
-            writer.value(member)
-        case .queried(.weights(let weights)):
-            writer.uint8(13)
-            writer.value(weights)
+        case .quiesced(let member): writer.kind(12, member)
+        case .queried(.weights(let weights)): writer.kind(13, weights)
         case .queried(.moves(let moves)):
             writer.uint8(14)
             writer.records(moves)
         case .queried(.rooms(let rooms)):
             writer.uint8(15)
             writer.records(rooms)
-        case .queried(.drain(let report)):
-            writer.uint8(16)
-            writer.value(report)
+        case .queried(.drain(let report)): writer.kind(16, report)
         }
     }
 
@@ -256,13 +212,8 @@ extension Introduction: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let identity: PeerIdentity = try reader.value()
-        let number = try reader.uint8("intent")
-        guard let intent = JoinIntent(rawValue: number) else {
-            throw reader.error("intent", .unknownKind(UInt64(number)))
-        }
         self.init(
-            identity: identity, intent: intent,
+            identity: try reader.value(), intent: try reader.choice("intent"),
             nodeCount: UInt32(try reader.number("node count", limit: Int(UInt32.max))),
             slots: try reader.value(), sealedFor: try reader.optional("seal"),
             canAdmit: try reader.bool("can admit"), isInviting: try reader.bool("is inviting"),

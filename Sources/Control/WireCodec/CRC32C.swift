@@ -16,8 +16,8 @@ package struct CRC32C: Sendable {
     package mutating func add(_ bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }
         // The library only reads them.
-        let words = UnsafeMutableRawPointer(mutating: start).assumingMemoryBound(to: UInt8.self)
-        register = crc32_iscsi(words, Int32(bytes.count), register)
+        let pointer = UnsafeMutableRawPointer(mutating: start).assumingMemoryBound(to: UInt8.self)
+        register = crc32_iscsi(pointer, Int32(bytes.count), register)
     }
 }
 

@@ -30,12 +30,12 @@ extension CloneAnswer: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        switch try reader.uint8("twin") {
+        switch try reader.uint8("clone") {
         case 0: self = .unknown
         case 1: self = .unsure
         case 2: self = .alive(try reader.value(), at: try reader.value())
         case 3: self = .heard
-        case let kind: throw reader.error("twin", .unknownKind(UInt64(kind)))
+        case let kind: throw reader.error("clone", .unknownKind(UInt64(kind)))
         }
     }
 }

@@ -16,16 +16,12 @@ extension ClusterCommand: WireCodable {
             writer.uint8(0)
             writer.value(founder)
             writer.value(address)
-        case .addNode(let admission):
-            writer.uint8(1)
-            writer.value(admission)
+        case .addNode(let admission): writer.kind(1, admission)
         case .updateNode(let id, let address):
             writer.uint8(2)
             writer.value(id)
             writer.value(address)
-        case .removeNode(let id):
-            writer.uint8(3)
-            writer.value(id)
+        case .removeNode(let id): writer.kind(3, id)
         case .assignSlots(let assignments):
             writer.uint8(4)
             writer.list(assignments)
@@ -37,18 +33,12 @@ extension ClusterCommand: WireCodable {
             writer.uint8(6)
             writer.value(shard)
             writer.varint(revision)
-        case .bumpEpoch(let shard):
-            writer.uint8(7)
-            writer.value(shard)
-        case .seal(let seal):
-            writer.uint8(8)
-            writer.value(seal)
+        case .bumpEpoch(let shard): writer.kind(7, shard)
+        case .seal(let seal): writer.kind(8, seal)
         case .unseal(let nonce):
             writer.uint8(9)
             writer.uint64(nonce)
-        case .createJob(let job):
-            writer.uint8(10)
-            writer.value(job)
+        case .createJob(let job): writer.kind(10, job)
         case .advanceJob(let id, let phase):
             writer.uint8(11)
             writer.value(id)
@@ -104,9 +94,7 @@ extension ClusterCommand: WireCodable {
     /// The commands of a join.
     private func encodeJoin(into writer: inout WireWriter) {
         switch self {
-        case .admitNode(let admission):
-            writer.uint8(21)
-            writer.value(admission)
+        case .admitNode(let admission): writer.kind(21, admission)
         case .withdrawNode(let id, let nonce):
             writer.uint8(22)
             writer.value(id)
@@ -250,18 +238,13 @@ extension SlotAssignment: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(shard)
         writer.value(slots)
-        writer.bool(expectedEpoch != nil)
-        if let expectedEpoch { writer.varint(expectedEpoch.rawValue) }
+        writer.optionalCounter(expectedEpoch?.rawValue)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let shard: ShardID = try reader.value()
-        let slots: SlotSet = try reader.value()
-        let hasEpoch = try reader.bool("expected epoch")
         self.init(
-            shard: shard, slots: slots,
-            expectedEpoch: hasEpoch
-                ? ShardEpoch(rawValue: try reader.counter("expected epoch")) : nil)
+            shard: try reader.value(), slots: try reader.value(),
+            expectedEpoch: try reader.optionalCounter("expected epoch").map(ShardEpoch.init))
     }
 }
 
@@ -347,9 +330,7 @@ extension Job.Kind: WireCodable {
         case .join(let target):
             writer.uint8(target.takesOverAddress ? 2 : 1)
             writer.value(target)
-        case .failover(let order):
-            writer.uint8(3)
-            writer.value(order)
+        case .failover(let order): writer.kind(3, order)
         case .migration(let plan):
             writer.uint8(plan.drained.isEmpty ? 4 : 6)
             writer.value(plan)
@@ -392,9 +373,7 @@ extension Job.Status: WireCodable {
         switch self {
         case .running: writer.uint8(0)
         case .succeeded: writer.uint8(1)
-        case .failed(let error):
-            writer.uint8(2)
-            writer.value(error)
+        case .failed(let error): writer.kind(2, error)
         case .cancelled: writer.uint8(3)
         }
     }
@@ -427,12 +406,8 @@ extension ApplyOutcome: WireCodable {
         switch self {
         case .changed: writer.uint8(0)
         case .unchanged: writer.uint8(1)
-        case .job(let id):
-            writer.uint8(2)
-            writer.value(id)
-        case .refused(let error):
-            writer.uint8(3)
-            writer.value(error)
+        case .job(let id): writer.kind(2, id)
+        case .refused(let error): writer.kind(3, error)
         }
     }
 

@@ -13,12 +13,8 @@ extension ClusterError: WireCodable {
             writer.uint8(0)
             writer.text(pointer)
             writer.text(message)
-        case .unknownNode(let id):
-            writer.uint8(1)
-            writer.value(id)
-        case .unknownShard(let id):
-            writer.uint8(2)
-            writer.value(id)
+        case .unknownNode(let id): writer.kind(1, id)
+        case .unknownShard(let id): writer.kind(2, id)
         case .unknownJob(let id):
             writer.uint8(3)
             writer.text(id)
@@ -26,9 +22,7 @@ extension ClusterError: WireCodable {
             writer.uint8(4)
             writer.value(slot)
             writer.value(owner)
-        case .slotUnassigned(let slot):
-            writer.uint8(5)
-            writer.value(slot)
+        case .slotUnassigned(let slot): writer.kind(5, slot)
         case .slotQuarantined(let slot, let shard):
             writer.uint8(6)
             writer.value(slot)
@@ -43,15 +37,9 @@ extension ClusterError: WireCodable {
         case .idempotencyKeyReused(let key):
             writer.uint8(9)
             writer.text(key)
-        case .conflictingJob(let id):
-            writer.uint8(10)
-            writer.value(id)
-        case .joinRefused(let refusal):
-            writer.uint8(11)
-            writer.value(refusal)
-        case .joining(let target):
-            writer.uint8(12)
-            writer.value(target)
+        case .conflictingJob(let id): writer.kind(10, id)
+        case .joinRefused(let refusal): writer.kind(11, refusal)
+        case .joining(let target): writer.kind(12, target)
         case .unreachable(let address):
             writer.uint8(13)
             writer.text(address)
@@ -109,11 +97,7 @@ extension ClusterError: WireCodable {
         case 22: self = .notJoining
         case 23:
             let bus = try reader.text("address", limit: textByteLimit)
-            let number = try reader.uint8("failure")
-            guard let failure = ReachFailure(rawValue: number) else {
-                throw reader.error("failure", .unknownKind(UInt64(number)))
-            }
-            self = .notReached(bus: bus, failure)
+            self = .notReached(bus: bus, try reader.choice("failure"))
         case let kind: throw reader.error("error kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -144,12 +128,8 @@ extension JoinRefusal: WireCodable {
             writer.uint8(0)
             writer.list(ranges)
         case .bothHaveSeveralNodes: writer.uint8(1)
-        case .sealed(let target):
-            writer.uint8(2)
-            writer.value(target)
-        case .duplicateNode(let id):
-            writer.uint8(3)
-            writer.value(id)
+        case .sealed(let target): writer.kind(2, target)
+        case .duplicateNode(let id): writer.kind(3, id)
         case .full(let limit):
             writer.uint8(4)
             writer.varint(UInt64(limit))
@@ -212,12 +192,5 @@ extension ClusterOutline: WireCodable {
         self.init(
             nodeCount: try reader.number("node count", limit: Int(UInt32.max)),
             members: try reader.list("members", limit: Self.memberLimit))
-    }
-}
-
-extension WireWriter {
-    fileprivate mutating func kind(_ kind: UInt8, _ value: some WireCodable) {
-        uint8(kind)
-        self.value(value)
     }
 }

@@ -138,9 +138,7 @@ extension TopologyReply: WireCodable {
             writer.uint8(0)
             writer.value(previous)
             writer.list(entries)
-        case .state(let chunk):
-            writer.uint8(1)
-            writer.value(chunk)
+        case .state(let chunk): writer.kind(1, chunk)
         }
     }
 

@@ -60,6 +60,12 @@ extension WireWriter {
         value.encode(into: &self)
     }
 
+    /// One case of an enum: the byte that names it, then its value.
+    mutating func kind(_ kind: UInt8, _ value: some WireCodable) {
+        uint8(kind)
+        value.encode(into: &self)
+    }
+
     /// A length and the fields that `body` writes.
     package mutating func record(_ body: (inout WireWriter) -> Void) {
         let start = count

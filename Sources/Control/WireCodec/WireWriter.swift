@@ -73,8 +73,3 @@ package struct WireWriter: Sendable {
         }
     }
 }
-
-/// Bytes that ``WireWriter/varint(_:)`` spends on a value: 1...10.
-package func varintByteCount(_ value: UInt64) -> Int {
-    (64 - (value | 1).leadingZeroBitCount + 6) / 7
-}

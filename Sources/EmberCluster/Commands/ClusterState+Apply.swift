@@ -30,7 +30,7 @@ extension ClusterState {
         switch command {
         case .form(let founder, let address): return form(founder, address, index)
         case .addNode(let admission): return add(admission, index)
-        case .updateNode(let id, let address): return update(id, address, index)
+        case .updateNode(let id, let address): return change(id, index) { $0.address = address }
         case .removeNode(let id): return remove(id, index)
         case .assignSlots(let assignments): return assign(assignments, index)
         case .unassignSlots(let slots, let shard): return unassign(slots, from: shard, index)
@@ -133,18 +133,6 @@ extension ClusterState {
         return shard.id
     }
 
-    private mutating func update(
-        _ id: NodeID, _ address: NodeAddress, _ index: Revision
-    ) -> ApplyOutcome {
-        guard var node = nodes[id] else { return .refused(.unknownNode(id)) }
-        guard node.address != address else { return .unchanged }
-        node.address = address
-        node.revision = index
-        nodes[id] = node
-        revision = index
-        return .changed
-    }
-
     private mutating func remove(_ id: NodeID, _ index: Revision) -> ApplyOutcome {
         guard let node = nodes[id] else {
             return tombstones[id] == nil ? .refused(.unknownNode(id)) : .unchanged
@@ -200,7 +188,7 @@ extension ClusterState {
             if keepsGenerations { generations.give(new, to: assignment.shard, at: index) }
             // The old owner itself takes them back: nothing is left to wait for.
             shrinkQuarantine(of: assignment.shard, by: new)
-            shards[assignment.shard]?.touch(index)
+            shards[assignment.shard]?.revision = index
             hasChanged = true
         }
         guard hasChanged else { return .unchanged }
@@ -243,7 +231,7 @@ extension ClusterState {
             guard !taken.isEmpty else { continue }
             slots.unassign(taken)
             quarantine.append(SlotQuarantine(shard: owner, slots: taken, revision: index))
-            shards[owner]?.touch(index)
+            shards[owner]?.revision = index
             hasChanged = true
         }
         guard hasChanged else { return .unchanged }
@@ -269,7 +257,7 @@ extension ClusterState {
         guard shard.configEpoch < (shards.map(\.configEpoch).max() ?? 0) else { return .unchanged }
         shard.configEpoch = index
         if !hasInSyncSets { shard.primarySince = index }
-        shard.touch(index)
+        shard.revision = index
         shards[id] = shard
         revision = index
         return .changed
@@ -287,8 +275,8 @@ extension ClusterState {
         if jobs[job.id] != nil { return .job(job.id) }
         if let refusal = refusal(of: job.kind) { return .refused(refusal) }
         // The refusal above has judged the jobs of open slots.
-        let secondLeader = jobs.first { $0.stands(against: job.kind) && openSlot(of: $0.id) == nil }
-        if let other = secondLeader {
+        let conflicting = jobs.first { $0.stands(against: job.kind) && openSlot(of: $0.id) == nil }
+        if let other = conflicting {
             if other.kind == job.kind { return .job(other.id) }
             return .refused(
                 other.status.isEnded ? .alreadyFormed(other.id) : .conflictingJob(other.id))
@@ -359,10 +347,6 @@ extension ClusterState {
         jobs[id] = job
         return .changed
     }
-}
-
-extension Shard {
-    fileprivate mutating func touch(_ index: Revision) { revision = index }
 }
 
 extension Job {

@@ -4,12 +4,12 @@
 /// An admitted node that has not yet reported its arrival.
 ///
 /// Until then it may still serve its slots in its old cluster, and it may cancel the join.
-public struct Arrival: Identifiable, Hashable, Sendable {
-    public let id: NodeID
+package struct Arrival: Identifiable, Hashable, Sendable {
+    package let id: NodeID
     /// Nonce of the join that admitted the node.
-    public let nonce: UInt64
+    package let nonce: UInt64
 
-    public init(id: NodeID, nonce: UInt64) {
+    package init(id: NodeID, nonce: UInt64) {
         self.id = id
         self.nonce = nonce
     }
@@ -19,7 +19,7 @@ extension ClusterState {
     /// Number of finished joins that are remembered, so that a late request does not repeat them.
     /// These nodes were removed or have cancelled. 1,024 numbers cost 8 KiB in a snapshot. A
     /// request is assumed lost after so many later removals.
-    public static let spentJoinLimit = 1_024
+    package static let spentJoinLimit = 1_024
 
     // MARK: In
 
@@ -74,12 +74,12 @@ extension ClusterState {
     }
 
     /// Another member that is listed at the same address.
-    public func holder(of address: NodeAddress, but id: NodeID) -> ClusterNode? {
+    package func holder(of address: NodeAddress, but id: NodeID) -> ClusterNode? {
         nodes.first { $0.id != id && $0.address.clashes(with: address) }
     }
 
     /// Whether a running join allows the new node to take this address over.
-    public func mayTakeOver(_ address: NodeAddress) -> Bool {
+    package func mayTakeOver(_ address: NodeAddress) -> Bool {
         jobs.contains { job in
             guard case .join(let target) = job.kind, !job.status.isEnded else { return false }
             return target.takesOverAddress && target.resp == address.resp

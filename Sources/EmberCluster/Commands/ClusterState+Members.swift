@@ -81,7 +81,8 @@ extension ClusterState {
         return shard.primary == node.id && shard.choosesPrimary
     }
 
-    private mutating func change(
+    /// Changes the record of a node. The revisions move only if something is different then.
+    mutating func change(
         _ id: NodeID, _ index: Revision, _ body: (inout ClusterNode) -> Void
     ) -> ApplyOutcome {
         guard let old = nodes[id] else { return .refused(.unknownNode(id)) }

@@ -14,7 +14,7 @@ extension ClusterState {
 
     /// The slots of a move that neither of its shards has. While the job runs, no other one moves
     /// them, so somebody has taken them away without their keys.
-    public func diverted(of move: SlotMove) -> SlotSet {
+    package func diverted(of move: SlotMove) -> SlotSet {
         move.slots.subtracting(slots.slots(of: move.source)).subtracting(
             slots.slots(of: move.target))
     }
@@ -55,7 +55,7 @@ extension ClusterState {
     }
 
     /// The migrations that go on, in the order in which each source makes them.
-    public var migrationQueue: [(job: JobID, plan: MigrationPlan)] {
+    package var migrationQueue: [(job: JobID, plan: MigrationPlan)] {
         let running = jobs.compactMap { job -> (job: JobID, plan: MigrationPlan, priority: Int)? in
             guard job.status == .running, case .migration(let plan) = job.kind,
                 openSlot(of: job.id) == nil

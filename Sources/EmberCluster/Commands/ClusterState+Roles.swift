@@ -174,18 +174,18 @@ extension ClusterState {
 extension Shard {
     /// Whether the members decide when the primary comes back as another process. That process may
     /// have no data, and a replica may have it even if the log does not list it as in sync.
-    public var choosesPrimary: Bool { !replicas.isEmpty }
+    package var choosesPrimary: Bool { !replicas.isEmpty }
 
     /// Whether a replica has whole data, so that the shard can go on without its primary.
     public var hasOtherInSync: Bool { inSync.contains { $0.node != primary } }
 
     /// Whether one of the nodes has whole data, as the log knows.
-    public func isInSync(anyOf nodes: [NodeID]) -> Bool {
+    package func isInSync(anyOf nodes: [NodeID]) -> Bool {
         inSync.contains { nodes.contains($0.node) }
     }
 
     /// Why the primary cannot leave the shard; nil without replicas.
-    public var blockerOfReplicas: Blocker? {
+    package var blockerOfReplicas: Blocker? {
         guard !replicas.isEmpty else { return nil }
         let left = replicas.count == 1 ? "its replica" : "its \(replicas.count) replicas"
         return Blocker(

@@ -49,7 +49,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     case `internal`(String)
 
     /// Every log entry needs the disk of the leader. It is an error of its own only in its words.
-    public static let leaderDiskFull = ClusterError.notReady("the disk of the leader is full")
+    package static let leaderDiskFull = ClusterError.notReady("the disk of the leader is full")
 
     /// Whether the same request may succeed later, unchanged.
     public var isRetryable: Bool {

@@ -13,7 +13,7 @@ public enum JoinRefusal: Hashable, Sendable {
     /// Another member is listed at the address of the newcomer.
     case addressTaken(by: NodeID, address: String)
     /// The other node is in a cluster of several nodes, and such a cluster joins no other. Only
-    /// from the second feature level on; see ``worded(for:)``.
+    /// from the second feature level on; see ``readable(at:)``.
     case apart(here: ClusterOutline, there: ClusterOutline)
     /// The node was removed before it had arrived; only a new join brings it in.
     case removed
@@ -30,7 +30,7 @@ public enum JoinRefusal: Hashable, Sendable {
 extension JoinRefusal {
     /// The refusal as members at this feature level can read it. It may get into the log, as the
     /// reason why an operation failed.
-    package func worded(for level: FeatureLevel) -> JoinRefusal {
+    package func readable(at level: FeatureLevel) -> JoinRefusal {
         guard level < .second, case .apart = self else { return self }
         return .bothHaveSeveralNodes
     }

@@ -19,7 +19,7 @@ public enum ReachFailure: UInt8, Error, Hashable, Sendable, CaseIterable {
     /// Explains the failure as part of a sentence.
     ///
     /// - Parameter bus: `host:port` that was tried.
-    public func explanation(of bus: String) -> String {
+    package func explanation(of bus: String) -> String {
         switch self {
         case .refused: "nothing listens on \(bus) (bus)"
         case .unknownHost: "the host name of \(bus) (bus) has no address"

@@ -15,7 +15,7 @@ public struct MoveStatus: Hashable, Sendable {
     }
 
     /// Most statuses in one message. The sender drops the others.
-    public static let countLimit = 1_000
+    package static let countLimit = 1_000
 
     public let job: JobID
     public let source: ShardID

@@ -1,5 +1,5 @@
 /// A question that only the primaries of the shards can answer.
-public enum PrimaryQuestion: Hashable, Sendable {
+package enum PrimaryQuestion: Hashable, Sendable {
     /// "What do the slots weigh that you serve?"
     case weights(SlotMeasure)
     /// "How far are the slots that you give to other shards?"
@@ -11,25 +11,25 @@ public enum PrimaryQuestion: Hashable, Sendable {
 }
 
 /// The memory that a shard's primary has left for keys of other shards.
-public struct MemoryRoom: Hashable, Sendable {
-    public let shard: ShardID
+package struct MemoryRoom: Hashable, Sendable {
+    package let shard: ShardID
     /// Nil without a limit. Keys of running migrations that have not changed hands take none of it.
-    public let byteCount: UInt64?
+    package let byteCount: UInt64?
 
-    public init(of shard: ShardID, byteCount: UInt64?) {
+    package init(of shard: ShardID, byteCount: UInt64?) {
         self.shard = shard
         self.byteCount = byteCount
     }
 }
 
-public enum PrimaryAnswer: Hashable, Sendable {
+package enum PrimaryAnswer: Hashable, Sendable {
     case weights(SlotWeights)
     case moves([MoveStatus])
     case rooms([MemoryRoom])
     case drain(DrainReport)
 
     /// Before any primary has answered.
-    public init(to question: PrimaryQuestion) {
+    package init(to question: PrimaryQuestion) {
         switch question {
         case .weights: self = .weights(SlotWeights())
         case .moves: self = .moves([])
@@ -39,7 +39,7 @@ public enum PrimaryAnswer: Hashable, Sendable {
     }
 
     /// Adds the answer of another primary. One to another question adds nothing.
-    public mutating func merge(_ other: PrimaryAnswer) {
+    package mutating func merge(_ other: PrimaryAnswer) {
         switch (self, other) {
         case (.weights(var weights), .weights(let more)):
             weights.merge(more)

@@ -66,7 +66,7 @@ extension ClusterState {
     }
 
     /// The state when the running migrations and the plan are through.
-    public func projected(after plan: MigrationPlan) -> ClusterState {
+    package func projected(after plan: MigrationPlan) -> ClusterState {
         var state = self
         for move in movesUnderWay + plan.moves { state.slots.assign(move.slots, to: move.target) }
         state.jobs = OrderedTable()
@@ -74,7 +74,7 @@ extension ClusterState {
     }
 
     /// The first running migration that brings slots to one of the shards.
-    public func migration(to shards: [ShardID]) -> JobID? {
+    package func migration(to shards: [ShardID]) -> JobID? {
         jobs.first { job in
             guard job.status == .running, case .migration(let plan) = job.kind else { return false }
             return plan.moves.contains { shards.contains($0.target) }

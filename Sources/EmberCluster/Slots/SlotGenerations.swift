@@ -82,10 +82,7 @@ public struct SlotGenerations: Hashable, Sendable {
                 var end = start + 1
                 while end < numbers.count, numbers[end] == numbers[start] { end += 1 }
                 if numbers[start] != 0 {
-                    let range = SlotRange(
-                        uncheckedStart: HashSlot(unchecked: UInt16(start)),
-                        end: HashSlot(unchecked: UInt16(end - 1)))
-                    result.append((range, numbers[start]))
+                    result.append((SlotRange(indexes: start..<end), numbers[start]))
                 }
                 start = end
             }

@@ -1,17 +1,17 @@
 /// Keys, memory and traffic of a slot on one node.
-public struct SlotLoad: Hashable, Sendable {
-    public var keyCount: Int
+package struct SlotLoad: Hashable, Sendable {
+    package var keyCount: Int
     /// Memory of keys, values and tables.
-    public var memoryBytes: Int
+    package var memoryBytes: Int
     /// Bytes of the requests for the slot's keys since this node got the slot, or since its last
     /// `FLUSHALL`.
-    public var receivedBytes: UInt64
+    package var receivedBytes: UInt64
     /// Bytes of the replies to them.
-    public var sentBytes: UInt64
+    package var sentBytes: UInt64
     /// Both together, per second, on average over about a minute.
-    public var bytesPerSecond: UInt64
+    package var bytesPerSecond: UInt64
 
-    public init(
+    package init(
         keyCount: Int = 0, memoryBytes: Int = 0, receivedBytes: UInt64 = 0, sentBytes: UInt64 = 0,
         bytesPerSecond: UInt64 = 0
     ) {
@@ -24,13 +24,13 @@ public struct SlotLoad: Hashable, Sendable {
 }
 
 /// The figure that counts as the weight of a slot when slots are spread over shards.
-public enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
+package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
     case keys
     case memory
     /// Bytes that clients send and receive.
     case traffic
 
-    public func weight(of load: SlotLoad) -> UInt64 {
+    package func weight(of load: SlotLoad) -> UInt64 {
         switch self {
         case .keys: UInt64(load.keyCount)
         case .memory: UInt64(load.memoryBytes)

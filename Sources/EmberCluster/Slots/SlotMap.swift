@@ -117,10 +117,7 @@ public struct SlotMap: Hashable, Sendable {
                         break
                     }
                 }
-                body(
-                    SlotRange(
-                        uncheckedStart: HashSlot(unchecked: UInt16(start)),
-                        end: HashSlot(unchecked: UInt16(end - 1))), owner)
+                body(SlotRange(indexes: start..<end), owner)
                 start = end
             }
         }

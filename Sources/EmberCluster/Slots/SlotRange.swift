@@ -4,9 +4,7 @@ public struct SlotRange: Hashable, Comparable, Sendable {
     public let end: HashSlot
 
     /// Every slot there is: `0-16383`.
-    public static let all = SlotRange(
-        uncheckedStart: HashSlot(unchecked: 0),
-        end: HashSlot(unchecked: UInt16(HashSlot.count - 1)))
+    public static let all = SlotRange(indexes: 0..<HashSlot.count)
 
     /// Nil when `end` is before `start`.
     public init?(_ start: HashSlot, _ end: HashSlot) {
@@ -34,7 +32,13 @@ public struct SlotRange: Hashable, Comparable, Sendable {
         self.init(start: start, end: end)
     }
 
-    init(uncheckedStart start: HashSlot, end: HashSlot) {
+    /// For indexes that are slots by construction; at least one.
+    init(indexes: Range<Int>) {
+        start = HashSlot(unchecked: UInt16(indexes.lowerBound))
+        end = HashSlot(unchecked: UInt16(indexes.upperBound - 1))
+    }
+
+    private init(uncheckedStart start: HashSlot, end: HashSlot) {
         self.start = start
         self.end = end
     }

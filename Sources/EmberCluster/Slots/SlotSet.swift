@@ -129,10 +129,7 @@ public struct SlotSet: Hashable, Sendable {
         var start = firstIndex(from: 0, isMember: true)
         while start < HashSlot.count {
             let end = firstIndex(from: start, isMember: false)
-            result.append(
-                SlotRange(
-                    uncheckedStart: HashSlot(unchecked: UInt16(start)),
-                    end: HashSlot(unchecked: UInt16(end - 1))))
+            result.append(SlotRange(indexes: start..<end))
             start = firstIndex(from: end, isMember: true)
         }
         return result

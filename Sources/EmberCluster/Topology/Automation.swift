@@ -146,7 +146,7 @@ extension ClusterState {
     }
 
     /// Whether the log has the same for the shard's primary already, from some minutes ago at most.
-    public func hasRecorded(_ skipped: SkippedFailover) -> Bool {
+    package func hasRecorded(_ skipped: SkippedFailover) -> Bool {
         skippedFailovers.contains(where: skipped.repeats)
     }
 

@@ -5,32 +5,32 @@
 public struct ClusterState: Hashable, Sendable {
     public internal(set) var id: ClusterID
     /// Index of the last entry that changed nodes, shards or slots: Redis' `currentEpoch`.
-    public internal(set) var revision: Revision
+    public internal(set) var revision: Revision = 0
     /// Nothing above this level is in the log, in snapshots or on the bus.
     public internal(set) var featureLevel = FeatureLevel.first
-    public internal(set) var nodes: OrderedTable<ClusterNode>
-    public internal(set) var shards: OrderedTable<Shard>
+    public internal(set) var nodes = OrderedTable<ClusterNode>()
+    public internal(set) var shards = OrderedTable<Shard>()
     public internal(set) var slots: SlotMap
     /// The log index from which on the keys of each slot are valid.
     public internal(set) var generations: SlotGenerations
     /// Whether ``generations`` and ``spentJoins`` are kept. The first versions of this program did
     /// not keep them. Their entries must not change them either, or nodes that start from different
     /// old snapshots would disagree. ``keepGenerations()`` begins with them.
-    public internal(set) var keepsGenerations = false
+    package internal(set) var keepsGenerations = false
     /// Slots taken from an owner that may still serve them; not yet assignable to another.
-    public internal(set) var quarantine: [SlotQuarantine]
+    public internal(set) var quarantine: [SlotQuarantine] = []
     /// Nodes that were removed; only an explicit join lets them back in.
-    public internal(set) var tombstones: OrderedTable<Tombstone>
+    public internal(set) var tombstones = OrderedTable<Tombstone>()
     /// Admitted nodes that have not arrived yet.
-    public internal(set) var arrivals = OrderedTable<Arrival>()
+    package internal(set) var arrivals = OrderedTable<Arrival>()
     /// Nonces of finished joins that must not be repeated, oldest first.
-    public internal(set) var spentJoins: [UInt64] = []
-    public internal(set) var jobs: OrderedTable<Job>
+    package internal(set) var spentJoins: [UInt64] = []
+    public internal(set) var jobs = OrderedTable<Job>()
     /// Set while this cluster of one is on its way into another.
     public internal(set) var seal: ClusterSeal?
     /// The process that acts for each node. Only restarts change it; they do not change the
     /// revision or the hash.
-    public internal(set) var processes: OrderedTable<NodeProcess>
+    public internal(set) var processes = OrderedTable<NodeProcess>()
     /// The latest failovers, by the index of their entries.
     public internal(set) var failovers: OrderedTable<FailoverRecord> = OrderedTable()
     public package(set) var settings = ClusterSettings()
@@ -49,7 +49,7 @@ public struct ClusterState: Hashable, Sendable {
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
     /// Outcomes of changes that may be handed in again.
-    public internal(set) var proposals: ProposalTable
+    package internal(set) var proposals = ProposalTable()
     /// Parts of a snapshot that only a newer version understands. They are kept as they are.
     package var unknownSections: [UnknownSection] = []
 
@@ -66,20 +66,12 @@ public struct ClusterState: Hashable, Sendable {
     /// A cluster without nodes, before its first entry.
     public init(id: ClusterID) {
         self.id = id
-        revision = 0
-        nodes = OrderedTable()
-        shards = OrderedTable()
         slots = SlotMap()
         generations = SlotGenerations()
-        quarantine = []
-        tombstones = OrderedTable()
-        jobs = OrderedTable()
-        processes = OrderedTable()
-        proposals = ProposalTable()
     }
 
     /// Creates a state from a snapshot. Old snapshots have no generations.
-    public init(
+    package init(
         id: ClusterID, revision: Revision, featureLevel: FeatureLevel = .first,
         nodes: [ClusterNode], shards: [Shard], slots: SlotMap, quarantine: [SlotQuarantine],
         tombstones: [Tombstone], jobs: [Job], seal: ClusterSeal?,

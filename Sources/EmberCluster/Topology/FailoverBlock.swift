@@ -2,15 +2,15 @@
 ///
 /// Such a shard loses its last writes with each of them, and something else than its primary is
 /// broken. It follows from the failovers on record, so every leader decides the same.
-public struct FailoverBlock: Hashable, Sendable {
-    public let shard: ShardID
+package struct FailoverBlock: Hashable, Sendable {
+    package let shard: ShardID
     /// The last of them. Its acknowledgement lifts the block, as that of a later record does.
-    public let failover: Revision
+    package let failover: Revision
     /// Wall-clock milliseconds since 1970.
-    public let until: Int64
+    package let until: Int64
 
     /// So many within ``window`` are too many.
-    public static let countLimit = 5
+    package static let countLimit = 5
     /// In milliseconds.
     static let window: Int64 = 300_000
     static let length: Int64 = 60_000
@@ -18,7 +18,7 @@ public struct FailoverBlock: Hashable, Sendable {
 
 extension ClusterState {
     /// Nil if nothing blocks unplanned failovers of the shard.
-    public func failoverBlock(of shard: ShardID, at now: Int64) -> FailoverBlock? {
+    package func failoverBlock(of shard: ShardID, at now: Int64) -> FailoverBlock? {
         let own = failovers.filter { $0.shard == shard }
         let skipped = skippedFailovers.last { $0.shard == shard && $0.isAcknowledged }
         let acknowledged = max(own.last(where: \.isAcknowledged)?.id ?? 0, skipped?.id ?? 0)
@@ -32,7 +32,7 @@ extension ClusterState {
     }
 
     /// Why the leader would give the shard no other primary by itself; nil if it would.
-    public func restraint(on shard: ShardID, at now: Int64) -> SkippedFailover.Reason? {
+    package func restraint(on shard: ShardID, at now: Int64) -> SkippedFailover.Reason? {
         if !settings.failsOver { return .turnedOff }
         if pause(of: .failover, at: now) != nil { return .paused }
         return failoverBlock(of: shard, at: now) == nil ? nil : .blocked

@@ -75,7 +75,7 @@ public struct FailoverAccount: Hashable, Sendable {
     /// Bytes of the old primary's effects that the new one lacks; nil when nobody knows.
     public let lostBytes: UInt64?
 
-    public static let candidateLimit = Shard.replicaLimit + 1
+    package static let candidateLimit = Shard.replicaLimit + 1
 
     public init(
         mode: Mode, cause: Cause, fence: Fence, job: JobID? = nil,

@@ -8,9 +8,9 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// The first release that knows this level, as `ember-node --version` prints it.
     public let release: String
 
-    public static let numberLimit = Int(UInt16.max)
+    package static let numberLimit = Int(UInt16.max)
     /// In bytes of UTF-8.
-    public static let releaseByteLimit = 32
+    package static let releaseByteLimit = 32
 
     public init(number: Int, release: String) {
         self.number = number

@@ -24,7 +24,7 @@ extension NodeAddress {
     public var respAuthority: String { Self.authority(host, respPort) }
 
     /// The same for the bus.
-    public var busAuthority: String { Self.authority(host, busPort) }
+    package var busAuthority: String { Self.authority(host, busPort) }
 
     /// RFC 4291, section 2.2, with the zone of a link-local address (RFC 4007, section 11).
     private static func isIPv6(_ text: Substring) -> Bool {

@@ -26,9 +26,9 @@ public struct ImportOrder: Hashable, Sendable {
     /// An operator has cancelled the job. It ends when the last key has been written.
     public static let cancelPhase = "cancelling"
     /// The phase in which the job comes to another process.
-    public static let resumePhase = "resuming"
+    package static let resumePhase = "resuming"
     /// The same, when the former process may have held the writers of the source back.
-    public static let resumeAfterCutOverPhase = "resuming after a cut-over"
+    package static let resumeAfterCutOverPhase = "resuming after a cut-over"
 
     public init(
         from source: Source, by node: NodeID, boot: Boot, merges: Bool = false,

@@ -161,10 +161,7 @@ public struct BootstrapManifest: Hashable, Sendable {
             count >= 0 && count <= HashSlot.count, "cannot split slots over \(count) nodes")
         return (0..<count).map { position in
             let start = position * HashSlot.count / count
-            let end = (position + 1) * HashSlot.count / count - 1
-            return SlotRange(
-                uncheckedStart: HashSlot(unchecked: UInt16(start)),
-                end: HashSlot(unchecked: UInt16(end)))
+            return SlotRange(indexes: start..<(position + 1) * HashSlot.count / count)
         }
     }
 }
@@ -190,7 +187,7 @@ public struct JoinTarget: Hashable, Sendable {
     }
 
     /// The same target, with permission to take over an address at which a member is listed.
-    public var takingOverAddress: JoinTarget {
+    package var takingOverAddress: JoinTarget {
         JoinTarget(host: host, respPort: respPort, busPort: busPort, takesOverAddress: true)
     }
 

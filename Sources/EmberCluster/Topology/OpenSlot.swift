@@ -63,7 +63,7 @@ public struct SlotClosing: Hashable, Sendable {
 }
 
 /// The answer of a slot's owner to the question whether keys of the slot are left.
-public enum DrainReport: Hashable, Sendable {
+package enum DrainReport: Hashable, Sendable {
     /// The primary cannot tell now.
     case unknown
     /// It has keys in the slot.

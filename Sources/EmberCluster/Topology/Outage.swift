@@ -24,7 +24,7 @@ public struct Outage: Identifiable, Hashable, Sendable {
 }
 
 /// Why clients can only read the slots of a shard.
-public enum WriteRefusal: Hashable, Sendable {
+package enum WriteRefusal: Hashable, Sendable {
     /// No replica is in sync, and the cluster's settings require one: `-NOREPLICAS`.
     case noReplica
     /// The disk of the primary is full: `-MISCONF`.
@@ -38,12 +38,12 @@ extension ClusterState {
     }
 
     /// Whether writes to the shard get `-NOREPLICAS`.
-    public func lacksReplicas(_ shard: Shard) -> Bool {
+    package func lacksReplicas(_ shard: Shard) -> Bool {
         settings.requiresReplicas && !shard.hasOtherInSync
     }
 
     /// Nil if the shard takes writes.
-    public func writeRefusal(of shard: Shard) -> WriteRefusal? {
+    package func writeRefusal(of shard: Shard) -> WriteRefusal? {
         if lacksReplicas(shard) { return .noReplica }
         return outage(of: shard)?.kind == .diskFull ? .diskFull : nil
     }

@@ -20,7 +20,7 @@ public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
     }
 
     /// The lowest comes first.
-    public var rank: Int {
+    package var rank: Int {
         switch self {
         case .prefer: 0
         case .neutral: 1

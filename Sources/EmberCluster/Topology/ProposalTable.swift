@@ -5,28 +5,28 @@
 /// ``window`` entries have passed since it was applied. After the former, `answeredBelow` refuses a
 /// copy; after the latter, the copy's own `since`, which is older still. Why the table is bounded:
 /// no record outlives the window by more than ``sweepInterval``.
-public struct ProposalTable: Hashable, Sendable {
-    public struct Record: Hashable, Sendable {
-        public let sequence: UInt64
+package struct ProposalTable: Hashable, Sendable {
+    package struct Record: Hashable, Sendable {
+        package let sequence: UInt64
         /// Index of the entry that made the change.
-        public let index: Revision
-        public let outcome: ApplyOutcome
+        package let index: Revision
+        package let outcome: ApplyOutcome
 
-        public init(sequence: UInt64, index: Revision, outcome: ApplyOutcome) {
+        package init(sequence: UInt64, index: Revision, outcome: ApplyOutcome) {
             self.sequence = sequence
             self.index = index
             self.outcome = outcome
         }
     }
 
-    public struct Session: Identifiable, Hashable, Sendable {
-        public let id: ProposalClient
-        public fileprivate(set) var answeredBelow: UInt64
-        public fileprivate(set) var lastUse: Revision
+    package struct Session: Identifiable, Hashable, Sendable {
+        package let id: ProposalClient
+        package fileprivate(set) var answeredBelow: UInt64
+        package fileprivate(set) var lastUse: Revision
         /// Ascending by sequence; may still hold some that are answered.
-        public fileprivate(set) var records: [Record]
+        package fileprivate(set) var records: [Record]
 
-        public init(
+        package init(
             id: ProposalClient, answeredBelow: UInt64, lastUse: Revision, records: [Record]
         ) {
             self.id = id
@@ -57,19 +57,19 @@ public struct ProposalTable: Hashable, Sendable {
 
     /// Entries after which a copy is refused as too old. 65,536 are some seconds at the highest
     /// rate that the log takes, as long as a call waits; and bound the table to a few megabytes.
-    public static let window: Revision = 65_536
+    package static let window: Revision = 65_536
 
     /// Old sessions are looked for at every index that this divides.
-    public static let sweepInterval: Revision = 1_024
+    package static let sweepInterval: Revision = 1_024
 
-    public private(set) var sessions: OrderedTable<Session>
+    package private(set) var sessions: OrderedTable<Session>
 
-    public init(sessions: OrderedTable<Session> = OrderedTable()) {
+    package init(sessions: OrderedTable<Session> = OrderedTable()) {
         self.sessions = sessions
     }
 
     /// The result of the change with this stamp, if it is still known.
-    public func record(of stamp: ProposalStamp) -> Record? {
+    package func record(of stamp: ProposalStamp) -> Record? {
         sessions[stamp.client]?.record(of: stamp.sequence)
     }
 

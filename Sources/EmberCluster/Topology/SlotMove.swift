@@ -21,7 +21,7 @@ public struct MigrationPlan: Hashable, Sendable {
     public var drained: [ShardID] = []
 
     /// Each move has a slot that no other one has.
-    public static let moveLimit = HashSlot.count
+    package static let moveLimit = HashSlot.count
 
     public init(_ moves: [SlotMove]) { self.moves = moves }
 

@@ -59,7 +59,7 @@ extension ClusterEngine {
             // It will be a member of that cluster in moments, and can be met there.
             meetings.update(id) { $0.lastRefusal = .joinRefused(.sealed(target: target)) }
         case .refused(let refusal):
-            let refusal = refusal.worded(for: state.featureLevel)
+            let refusal = refusal.readable(at: state.featureLevel)
             endMeeting(id, .failure(.joinRefused(refusal)))
         }
         if let meeting = meetings[id] { checkMeeting(meeting) }

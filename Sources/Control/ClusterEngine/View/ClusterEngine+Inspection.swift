@@ -19,7 +19,7 @@ extension ClusterEngine {
         TopologyVersion(
             cluster: identity.cluster, revision: topologyHint.revision, hash: topologyHint.hash)
     }
-    package var leaderContact: Instant? { raft.leaderContactNow }
+    package var leaderContact: Instant? { raft.lastHeardLeader }
     package var commitIndex: LogIndex { raft.commitIndex }
     package var lastIndex: LogIndex { raft.lastIndex }
     package var snapshotPoint: SnapshotPoint { raft.snapshotPoint }

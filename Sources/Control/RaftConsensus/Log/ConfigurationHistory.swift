@@ -29,13 +29,11 @@ struct ConfigurationHistory: Sendable {
             || later.contains { $0.index > index && $0.configuration.isVoter(id) }
     }
 
-    /// Takes note of `entry` if it holds a configuration; says whether it does.
-    @discardableResult
-    mutating func record<Command>(_ entry: RaftEntry<Command>) -> Bool {
+    /// Ignores an entry that holds no configuration.
+    mutating func record<Command>(_ entry: RaftEntry<Command>) {
         guard case .configuration(let configuration) = entry.payload, entry.index > base.index
-        else { return false }
+        else { return }
         later.append(Record(index: entry.index, configuration: configuration))
-        return true
     }
 
     mutating func truncate(from index: LogIndex) {

@@ -35,7 +35,7 @@ public struct RaftConfiguration: Hashable, Sendable {
     public func contains(_ id: RaftID) -> Bool { isVoter(id) || learners.contains(id) }
 
     /// The configuration that a joint one leads to.
-    public var afterLeavingJoint: RaftConfiguration {
+    package var afterLeavingJoint: RaftConfiguration {
         RaftConfiguration(voters: voters, learners: learners)
     }
 

@@ -123,8 +123,6 @@ public struct SnapshotChunk: Hashable, Sendable {
         self.bytes = bytes
         self.checksum = checksum
     }
-
-    public var isLast: Bool { offset + UInt64(bytes.count) == totalByteCount }
 }
 
 /// Progress of a snapshot's receiver. That it is installed is told by an ``AppendReply``.

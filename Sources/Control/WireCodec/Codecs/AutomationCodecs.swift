@@ -99,15 +99,11 @@ extension Outage: WireCodable {
 extension AutomationChange: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
-        case .pause(let pause):
-            writer.uint8(0)
-            writer.value(pause)
+        case .pause(let pause): writer.kind(0, pause)
         case .resume(let scope):
             writer.uint8(1)
             writer.uint8(scope.rawValue)
-        case .skip(let skipped):
-            writer.uint8(2)
-            writer.value(skipped)
+        case .skip(let skipped): writer.kind(2, skipped)
         case .acknowledge(let id):
             writer.uint8(3)
             writer.varint(id)

@@ -136,11 +136,7 @@ extension VotingPreference: WireCodable {
     package func encode(into writer: inout WireWriter) { writer.uint8(rawValue) }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let number = try reader.uint8("voting preference")
-        guard let preference = Self(rawValue: number) else {
-            throw reader.error("voting preference", .unknownKind(UInt64(number)))
-        }
-        self = preference
+        self = try reader.choice("voting preference")
     }
 }
 

@@ -18,7 +18,7 @@ extension OpenSlot: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(
-            try reader.hashSlot(), opening: try reader.counter("opening"), job: try reader.value(),
+            try reader.value(), opening: try reader.counter("opening"), job: try reader.value(),
             from: try reader.value(), to: try reader.value(),
             isReturning: try reader.bool("is returning"))
     }
@@ -42,7 +42,7 @@ extension SlotClosing: WireCodable {
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
-        let (slot, opening) = (try reader.hashSlot(), try reader.counter("opening"))
+        let (slot, opening) = (try HashSlot(from: &reader), try reader.counter("opening"))
         let time = try reader.signedVarint("time")
         let outcome: Outcome
         switch try reader.uint8("outcome") {
@@ -74,14 +74,5 @@ extension DrainReport: WireCodable {
         case 2: self = .drained(primarySince: try reader.counter("primary since"))
         case let kind: throw reader.error("drain report", .unknownKind(UInt64(kind)))
         }
-    }
-}
-
-extension WireReader {
-    mutating func hashSlot() throws(WireError) -> HashSlot {
-        guard let slot = HashSlot(rawValue: try uint16("slot")) else {
-            throw error("slot", .malformed("no such slot"), at: offset - 2)
-        }
-        return slot
     }
 }

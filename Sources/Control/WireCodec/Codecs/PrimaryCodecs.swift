@@ -64,11 +64,7 @@ extension MoveStatus: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(of: try reader.value(), from: try reader.value(), to: try reader.value())
-        let number = try reader.uint8("phase of a move")
-        guard let phase = Phase(rawValue: number) else {
-            throw reader.error("phase of a move", .unknownKind(UInt64(number)))
-        }
-        self.phase = phase
+        phase = try reader.choice("phase of a move")
         copiedBytes = try reader.varint("copied bytes")
         remainingBytes = try reader.varint("remaining bytes")
         backlogBytes = try reader.varint("backlog bytes")

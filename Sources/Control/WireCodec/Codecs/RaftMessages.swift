@@ -116,9 +116,7 @@ extension AppendReply: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.varint(round)
         switch outcome {
-        case .accepted(let match):
-            writer.uint8(0)
-            writer.value(match)
+        case .accepted(let match): writer.kind(0, match)
         case .rejected(let previousIndex, let hintIndex, let hintTerm):
             writer.uint8(1)
             writer.value(previousIndex)
