@@ -273,6 +273,11 @@ let tools: [Target] = [
     .testTarget(
         name: "IntegrationTests", dependencies: ["ember-node", "RedisTools"], exclude: ["Fixtures"],
         swiftSettings: strict),
+    // The examples on the landing pages of the library products.
+    .testTarget(
+        name: "LibraryTests",
+        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus"],
+        swiftSettings: strict),
     .testTarget(name: "TidyTests", swiftSettings: strict),
     // Gives bad bytes to everything that reads some; deploy/fuzz runs it.
     .executableTarget(
@@ -299,9 +304,9 @@ let tools: [Target] = [
 let package = Package(
     name: "ember-cluster",
     products: [
-        .library(
-            name: "EmberCluster",
-            targets: ["EmberCluster", "GossipProtocol", "RaftConsensus"]),
+        .library(name: "EmberCluster", targets: ["EmberCluster"]),
+        .library(name: "GossipProtocol", targets: ["GossipProtocol"]),
+        .library(name: "RaftConsensus", targets: ["RaftConsensus"]),
         .executable(name: "ember-node", targets: ["ember-node"]),
         .executable(name: "ember-sim", targets: ["ember-sim"]),
     ],

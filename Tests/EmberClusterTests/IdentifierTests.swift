@@ -40,7 +40,7 @@ import Testing
         #expect(NodeID(text) == nil)
     }
 
-    @Test func `a shard's id is its first primary's, told apart by eye`() {
+    @Test func `a shard's id is its first primary's, with other leading digits`() {
         var generator = SplitMix64(seed: 5)
         let node = NodeID.random(using: &generator)
         let other = NodeID.random(using: &generator)

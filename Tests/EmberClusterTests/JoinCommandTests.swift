@@ -20,7 +20,7 @@ import Testing
         #expect(journal.state.arrivals.isEmpty)
     }
 
-    @Test func `a node that took its word back leaves with the slots it brought`() {
+    @Test func `a node that withdraws its join leaves with the slots it brought`() {
         var journal = arriving()
         journal.expect(.unchanged, of: .withdrawNode(node(2), nonce: 4))
         journal.expectChange(.withdrawNode(node(2), nonce: 3))
@@ -82,7 +82,7 @@ import Testing
         #expect(journal.state.slots(servedBy: node(3)).isEmpty)
     }
 
-    @Test func `what is in a job's way is told until it has ended`() {
+    @Test func `a job's obstacles are reported until it has ended`() {
         var journal = Journal(nodes: 1)
         let target = JoinTarget(host: "h", respPort: 1, busPort: 2)
         let id = JobID(high: 1, low: 1)

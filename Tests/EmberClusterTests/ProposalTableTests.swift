@@ -40,7 +40,7 @@ import Testing
         #expect(journal.state.nodes[node(9)] != nil)
     }
 
-    @Test func `clients, lives and sequences are told apart, in any order`() {
+    @Test func `clients, boots and sequences are kept apart, in any order`() {
         var journal = Journal(nodes: 2)
         journal.expectChange(once(7, assign(7...7)))
         journal.expectChange(once(5, assign(5...5)))
@@ -52,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `what its client was told is forgotten, and still not made again`() {
+    @Test func `an answered change is forgotten, and still not made again`() {
         var journal = Journal(nodes: 2)
         for sequence in 1...100 as ClosedRange<UInt64> {
             let slot = Int(sequence)

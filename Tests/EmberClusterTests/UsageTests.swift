@@ -1,11 +1,11 @@
-// What the library looks like from outside: the example of the README, compiled. Only `public`
-// counts here, so this file imports nothing with `@testable`.
+// The first steps of a user of the library. Only `public` counts here, so this file imports nothing
+// with `@testable`.
 
 import EmberCluster
 import Testing
 
 @Suite struct UsageTests {
-    @Test func `the example of the README`() {
+    @Test func `a single node serves every key`() {
         // A cluster of a single node.
         var random = SystemRandomNumberGenerator()
         let address = NodeAddress(

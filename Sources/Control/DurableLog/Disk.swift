@@ -37,7 +37,7 @@ package protocol Disk: AnyObject {
     /// Returns when the names are on stable storage.
     func flushDirectory() throws(DiskError)
 
-    /// Free space; nil when the disk cannot tell.
+    /// Free space; nil when the disk does not report it.
     func space() -> DiskSpace?
 
     /// Closes the file, so that its space is free when another program removes it.

@@ -8,9 +8,10 @@ import WireCodec
 package struct RecoveredLog<Command: Sendable & Equatable>: Equatable, Sendable {
     /// There was none: the node starts for the first time, or its directory was emptied.
     package var isNew: Bool
-    /// It does not hold all that was promised in it, by the word of whoever keeps the directory.
+    /// The log lacks something that the node had promised. The owner of the directory sets this;
+    /// recovery cannot know it.
     package var isLost = false
-    /// An operator has made the node the only voter. This, too, is the directory's word.
+    /// An operator has made the node the only voter. The owner of the directory sets this too.
     package var isForced = false
     package var hardState: HardState
     package var snapshot: SnapshotToInstall?
@@ -277,7 +278,7 @@ struct LogRecovery<Storage: Disk, Command: WireCodable & Sendable & Equatable> {
     }
 
     /// Whether nothing has been written there yet. If it had been and was lost, then before it was
-    /// reported durable, or the head of the next segment tells.
+    /// reported durable, or the head of the next segment reveals the loss.
     private func isRoom(_ bytes: Slice<UnsafeRawBufferPointer>) -> Bool {
         bytes.allSatisfy { $0 == 0 }
     }

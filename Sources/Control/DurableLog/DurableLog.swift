@@ -78,7 +78,7 @@ package struct DurableLog<Storage: Disk, Command: WireCodable & Sendable & Equat
     /// Whether ``flush()`` has something to do.
     package var hasQueuedWrites: Bool { !queued.isEmpty }
 
-    /// Free space on the disk; nil when the disk cannot tell.
+    /// Free space on the disk; nil when the disk does not report it.
     package func space() -> DiskSpace? { disk.space() }
 
     // MARK: Inputs

@@ -76,8 +76,8 @@ struct LogRecord {
 
     /// The first intact record behind `offset` that comes later in the stream than `number`.
     ///
-    /// Tries every offset: the length of a damaged record is not to be trusted. Its number tells a
-    /// record from chance bytes before a checksum is computed.
+    /// Tries every offset: the length of a damaged record is not to be trusted. Its number
+    /// distinguishes a record from chance bytes before a checksum is computed.
     static func successor(
         in bytes: UnsafeRawBufferPointer, behind offset: Int, laterThan number: UInt64
     ) -> LogRecord? {

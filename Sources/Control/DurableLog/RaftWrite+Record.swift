@@ -7,7 +7,7 @@ import WireCodec
 // write: u8 what it has (bit 0 truncation, bit 1 entries, bit 2 hard state), then of these what it
 // has:
 //   truncation  index
-//   entries     index of the first, varint count, bodies as in RaftWords.swift
+//   entries     index of the first, varint count, bodies as in RaftCodecs.swift
 //   hard state  term, optional vote
 // Later versions may add parts, from bit 3 on. Each begins with its length as a varint. A reader
 // skips those that it does not know, so they must not matter to it.

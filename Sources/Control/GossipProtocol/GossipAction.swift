@@ -1,6 +1,6 @@
 public import EmberCluster
 
-/// An effect that the owner of a ``GossipCore`` has to carry out, in the order given.
+/// Something that the owner of a ``GossipCore`` must do or know. Handle actions in the order given.
 public enum GossipAction: Hashable, Sendable {
     /// Send one datagram. May be lost.
     case send(GossipPacket, to: NodeID)
@@ -10,6 +10,7 @@ public enum GossipAction: Hashable, Sendable {
     /// Ask the node over a stream whether it is there. Report success with
     /// ``GossipCore/streamPingAnswered(by:sequence:at:)``; failure needs no report.
     case streamPing(NodeID, sequence: UInt64)
+    /// Another member has become alive, suspect or dead here, or has left.
     case healthChanged(MemberEvent)
     /// A newer process of the member speaks: whatever the old one held is void.
     case restarted(NodeID, boot: Boot, previous: Boot, at: Instant)
@@ -25,21 +26,28 @@ public enum GossipAction: Hashable, Sendable {
     /// Others know a later boot epoch of this node than its own. Either its disk is older than its
     /// last process, or a second process has its id. See ``GossipCore/adopt(boot:at:)``.
     case bootSuperseded(by: Boot)
-    /// The farewell is told, or its time is over: the process may end.
+    /// The leave has been announced, or its time is over: the process may end.
     case leaveFinished
 }
 
 /// A member's health changed in this node's view.
 public struct MemberEvent: Hashable, Sendable {
+    /// The member; never this node.
     public let id: NodeID
+    /// The health before the change.
     public let old: MemberHealth
+    /// Always different from ``old``.
     public let new: MemberHealth
+    /// The process of the member that the new health refers to.
     public let boot: Boot
+    /// The incarnation that the new health refers to.
     public let incarnation: Incarnation
     /// The accusers, as far as they are known here; empty if there is none.
     public let accusers: [NodeID]
+    /// When this node learned of it, not when it happened.
     public let at: Instant
 
+    /// For tests of code that handles events. ``GossipCore`` makes the real ones.
     public init(
         id: NodeID, old: MemberHealth, new: MemberHealth, boot: Boot,
         incarnation: Incarnation, accusers: [NodeID], at: Instant
@@ -54,19 +62,23 @@ public struct MemberEvent: Hashable, Sendable {
     }
 }
 
-/// Totals since the start, for metrics.
+/// Totals since the start, for metrics. They never fall.
 public struct GossipCounters: Hashable, Sendable {
-    /// Probes begun, and how they ended. Probes voided by a stall or a removal are in neither.
+    /// Probes begun. One that a stall or a removal voids counts as neither acked nor failed.
     public internal(set) var probesSent: UInt64 = 0
+    /// Probes that were answered, by any ``ProbePath``.
     public internal(set) var probesAcked: UInt64 = 0
-    /// Of those acked: by a helper, and over a stream.
+    /// The part of ``probesAcked`` that a helper relayed.
     public internal(set) var probesAckedByHelper: UInt64 = 0
+    /// The part of ``probesAcked`` that was answered over a stream.
     public internal(set) var probesAckedByStream: UInt64 = 0
+    /// Probes without any answer. Each one accuses its target.
     public internal(set) var probesFailed: UInt64 = 0
     /// Nacks that helpers of failed probes owed and did not send.
     public internal(set) var nacksMissed: UInt64 = 0
-    /// Members seen to become suspect, and to become dead, whoever found out.
+    /// Members that became suspect here, whoever accused them.
     public internal(set) var suspicions: UInt64 = 0
+    /// Members that became dead here, whoever declared it.
     public internal(set) var deaths: UInt64 = 0
     /// Deaths that this node found out itself.
     public internal(set) var deathsDeclared: UInt64 = 0
@@ -78,15 +90,21 @@ public struct GossipCounters: Hashable, Sendable {
     public internal(set) var refutations: UInt64 = 0
     /// Late ticks that voided what they would have timed out.
     public internal(set) var stalls: UInt64 = 0
+    /// Datagrams of every kind, whether they arrived or not.
     public internal(set) var packetsSent: UInt64 = 0
+    /// Datagrams of every kind, ignored ones included.
     public internal(set) var packetsReceived: UInt64 = 0
     /// Packets under this node's own id, for another target, or acks and nacks of nothing.
     public internal(set) var packetsIgnored: UInt64 = 0
+    /// Rumors in datagrams and records in push/pull exchanges, whether they were news or not.
     public internal(set) var rumorsReceived: UInt64 = 0
     /// Rumors dropped because the queue was full.
     public internal(set) var rumorsDropped: UInt64 = 0
+    /// Messages of push/pull exchanges. One exchange has two or three.
     public internal(set) var syncsSent: UInt64 = 0
+    /// Messages of push/pull exchanges that came from other nodes.
     public internal(set) var syncsReceived: UInt64 = 0
 
+    /// All zero.
     public init() {}
 }

@@ -22,7 +22,7 @@ extension GossipCore {
         gossipAt = max(now, earliest)
     }
 
-    /// Ends the rounds once everything has been told.
+    /// Ends the rounds once all news has been sent often enough.
     mutating func restIfDisseminated() {
         if !hasNews { gossipAt = nil }
     }
@@ -64,7 +64,7 @@ extension GossipCore {
         let peers = pickMembers(settings.gossipFanout) {
             $0.health.isPresent || $0.health == .dead && now < $0.since.after(window)
         }
-        // With nobody to tell, waiting helps nobody: push/pull will tell who comes back.
+        // No peer is left to gossip to. Push/pull updates those that come back.
         if peers.isEmpty {
             rumors.removeAll()
             hintTransmissionsLeft = 0
@@ -88,14 +88,14 @@ extension GossipCore {
         emit(.topologyHeard(hint, from: sender))
     }
 
-    /// Takes note of a sign of life. Returns false if it is of a life that is known to be over.
+    /// Records that the sender was heard. Returns false if a later boot of it is known.
     mutating func noteSender(
         _ sender: NodeID, boot: Boot, at now: Instant
     ) -> Bool {
         guard let position = members.position(of: sender) else { return true }
         if boot > members[position].boot {
-            // A new process speaks. It tells the others itself, with its address, so this is not
-            // passed on.
+            // A new process speaks. It announces itself to the others, with its address, so this is
+            // not passed on.
             let alive = GossipRumor(
                 subject: sender, boot: boot, incarnation: .zero,
                 claim: .alive(members.listedAddress(at: position)))

@@ -4,13 +4,14 @@ extension GossipCore {
     ///     member ──▶ leaving ──▶ departed
     enum Presence: Equatable, Sendable {
         case member
-        /// Until `deadline` at the latest, or `goneAt` once the farewell has been told.
+        /// Until `deadline` at the latest, or `goneAt` once the leave has been announced.
         case leaving(deadline: Instant, goneAt: Instant?)
         case departed
     }
 
-    /// Says goodbye. The node stops probing but answers, until ``GossipAction/leaveFinished``. Only
-    /// a new boot epoch brings it back.
+    /// Announces that this node leaves, so that the others do not suspect it. The node stops
+    /// probing but answers, until ``GossipAction/leaveFinished``. Only a new boot epoch brings it
+    /// back.
     public mutating func leave(at now: Instant) {
         guard presence == .member else { return }
         guard !members.isEmpty else {
@@ -26,10 +27,10 @@ extension GossipCore {
         announceSelf(at: now)
     }
 
-    /// The last word of this process, if it dies without one. Somebody else must send it then, who
-    /// knows for sure that the process has ended.
+    /// The packet that announces the death of this process. Give it to a watchdog that knows for
+    /// sure when the process has ended, and sends it then.
     ///
-    /// A member that is dead by its own word has ended; see ``MemberReport/hasEnded``.
+    /// The receivers skip the suspicion; see ``MemberReport/hasEnded``.
     public var deathNotice: GossipPacket {
         let death = GossipRumor(
             subject: selfID, boot: boot, incarnation: incarnation.next,

@@ -132,7 +132,7 @@ extension GossipCore {
         } else if let index = relays.firstIndex(where: {
             $0.sequence == acked && $0.target == sender
         }) {
-            // After a nack too: late news of life is news.
+            // After a nack too: a late ack still shows that the target is alive.
             let relay = relays.remove(at: index)
             send(.ack(sequence: relay.requesterSequence), to: relay.requester)
         } else if let reconnect, reconnect.sequence == acked, reconnect.target == sender {

@@ -45,7 +45,7 @@ extension GossipCore {
         } else if rumor.standing == believed {
             let heard = members.heardAddress(at: position)
             guard heard != address, isFirstHand || heard == nil else { return }
-            // Its life was known from a packet's header, which does not say where it is.
+            // Its boot was known from a packet's header, which does not say where it is.
             noteAddress(address, at: position)
             enqueue(rumor, at: now)
         }
@@ -86,7 +86,7 @@ extension GossipCore {
         switch suspicion.confirm(by: accuser, at: now) {
         case .known: return
         case .noted:
-            // Others' surplus accusations end here; its own verdict a node always tells.
+            // Surplus accusations of others end here. A node always gossips its own.
             if accuser == selfID { enqueue(rumor, at: now) }
         case .counted:
             counters.confirmations += 1
@@ -185,8 +185,8 @@ extension GossipCore {
 
     // MARK: About this node
 
-    /// Answers what is said about this node. Only it may raise its incarnation, and must, to live
-    /// on.
+    /// Answers what is said about this node. Only it may raise its incarnation, and it must do so
+    /// to stay alive.
     private mutating func answer(_ rumor: GossipRumor, at now: Instant) {
         noteOwnBoot(rumor.boot)
         if Mutant.accusationNotRefuted.isPlanted, rumor.health != .alive { return }

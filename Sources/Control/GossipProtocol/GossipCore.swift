@@ -4,30 +4,34 @@
 /// (Dadgar, Phillips, Currey, 2017): dynamic suspicion, local health, buddy messages, nacks.
 ///
 /// A value without sockets, clocks or threads. Inputs carry the instant at which they happened;
-/// effects gather in order and are drained by the owner, who calls ``tick(at:)`` no later than
+/// actions gather in order and are drained by the owner, who calls ``tick(at:)`` no later than
 /// ``nextDeadline``, which any input may have changed:
 ///
 ///     core.receive(packet, at: now)
-///     for effect in core.drainActions() { carryOut(effect) }
+///     for action in core.drainActions() { carryOut(action) }
 ///     wake(at: core.nextDeadline)
 ///
 /// The list of members comes from the log by ``setMembers(_:at:)`` and never from gossip: rumors
 /// about others are kept aside. Its verdicts are accusations. They start a failover and prove
 /// nothing.
 public struct GossipCore: Sendable {
+    /// This node. It need not be in the list of members.
     public let selfID: NodeID
-    /// This node's address as it tells others.
+    /// The address that this node announces.
     public let address: NodeAddress
+    /// Fixed for the lifetime of the machine.
     public let settings: GossipSettings
+    /// This process. Only ``adopt(boot:at:)`` changes it.
     public internal(set) var boot: Boot
     /// Of this node; rises when it refutes.
     public internal(set) var incarnation = Incarnation.zero
     /// Local health: 0 is well, each point makes the probe interval one interval longer.
     public internal(set) var healthScore = 0
+    /// Pass them to the next machine of this process, so that metrics do not fall back.
     public internal(set) var counters: GossipCounters
 
     var members: MemberTable
-    /// The newest rumor of life about each of those that are not listed yet.
+    /// The newest *alive* rumor about each of those that are not listed yet.
     var candidates = OrderedTable<Candidate>()
     /// One for each suspect and for no other.
     var suspicions = SuspicionTable()
@@ -36,7 +40,7 @@ public struct GossipCore: Sendable {
     var rumors: RumorQueue
     var presence = Presence.member
     var topologyHint = TopologyHint.none
-    /// Packets that the latest hint has yet to ride on before nobody must be told any more.
+    /// Packets that the latest hint has yet to ride on before it is no longer news.
     var hintTransmissionsLeft = 0
     var topologyHintReported: ReportedHint?
     var bootHeard: Boot
@@ -63,8 +67,14 @@ public struct GossipCore: Sendable {
     var reconnectAt: Instant?
     var reconnect: Reconnect?
 
+    /// Creates the machine of a node that is alone. It does nothing until ``setMembers(_:at:)``
+    /// lists others.
+    ///
     /// - Parameters:
-    ///   - boot: Counted up on disk at every start; at least 1.
+    ///   - selfID: This node.
+    ///   - boot: Counted up on disk at every start. Its epoch must be at least 1.
+    ///   - address: Where the others reach this node.
+    ///   - settings: ``GossipSettings/problems`` must be empty, or the process ends.
     ///   - counters: Totals of the previous machine in the same process, which this one replaces.
     ///   - generator: Seeds the machine's own generator, and is not kept.
     public init(
@@ -107,7 +117,8 @@ public struct GossipCore: Sendable {
     private mutating func applyAll(
         _ heard: [GossipRumor], from sender: NodeID, at now: Instant
     ) {
-        // Life first: it may make the accusations behind it stale (memberlist orders them so too).
+        // *Alive* comes first: it may make the accusations behind it stale (memberlist orders them
+        // so too).
         for rumor in heard where rumor.health == .alive { apply(rumor, from: sender, at: now) }
         for rumor in heard where rumor.health != .alive { apply(rumor, from: sender, at: now) }
     }
@@ -117,7 +128,7 @@ public struct GossipCore: Sendable {
     ) {
         switch body {
         case .ping(let sequence, let target):
-            // Answered whatever the sender's life: the answer tells it what is believed of it.
+            // Answered whatever the sender's boot: the answer shows it what is believed of it.
             receivePing(sequence, target: target, from: sender, isOfThisBoot: isOfThisBoot)
         case .pingRequest(let sequence, let target):
             receivePingRequest(sequence, target: target, from: sender, at: now)
@@ -161,7 +172,7 @@ public struct GossipCore: Sendable {
         setMembers(MemberDirectory(listed), at: now)
     }
 
-    /// As ``setMembers(_:at:)-(MemberDirectory,_)``, with a directory that others may share.
+    /// Takes a directory that the machines of a simulation may share.
     package mutating func setMembers(_ directory: MemberDirectory, at now: Instant) {
         guard directory != members.directory else { return }
         let wasAlone = members.isEmpty
@@ -181,9 +192,9 @@ public struct GossipCore: Sendable {
         }
     }
 
-    /// Takes it that every member has been heard of and is well, in this life of its process, and
-    /// has heard of this node: the state of a cluster after quiet hours. For simulations of large
-    /// clusters, whose first minute would otherwise cost more than what is to be seen.
+    /// Takes it that every member has been heard of and is well, in this boot, and has heard of
+    /// this node: the state of a cluster after quiet hours. For simulations of large clusters,
+    /// whose first minute would otherwise cost more than what is to be seen.
     package mutating func assumeAcquainted(boot: Boot, at now: Instant) {
         precondition(boot.epoch >= 1, "boot epoch 0 means not heard of")
         for position in members.positions where members[position].boot == 0 {
@@ -197,7 +208,8 @@ public struct GossipCore: Sendable {
         restIfDisseminated()
     }
 
-    /// Sets what this node tells of its topology. A newer one is gossiped at once, as news is.
+    /// Sets the hint that every packet of this node carries. A newer one is gossiped at once, as
+    /// news is.
     public mutating func setTopologyHint(_ hint: TopologyHint, at now: Instant) {
         let isNewer = hint.revision > topologyHint.revision
         topologyHint = hint
@@ -216,7 +228,7 @@ public struct GossipCore: Sendable {
         announceSelf(at: now)
     }
 
-    /// Hands over the effects gathered since the last call, in the order in which they arose.
+    /// Returns the actions gathered since the last call, in the order in which they arose.
     public mutating func drainActions() -> [GossipAction] {
         defer { actions = [] }
         return actions
@@ -236,6 +248,7 @@ public struct GossipCore: Sendable {
         return nextDeadline
     }
 
+    /// Whether ``drainActions()`` would return any.
     public var hasActions: Bool { !actions.isEmpty }
 
     mutating func emit(_ action: GossipAction) {

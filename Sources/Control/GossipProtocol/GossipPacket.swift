@@ -2,6 +2,7 @@ public import EmberCluster
 
 /// Where the sender stands in the topology: enough to see that one of two nodes lags.
 public struct TopologyHint: Hashable, Sendable {
+    /// `ClusterState.revision` at the sender.
     public var revision: Revision
     /// Hash of the topology at that revision; equal revisions with different hashes are a fault.
     public var hash: UInt64
@@ -9,6 +10,7 @@ public struct TopologyHint: Hashable, Sendable {
     /// The sender says nothing about its topology.
     public static let none = TopologyHint(revision: 0, hash: 0)
 
+    /// Hints matter only to owners that replicate a topology. Others keep ``none``.
     public init(revision: Revision, hash: UInt64) {
         self.revision = revision
         self.hash = hash
@@ -17,11 +19,13 @@ public struct TopologyHint: Hashable, Sendable {
 
 /// One datagram of the failure detector. Every packet carries rumors as far as they fit.
 public struct GossipPacket: Hashable, Sendable {
+    /// The messages of a probe (SWIM, 3.1; *nack*: Lifeguard, IV-A).
     public enum Body: Hashable, Sendable {
         /// Are you there? A process that is not `target` must not answer.
         case ping(sequence: UInt64, target: NodeID)
         /// Ask `target` for me; pass its answer on as an ack of `sequence`, or send a nack in time.
         case pingRequest(sequence: UInt64, target: NodeID)
+        /// Answers the ping, or the ping request, with this number.
         case ack(sequence: UInt64)
         /// From a helper: I am well and tried, and have heard nothing from the target yet.
         case nack(sequence: UInt64)
@@ -29,16 +33,21 @@ public struct GossipPacket: Hashable, Sendable {
         case gossip
     }
 
+    /// The node that sent this datagram; for a relayed ack, the helper.
     public var sender: NodeID
+    /// The sender's process. A later one than the receiver knows shows a restart.
     public var boot: Boot
+    /// The sender's; see ``GossipCore/setTopologyHint(_:at:)``.
     public var topologyHint: TopologyHint
+    /// The receiver applies the rumors first, then this.
     public var body: Body
     /// At most ``rumorCountLimit``.
     public var rumors: [GossipRumor]
-    /// Only in the ``GossipCore/obituary`` of a primary: where the stream of its shard has ended.
-    /// The failure detector does not use it.
+    /// Only in the ``GossipCore/deathNotice`` of a primary: where the stream of its shard has
+    /// ended. The failure detector does not use it.
     public var streamEnd: StreamPosition?
 
+    /// For the decoder of a transport. Set ``streamEnd`` afterwards, if the packet has one.
     public init(
         sender: NodeID, boot: Boot, topologyHint: TopologyHint, body: Body,
         rumors: [GossipRumor]

@@ -15,11 +15,16 @@ public struct GossipRumor: Hashable, Sendable {
         case left
     }
 
+    /// The member that the rumor is about.
     public var subject: NodeID
+    /// The process of the subject that is meant. Rumors about an earlier one are stale.
     public var boot: Boot
+    /// The subject refutes an accusation by announcing a higher one.
     public var incarnation: Incarnation
+    /// What is said about the subject.
     public var claim: Claim
 
+    /// For the decoder of a transport.
     public init(
         subject: NodeID, boot: Boot, incarnation: Incarnation, claim: Claim
     ) {

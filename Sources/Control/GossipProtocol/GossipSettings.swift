@@ -17,8 +17,9 @@ public struct GossipSettings: Hashable, Sendable {
     /// suspicions. Higher: more packets when a node is really gone.
     public var indirectProbeCount = 3
 
-    /// Whether to ask for a ping over a stream beside the helpers, which tells a node without UDP
-    /// from a dead one. Default true; costs one short connection per failed direct probe.
+    /// Whether to ask for a ping over a stream beside the helpers, which distinguishes a node
+    /// without UDP from a dead one. Default true; costs one short connection per failed direct
+    /// probe.
     public var usesStreamPing = true
 
     /// Suspicion lasts at least this many probe intervals times `max(1, log10 n)`. Default 4, which
@@ -45,15 +46,15 @@ public struct GossipSettings: Hashable, Sendable {
     /// more slowly. At 1 Lifeguard's local health awareness is off.
     public var healthScoreLimit = 8
 
-    /// Time between two rounds of gossip, while there is something to tell. Default 100 ms.
-    /// Lower: faster spread. Higher: fewer packets; piggybacking on probes goes on regardless.
+    /// Time between two rounds of gossip, while there is news. Default 100 ms. Lower: faster
+    /// spread. Higher: fewer packets; piggybacking on probes goes on regardless.
     public var gossipInterval: Duration = .milliseconds(100)
 
-    /// Peers told in one round. Default 3. Lower: slower spread. Higher: each rumor's transmissions
-    /// are used up in fewer rounds.
+    /// Peers that get a packet in one round. Default 3. Lower: slower spread. Higher: each rumor's
+    /// transmissions are used up in fewer rounds.
     public var gossipFanout = 3
 
-    /// How long the dead are still told, so that they can refute. Default 30 s. Lower: a short
+    /// How long the dead still get gossip, so that they can refute. Default 30 s. Lower: a short
     /// partition heals by reconnects only. Higher: packets into the void.
     public var gossipToDeadDuration: Duration = .seconds(30)
 
@@ -75,19 +76,19 @@ public struct GossipSettings: Hashable, Sendable {
     /// round. Lower: halves of a partition merge sooner. Higher: fewer packets into the void.
     public var reconnectInterval: Duration = .seconds(2)
 
-    /// How long a leaver stays to answer probes once its farewell is told. Default 1 s.
-    /// Lower: it may be accused while the news travels. Higher: a slower shutdown.
+    /// How long a leaver stays to answer probes once its leave is announced. Default 1 s. Lower: it
+    /// may be accused while the news travels. Higher: a slower shutdown.
     public var leavePropagationDelay: Duration = .seconds(1)
 
-    /// A leaver goes after this time even if its farewell could not be told. Default 5 s.
+    /// A leaver goes after this time even if it could not announce its leave. Default 5 s.
     public var leaveTimeout: Duration = .seconds(5)
 
     /// Largest datagram, header included, in bytes. Default 1,400: below every usual path MTU.
     /// Lower: fewer rumors per packet. Higher: fragments, of which one lost loses all.
     public var packetByteLimit = 1_400
 
-    /// Rumors waiting to be sent. Default 1,024; beyond it the most told are dropped, and push/pull
-    /// repairs what is missed.
+    /// Rumors waiting to be sent. Default 1,024; beyond it those sent most often are dropped, and
+    /// push/pull repairs what is missed.
     public var rumorQueueLimit = 1_024
 
     /// Probes under way for others. Default 256; beyond it requests are dropped.
@@ -96,6 +97,7 @@ public struct GossipSettings: Hashable, Sendable {
     /// Members heard of but not listed yet that are remembered. Default 256.
     public var candidateLimit = 256
 
+    /// The defaults, which are those of ``GossipProfile/lan``.
     public init() {}
 
     /// The settings of `init()`, for one data centre.

@@ -10,20 +10,26 @@ public import EmberCluster
 ///             ◀─ request ──        the peer's records of the buckets that differ
 ///             ── reply ───▶        and the asker's
 public struct GossipSync: Hashable, Sendable {
+    /// The steps of an exchange.
     public enum Body: Hashable, Sendable {
         /// Of everything the sender believes, itself included.
         case digest(MembershipDigest)
         /// The sender's beliefs in these buckets, and its request for the receiver's.
         case request(MembershipDigest.Buckets, [Record])
+        /// Ends the exchange. Empty if the digests were equal.
         case reply([Record])
     }
 
     /// The sender's belief about one listed member, or about itself.
     public struct Record: Hashable, Sendable {
+        /// The member that the record is about.
         public var id: NodeID
+        /// The address that the member announced, or else the listed one.
         public var address: NodeAddress
+        /// The receiver takes *dead* as an accusation only, so that the member can refute it.
         public var standing: MemberStanding
 
+        /// For the decoder of a transport.
         public init(id: NodeID, address: NodeAddress, standing: MemberStanding) {
             self.id = id
             self.address = address
@@ -31,11 +37,16 @@ public struct GossipSync: Hashable, Sendable {
         }
     }
 
+    /// The answer, if one is due, goes to this node.
     public var sender: NodeID
+    /// The sender's process.
     public var boot: Boot
+    /// The sender's; see ``GossipCore/setTopologyHint(_:at:)``.
     public var topologyHint: TopologyHint
+    /// Its size grows with the number of members that differ, so it needs a stream.
     public var body: Body
 
+    /// For the decoder of a transport.
     public init(
         sender: NodeID, boot: Boot, topologyHint: TopologyHint, body: Body
     ) {

@@ -1,12 +1,15 @@
-/// How often a member has contradicted accusations during one life of its process.
+/// How often a member has contradicted accusations since its process started.
 ///
 /// Only the subject raises it (SWIM, 4.2), so a statement with a higher incarnation is always
 /// newer. It restarts at zero with every boot epoch.
 public struct Incarnation: Hashable, Comparable, Sendable {
+    /// Has no meaning except for its order.
     public let value: UInt64
 
+    /// That of a process that has refuted nothing yet.
     public static let zero = Incarnation(0)
 
+    /// For the decoder of a transport.
     @inlinable
     public init(_ value: UInt64) {
         self.value = value
@@ -24,5 +27,6 @@ public struct Incarnation: Hashable, Comparable, Sendable {
 }
 
 extension Incarnation: CustomStringConvertible {
+    /// The decimal number.
     public var description: String { "\(value)" }
 }

@@ -5,7 +5,7 @@ public import EmberCluster
 struct MemberRecord: Sendable {
     var boot: Boot = 0
     var incarnation = Incarnation.zero
-    /// Since when it has this health in this life.
+    /// Since when it has this health in this boot.
     var since: Instant
     private var heardAt = Self.never
     /// Smoothed, in units of 100 ns; 0 if none was measured.
@@ -13,7 +13,7 @@ struct MemberRecord: Sendable {
     var health = MemberHealth.alive
     /// How the last probe that was answered was answered.
     var reachedBy: ProbePath?
-    /// Whether it has said in this life where it is.
+    /// Whether it has announced its address in this boot.
     var hasSaidAddress = false
 
     private static let never = Instant(nanoseconds: .min)
@@ -52,6 +52,7 @@ struct MemberRecord: Sendable {
 
 /// How a probe was answered.
 public enum ProbePath: UInt8, Hashable, Sendable, CaseIterable {
+    /// The member answered the ping itself.
     case direct
     /// Only through a helper: between this node and the member packets are lost one way at least.
     case helper
@@ -61,12 +62,15 @@ public enum ProbePath: UInt8, Hashable, Sendable, CaseIterable {
 
 /// A node's belief about one member, for readers.
 public struct MemberReport: Identifiable, Hashable, Sendable {
+    /// Another member; never the node that reports.
     public let id: NodeID
+    /// *Alive* also for a member that is listed and has not been probed yet.
     public var health: MemberHealth
     /// 0 until the member has been heard of.
     public var boot: Boot
+    /// The highest one heard in this boot.
     public var incarnation: Incarnation
-    /// Since when it has this health in this life.
+    /// Since when it has this health in this boot.
     public var since: Instant
     /// When a packet of its own last came in; nil if never.
     public var lastHeardAt: Instant?
@@ -82,7 +86,8 @@ public struct MemberReport: Identifiable, Hashable, Sendable {
     /// When it will be declared dead here; nil unless suspect.
     public var suspicionDeadline: Instant?
 
-    /// Whether the witness of the member has told its death. All others can only suspect that.
+    /// Whether the member's own ``GossipCore/deathNotice`` has arrived. Any other death is only a
+    /// suspicion that ran out.
     public var hasDied: Bool { health == .dead && accusers == [id] }
 
     /// Whether the member's process has ended for sure: it has said goodbye, or it has died.

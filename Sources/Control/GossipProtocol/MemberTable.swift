@@ -64,7 +64,7 @@ struct MemberTable: Sendable {
 
     func listedAddress(at position: Int) -> NodeAddress { directory.addresses[position] }
 
-    /// Where it says it is in this life; nil if it has not said so.
+    /// The address that it announced in this boot; nil if it has not said so.
     func heardAddress(at position: Int) -> NodeAddress? {
         guard records[position].hasSaidAddress else { return nil }
         return elsewhere[id(at: position)]?.address ?? listedAddress(at: position)
@@ -90,7 +90,7 @@ struct MemberTable: Sendable {
         records[position].noteRoundTrip(nanoseconds: nanoseconds)
     }
 
-    /// - Parameter since: nil if it has had this health in this life before.
+    /// - Parameter since: nil if it has had this health in this boot before.
     mutating func set(
         _ standing: MemberStanding, at position: Int, since: Instant?, deathAccuser: NodeID?
     ) {

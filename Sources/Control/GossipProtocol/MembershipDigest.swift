@@ -6,6 +6,7 @@ import EmberCluster
 /// Two nodes that agree exchange 256 bytes instead of everything they know, and two that differ in
 /// a few members exchange the buckets of those.
 public struct MembershipDigest: Hashable, Sendable {
+    /// Fixed by the protocol. A hash of a member's id chooses its bucket.
     public static let bucketCount = 32
 
     /// A set of buckets, one bit each.
@@ -14,11 +15,13 @@ public struct MembershipDigest: Hashable, Sendable {
     /// ``bucketCount`` words.
     public private(set) var words: [UInt64]
 
+    /// The digest of no members.
     public init() {
         words = [UInt64](repeating: 0, count: Self.bucketCount)
     }
 
-    /// - Parameter words: ``bucketCount`` of them.
+    /// For the decoder of a transport. It must pass exactly ``bucketCount`` words, or the process
+    /// ends.
     public init(words: [UInt64]) {
         precondition(words.count == Self.bucketCount, "\(words.count) words in a digest")
         self.words = words
@@ -49,7 +52,7 @@ public struct MembershipDigest: Hashable, Sendable {
             Self.hash(of: standing, isAddressKnown, seed: hash)
     }
 
-    /// Nothing for who has not been heard of: of those, nobody has anything to tell.
+    /// 0 for a member that has not been heard of, because there is no record of it to exchange.
     private static func hash(
         of standing: MemberStanding, _ isAddressKnown: Bool, seed: UInt64
     ) -> UInt64 {

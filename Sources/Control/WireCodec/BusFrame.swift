@@ -62,7 +62,9 @@ package struct BusFrame: Hashable, Sendable {
     package static let headerByteCount = 36
     package static let version: UInt8 = 2
 
+    /// As it came, also if this version does not know it.
     package let kindNumber: UInt8
+    /// The sender's. It differs from ours only if the kind crosses clusters.
     package let cluster: ClusterID
     package let payload: [UInt8]
 
@@ -140,6 +142,7 @@ package struct BusFrameDecoder: Sendable {
 
     package init() {}
 
+    /// Takes the next bytes of the connection, cut anywhere. After an error it drops them.
     package mutating func receive(_ bytes: [UInt8]) {
         guard failure == nil else { return }
         if consumed == buffer.count {

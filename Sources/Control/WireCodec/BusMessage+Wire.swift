@@ -4,7 +4,7 @@ import RaftConsensus
 
 // BusMessage := kind u8, body. Kinds are the case order below; a new kind takes the next number. A
 // node that does not know a kind skips the message. A new field of a message stands at its very
-// end, where older nodes do not look; a message to a node of the first feature level has none.
+// end, which older nodes do not read; a message to a node of the first feature level has none.
 //   0 hello        PeerIdentity
 //   1 raft         from varint, to varint, RaftMessage
 //   2 gossip sync  GossipSync

@@ -64,7 +64,7 @@ package enum BusRequest: Equatable, Sendable {
     /// Asks whether another process of this node is alive, besides this boot. It is repeated until
     /// the answer is certain.
     case findClone(of: NodeID, Boot)
-    /// The leader chooses a shard's next primary, and wants the data of its members to stand still.
+    /// The leader chooses a shard's next primary, and asks its members to quiesce.
     case quiesce(QuiesceRequest)
     /// The members of the shard go on. If this is lost, they do so after 2 s.
     case resume(ShardID)
@@ -76,6 +76,7 @@ package enum BusRequest: Equatable, Sendable {
     case findImport(JobID)
 }
 
+/// The answer to the ``BusRequest`` with the same id. Any request may get ``refused(_:)``.
 package enum BusReply: Equatable, Sendable {
     case introduced(Introduction)
     case joined(JoinAcceptance)
@@ -89,7 +90,7 @@ package enum BusReply: Equatable, Sendable {
     /// The leader of this term hands over to the member. The caller checks whether it
     /// leads.
     case handingOver(to: RaftID, from: Term)
-    /// The answerer has seen this later life of the asker.
+    /// The answerer has seen this later boot of the asker.
     case superseded(by: Boot)
     case clone(CloneAnswer)
     /// The sender has cancelled the join with this nonce, so it does not become a member.
@@ -167,7 +168,7 @@ package struct LeaseRequest: Hashable, Sendable {
     /// The revision that each of its I/O threads has seen. What was taken from the shard up to
     /// here, none of them serves. Never higher than ``applied``.
     package let seen: Revision
-    /// End of the shard's stream; 0 without replicas. It tells how far these are behind.
+    /// End of the shard's stream; 0 without replicas. It shows how far these are behind.
     package let offset: UInt64
     /// Whether the primary refuses writes because its disk is full. Not at the first feature level.
     package let isDiskFull: Bool

@@ -43,6 +43,7 @@ package struct BusStreamReader: Sendable {
     /// The sender; nil until it has introduced itself.
     package private(set) var peer: PeerIdentity?
 
+    /// - Parameter level: Number of the highest feature level that this node knows.
     package init(level: Int) { self.level = level }
 
     package mutating func receive(_ bytes: [UInt8]) { frames.receive(bytes) }

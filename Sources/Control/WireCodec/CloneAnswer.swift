@@ -1,6 +1,6 @@
 package import EmberCluster
 
-// CloneAnswer  u8: 0 unknown, 1 unsure, 2 lives: boot, address; 3 heard
+// CloneAnswer  u8: 0 unknown, 1 unsure, 2 alive: boot, address; 3 heard
 
 /// The answer to ``BusRequest/findClone(of:_:)``: what the member knows about another process of
 /// the node.

@@ -15,6 +15,7 @@ package import EmberCluster
 /// The header around a gossip packet.
 package enum GossipDatagram {
     package static let headerByteCount = 30
+    /// In bytes from the start. The witness process writes the checksum of a death notice there.
     package static let checksumPosition = 26
     /// It does not change any more; see ``BusFrame``.
     package static let version: UInt8 = 2

@@ -28,7 +28,7 @@ package struct Freshness: Hashable, Sendable {
     }
 }
 
-/// How far the data of a member goes. It stands still from then on: a primary executes nothing for
+/// How far the data of a member goes. It is quiesced from then on: a primary executes nothing for
 /// clients, and a replica takes nothing from its primary.
 package struct StreamReport: Hashable, Sendable {
     /// Nil when the member has no data of the shard.

@@ -61,6 +61,7 @@ package struct StatePosition: Hashable, Sendable {
     }
 }
 
+/// The answer to a ``TopologyRequest``.
 package struct TopologyReply: Equatable, Sendable {
     package enum Content: Equatable, Sendable {
         /// Committed, consecutive, following the entry at the position.

@@ -1,8 +1,8 @@
 // The binary form of everything that crosses the bus or reaches the disk.
 //
 // Why an own format: messages must decode in the simulator exactly as on a socket, every length
-// must be checked against a limit before a byte is allocated, and the same words (terms, addresses,
-// slot ranges) are needed by the bus and by the log on disk.
+// must be checked against a limit before a byte is allocated, and the same values (terms,
+// addresses, slot ranges) are needed by the bus and by the log on disk.
 //
 // Conventions
 //   - Fixed-width integers are little-endian.

@@ -125,6 +125,8 @@ package struct WireReader {
         }
     }
 
+    /// Refuses every form but the shortest. Use ``counter(_:)`` for a number that a machine adds
+    /// to.
     package mutating func varint(_ field: StaticString) throws(WireError) -> UInt64 {
         let start = offset
         var value: UInt64 = 0
@@ -147,10 +149,6 @@ package struct WireReader {
     package mutating func signedVarint(_ field: StaticString) throws(WireError) -> Int64 {
         let value = try varint(field)
         return Int64(bitPattern: value >> 1) ^ -Int64(bitPattern: value & 1)
-    }
-
-    package mutating func duration(_ field: StaticString) throws(WireError) -> Duration {
-        .nanoseconds(try signedVarint(field))
     }
 
     /// A varint that must not exceed `limit`.

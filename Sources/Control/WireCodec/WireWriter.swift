@@ -39,11 +39,6 @@ package struct WireWriter: Sendable {
         varint(UInt64(bitPattern: value << 1 ^ value >> 63))
     }
 
-    /// A span of time in nanoseconds.
-    package mutating func duration(_ value: Duration) {
-        signedVarint(value.wholeNanoseconds)
-    }
-
     /// The bytes alone; the reader must know how many.
     package mutating func raw(_ value: some Sequence<UInt8>) {
         bytes.append(contentsOf: value)

@@ -5,9 +5,12 @@
 public enum ClusterCommand: Hashable, Sendable {
     /// The first entry of a cluster of one: its founder, with an empty shard.
     case form(founder: NodeID, address: NodeAddress)
+    /// Adds a member in one step. Only the first releases write it; use ``admitNode(_:)``.
     case addNode(NodeAdmission)
     /// A node reports another address; its identity stays.
     case updateNode(NodeID, NodeAddress)
+    /// Removes a member and leaves a ``Tombstone``. Refused while
+    /// ``ClusterState/removalBlockers(of:)`` has any.
     case removeNode(NodeID)
     /// All or nothing: gives unowned slots to shards.
     case assignSlots([SlotAssignment])
@@ -21,12 +24,16 @@ public enum ClusterCommand: Hashable, Sendable {
     case seal(ClusterSeal)
     /// The other cluster refused: serve on.
     case unseal(nonce: UInt64)
+    /// Starts a job. The outcome is ``ApplyOutcome/job(_:)``, or a refusal if it conflicts with
+    /// another one.
     case createJob(Job)
+    /// Sets ``Job/phase`` of a running job.
     case advanceJob(JobID, phase: String)
+    /// Ends a running job, at wall-clock milliseconds since 1970.
     case endJob(JobID, Job.Status, at: Int64)
     /// A change that may be handed in more than once and is made once; never one in another.
     indirect case once(ProposalStamp, ClusterCommand)
-    /// A node says where it stands; see ``ClusterNode/zone``.
+    /// A node reports its ``ClusterNode/zone``.
     case labelNode(NodeID, zone: String)
     /// An operator says whether a node should vote.
     case preferVoting(NodeID, VotingPreference)
@@ -61,10 +68,11 @@ public enum ClusterCommand: Hashable, Sendable {
     case failOver(Failover)
     /// Operators change what holds for the whole cluster.
     case configure(SettingsChange)
-    /// An operator says what a node is like.
+    /// An operator sets the zone or the promotion rule of a node.
     case describeNode(NodeID, NodeDescription)
+    /// Pauses or resumes automatic failovers, or records what the leader has noticed.
     case automate(AutomationChange)
-    /// The keys of these slots are at their target. The source stops to execute commands in them.
+    /// The keys of these slots are at their target. The source no longer executes commands in them.
     case pauseSlots(SlotPause)
     /// The target has everything of the pause with this id: the slots are its own.
     case moveSlots(Revision)
@@ -72,20 +80,24 @@ public enum ClusterCommand: Hashable, Sendable {
     case resumeSlots(Revision)
     /// An operator changes how a migration goes.
     case steerMigration(JobID, MigrationOptionsChange)
-    /// So many keys has an import brought so far.
+    /// Sets the number of keys that an import has brought so far.
     case countKeys(JobID, Int)
     /// Changes an import, if this process still runs it.
     case steerImport(JobID, runner: NodeID, Boot, ImportStep)
     /// Opens both ends of a slot for single keys. The job is a migration of that slot alone.
     /// ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` makes its keys return.
     case openSlot(Job)
+    /// Closes both ends of an open slot, and ends its job.
     case closeSlot(SlotClosing)
 }
 
 /// A node that asks to be taken in, with the slots it brings along.
 public struct NodeAdmission: Hashable, Sendable {
+    /// The node keeps the id that it had on its own.
     public let id: NodeID
+    /// No other member may be listed there, unless the join takes the address over.
     public let address: NodeAddress
+    /// Often empty. The admission is refused if another shard has one of them.
     public let slots: SlotSet
     /// The joiner's own; a repeat of the same join is recognised by it.
     public let nonce: UInt64
@@ -93,6 +105,7 @@ public struct NodeAdmission: Hashable, Sendable {
     /// is always 1.
     public var level = FeatureLevel.first.number
 
+    /// Creates an admission at the first feature level. Set ``level`` for a cluster above it.
     public init(id: NodeID, address: NodeAddress, slots: SlotSet, nonce: UInt64) {
         self.id = id
         self.address = address
@@ -103,11 +116,14 @@ public struct NodeAdmission: Hashable, Sendable {
 
 /// Slots for one shard.
 public struct SlotAssignment: Hashable, Sendable {
+    /// The new owner.
     public let shard: ShardID
+    /// Each must be unassigned and out of quarantine, or belong to the shard already.
     public let slots: SlotSet
     /// When given, the shard must still have this epoch.
     public let expectedEpoch: ShardEpoch?
 
+    /// Creates an entry for ``ClusterCommand/assignSlots(_:)``.
     public init(shard: ShardID, slots: SlotSet, expectedEpoch: ShardEpoch? = nil) {
         self.shard = shard
         self.slots = slots
@@ -117,10 +133,12 @@ public struct SlotAssignment: Hashable, Sendable {
 
 /// The result of an entry when it was applied.
 public enum ApplyOutcome: Hashable, Sendable {
+    /// The state is different now.
     case changed
     /// Already so: a repeat, or nothing to do.
     case unchanged
     /// The job that the entry made, or that an earlier entry with the same key had made.
     case job(JobID)
+    /// The entry did not fit the state, and the state is as it was.
     case refused(ClusterError)
 }

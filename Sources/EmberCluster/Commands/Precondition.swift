@@ -6,10 +6,13 @@ public struct Precondition: Hashable, Sendable {
     public enum Subject: Hashable, Sendable {
         /// Nodes, shards and slots together: ``ClusterState/revision``.
         case topology
+        /// One member's record: ``ClusterNode/revision``.
         case node(NodeID)
     }
 
+    /// Revisions of another cluster never match.
     public let cluster: ClusterID
+    /// What the caller has read.
     public let subject: Subject
     /// The condition holds if any of these revisions is current.
     public let revisions: [Revision]
@@ -17,6 +20,7 @@ public struct Precondition: Hashable, Sendable {
     /// Maximum number of entity tags in one request.
     public static let revisionLimit = 64
 
+    /// Creates a condition for ``ClusterCommand/expecting(_:)``. Without revisions it never holds.
     public init(cluster: ClusterID, subject: Subject, revisions: [Revision]) {
         self.cluster = cluster
         self.subject = subject

@@ -1,12 +1,14 @@
-/// One process that hands changes to the log: a member in one of its lives.
+/// One process that hands changes to the log: one boot of a member.
 ///
 /// Neither half is ever used again: a member's Raft identity is a log index, and a process draws
 /// its number at random. Its boot epoch would not do, which a copy of an old disk may repeat.
 public struct ProposalClient: Hashable, Comparable, Sendable {
     /// ``ClusterNode/raftID``.
     public let member: UInt64
+    /// Drawn at random when the process starts.
     public let process: UInt64
 
+    /// Names a process. The pair must never be used again after a restart.
     public init(member: UInt64, process: UInt64) {
         self.member = member
         self.process = process
@@ -20,6 +22,7 @@ public struct ProposalClient: Hashable, Comparable, Sendable {
 /// Travels with a change through forwarding, log and snapshot, so that a change that had to be
 /// handed in twice is made once (Raft thesis, section 6.3).
 public struct ProposalStamp: Hashable, Sendable {
+    /// The process that proposes the change, which need not be the leader.
     public let client: ProposalClient
 
     /// Names the change among those of its client, which may have several under way and see them
@@ -31,9 +34,12 @@ public struct ProposalStamp: Hashable, Sendable {
     public let answeredBelow: UInt64
 
     /// The client's applied index when it first handed the change in. A copy that is applied more
-    /// than ``ProposalTable/window`` entries later is too old to be told from a first one.
+    /// than 65,536 entries later is refused with ``ClusterError/outcomeUnknown``, because it may be
+    /// a repetition.
     public let since: Revision
 
+    /// Creates the stamp for ``ClusterCommand/once(_:_:)``. Send the same stamp with every
+    /// repetition.
     public init(
         client: ProposalClient, sequence: UInt64, answeredBelow: UInt64, since: Revision
     ) {
@@ -58,6 +64,7 @@ extension ClusterCommand {
         }
     }
 
+    /// Nil unless this is ``once(_:_:)``.
     public var stamp: ProposalStamp? {
         if case .once(let stamp, _) = self { stamp } else { nil }
     }

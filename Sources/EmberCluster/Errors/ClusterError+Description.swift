@@ -1,5 +1,5 @@
 extension ClusterError: CustomStringConvertible {
-    /// The error as a clause, for logs, and for adapters that have no words of their own.
+    /// The error as a clause, for logs, and for adapters that have no message of their own.
     public var description: String {
         switch self {
         case .invalidArgument(let pointer, let message):

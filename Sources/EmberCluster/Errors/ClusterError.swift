@@ -1,24 +1,29 @@
 /// Everything that can go wrong in the service layer, free of any transport.
 ///
-/// Each adapter owns one exhaustive table from this enum to its own words: HTTP status and problem
-/// code, or a RESP error line.
+/// Each adapter owns one exhaustive table from this enum to its own protocol: HTTP status and
+/// problem code, or a RESP error line.
 public enum ClusterError: Error, Hashable, Sendable {
     /// The caller's input is wrong; `pointer` is where (a JSON pointer or an argument name).
     case invalidArgument(pointer: String, message: String)
+    /// No member has this id.
     case unknownNode(NodeID)
+    /// No shard has this id.
     case unknownShard(ShardID)
+    /// No job has this id. It may have ended long ago; see ``ClusterState/endedJobLimit``.
     case unknownJob(String)
     /// The slot already has an owner.
     case slotBusy(HashSlot, owner: ShardID)
+    /// The slot has no owner, so it cannot be served or moved.
     case slotUnassigned(HashSlot)
     /// The slot was just taken from `shard`, which may still serve it. Goes away within a lease.
     case slotQuarantined(HashSlot, shard: ShardID)
     /// Guards refuse the change; each blocker says why and how to lift it.
     case blocked([Blocker])
-    /// The shards or the revision have moved on since the caller looked.
+    /// The shards or the revision have moved on since the caller read them.
     case preconditionFailed(expected: Revision, actual: Revision)
     /// The key was used before with another request.
     case idempotencyKeyReused(String)
+    /// This running job needs the same slots, shard or nodes. Wait for it, or cancel it.
     case conflictingJob(JobID)
     /// The operation has already formed this cluster, from another manifest.
     case alreadyFormed(JobID)
@@ -48,7 +53,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     /// Our own mistake; the message is for the log and the bug report.
     case `internal`(String)
 
-    /// Every log entry needs the disk of the leader. It is an error of its own only in its words.
+    /// Every log entry needs the disk of the leader. Only its message distinguishes this error.
     package static let leaderDiskFull = ClusterError.notReady("the disk of the leader is full")
 
     /// Whether the same request may succeed later, unchanged.
@@ -69,6 +74,7 @@ public enum ClusterError: Error, Hashable, Sendable {
 
 /// One reason why a guard refuses a change.
 public struct Blocker: Hashable, Sendable {
+    /// The kind of obstacle. The raw value is its name in the REST API.
     public enum Code: String, Hashable, Sendable, CaseIterable {
         /// The node still serves slots as primary.
         case servesSlots = "serves_slots"
@@ -88,11 +94,14 @@ public struct Blocker: Hashable, Sendable {
         case noMemory = "no_memory"
     }
 
+    /// For programs; it does not change between releases.
     public let code: Code
     /// The obstacle, as `node:<id>` or `shard:<id>`.
     public let subject: String
+    /// For people: what is in the way, and often the request that removes it.
     public let message: String
 
+    /// Creates an entry for ``ClusterError/blocked(_:)``.
     public init(code: Code, subject: String, message: String) {
         self.code = code
         self.subject = subject

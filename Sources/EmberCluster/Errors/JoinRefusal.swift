@@ -13,7 +13,7 @@ public enum JoinRefusal: Hashable, Sendable {
     /// Another member is listed at the address of the newcomer.
     case addressTaken(by: NodeID, address: String)
     /// The other node is in a cluster of several nodes, and such a cluster joins no other. Only
-    /// from the second feature level on; see ``readable(at:)``.
+    /// from the second feature level on.
     case apart(here: ClusterOutline, there: ClusterOutline)
     /// The node was removed before it had arrived; only a new join brings it in.
     case removed
@@ -38,11 +38,14 @@ extension JoinRefusal {
 
 /// Some members of a cluster, by which an operator recognises it.
 public struct ClusterOutline: Hashable, Sendable {
+    /// All members, also those that ``members`` leaves out.
     public let nodeCount: Int
     /// The most members that are named.
     public static let memberLimit = 4
+    /// At most ``memberLimit`` addresses.
     public let members: [NodeAddress]
 
+    /// Keeps the first ``memberLimit`` members.
     public init(nodeCount: Int, members: [NodeAddress]) {
         self.nodeCount = nodeCount
         self.members = Array(members.prefix(Self.memberLimit))
@@ -50,6 +53,7 @@ public struct ClusterOutline: Hashable, Sendable {
 }
 
 extension ClusterOutline: CustomStringConvertible {
+    /// Such as `10.0.0.1:7001, 10.0.0.2:7001 and 3 more`.
     public var description: String {
         let names = members.map(\.respAuthority).joined(separator: ", ")
         let others = nodeCount - members.count

@@ -4,8 +4,10 @@
 public struct SplitMix64: RandomNumberGenerator, Hashable, Sendable {
     private var state: UInt64
 
+    /// Every seed is as good as any other, also 0.
     public init(seed: UInt64) { state = seed }
 
+    /// The next 64 bits. The sequence repeats after 2^64 of them.
     public mutating func next() -> UInt64 {
         state &+= 0x9E37_79B9_7F4A_7C15
         var mixed = state

@@ -2,7 +2,7 @@
 // specification. The check value of "123456789" is 0x31C3.
 //
 // Slicing-by-8: one table per byte position of an 8-byte step, so that a step is eight independent
-// look-ups instead of a chain of eight. 4 KiB of tables.
+// lookups instead of a chain of eight. 4 KiB of tables.
 
 /// `slicingTables[k * 256 + b]`: the CRC of byte `b` followed by `k` zero bytes.
 /// Written once by its initialiser, before anyone reads it.

@@ -38,5 +38,6 @@ public struct HashSlot: RawRepresentable, Hashable, Comparable, Sendable {
 }
 
 extension HashSlot: CustomStringConvertible {
+    /// The decimal number, as in a `MOVED` reply.
     public var description: String { String(rawValue) }
 }

@@ -1,6 +1,7 @@
 /// How far a shard's primary is with slots that go to another shard. These values change all the
 /// time, so they are not in the log.
 public struct MoveStatus: Hashable, Sendable {
+    /// The steps of one batch of slots, in order. They repeat for the next batch.
     public enum Phase: UInt8, Hashable, Sendable, CaseIterable {
         /// Other moves go first, or the next attempt is not due yet.
         case waiting
@@ -17,9 +18,13 @@ public struct MoveStatus: Hashable, Sendable {
     /// Most statuses in one message. The sender drops the others.
     package static let countLimit = 1_000
 
+    /// The migration that the move belongs to.
     public let job: JobID
+    /// The shard whose primary reports this status.
     public let source: ShardID
+    /// A job has one status for each pair of source and target.
     public let target: ShardID
+    /// Of the batch that is under way.
     public var phase = Phase.waiting
     /// Since the source began with this move. What was copied again counts again.
     public var copiedBytes: UInt64 = 0
@@ -27,14 +32,16 @@ public struct MoveStatus: Hashable, Sendable {
     public var remainingBytes: UInt64 = 0
     /// Writes of clients that the target has not been sent.
     public var backlogBytes: UInt64 = 0
-    /// How often clients had to wait for slots that changed hands, and for how long together.
+    /// How often clients had to wait for slots that changed hands.
     public var pauseCount: UInt64 = 0
+    /// The sum of these pauses.
     public var pausedMilliseconds: UInt64 = 0
     /// Connections to the target that have ended too early.
     public var retryCount: UInt64 = 0
     /// Over the last second; nil if nothing is copied, or has been for a shorter time.
     public var bytesPerSecond: UInt64?
 
+    /// The status of a move that has not begun.
     public init(of job: JobID, from source: ShardID, to target: ShardID) {
         self.job = job
         self.source = source

@@ -29,6 +29,7 @@ public struct SlotGenerations: Hashable, Sendable {
         for run in runs { set(SlotSet([run.range]), to: run.generation) }
     }
 
+    /// The generation of the slot; 0 if it has never changed hands.
     public subscript(slot: HashSlot) -> Revision { numbers[slot.index] }
 
     /// The current or last shard of the slot; nil when that shard is gone, or when there was none.

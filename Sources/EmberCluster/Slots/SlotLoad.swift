@@ -23,7 +23,7 @@ package struct SlotLoad: Hashable, Sendable {
     }
 }
 
-/// The figure that counts as the weight of a slot when slots are spread over shards.
+/// The metric that counts as the weight of a slot when slots are spread over shards.
 package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
     case keys
     case memory
@@ -41,12 +41,14 @@ package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
 
 /// The weights of some slots. Only the nodes that serve them know these.
 public struct SlotWeights: Hashable, Sendable {
+    /// The slots that have a weight, also if it is 0.
     public private(set) var slots = SlotSet()
     private var weights = [UInt64](repeating: 0, count: HashSlot.count)
 
-    /// So that the weights of all slots have a sum.
+    /// Larger weights are cut to this, so that the sum of all slots cannot overflow.
     public static let limit: UInt64 = 1 << 48
 
+    /// No slot has a weight yet.
     public init() {}
 
     /// 0 for a slot that nobody has weighed.

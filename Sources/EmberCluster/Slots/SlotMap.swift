@@ -39,7 +39,9 @@ public struct SlotMap: Hashable, Sendable {
         return owner == 0 ? nil : shards[Int(owner) - 1]
     }
 
-    /// Returns the slots among them that the shard did not own before.
+    /// Gives the slots to the shard, whoever had them.
+    ///
+    /// - Returns: The slots among them that the shard did not own before.
     @discardableResult
     public mutating func assign(_ slots: SlotSet, to shard: ShardID) -> SlotSet {
         let owner = position(of: shard)
@@ -51,6 +53,7 @@ public struct SlotMap: Hashable, Sendable {
         return new
     }
 
+    /// Takes the slots from their owners. Slots without an owner are ignored.
     public mutating func unassign(_ slots: SlotSet) {
         for slot in slots.slots where owners[slot.index] != 0 {
             owners[slot.index] = 0
@@ -148,6 +151,7 @@ public struct SlotMap: Hashable, Sendable {
         return SlotRange.all.slots.allSatisfy { left.owner(of: $0) == right.owner(of: $0) }
     }
 
+    /// Hashes ``runs``, so that equal maps have equal hashes.
     public func hash(into hasher: inout Hasher) {
         for run in runs {
             hasher.combine(run.range)

@@ -1,6 +1,8 @@
 /// An inclusive range of slots; prints as `7` or `0-5460`, the way `CLUSTER NODES` prints it.
 public struct SlotRange: Hashable, Comparable, Sendable {
+    /// The first slot.
     public let start: HashSlot
+    /// The last slot, which is part of the range. Never before ``start``.
     public let end: HashSlot
 
     /// Every slot there is: `0-16383`.
@@ -18,6 +20,7 @@ public struct SlotRange: Hashable, Comparable, Sendable {
         self.init(first, last)
     }
 
+    /// The range of one slot.
     public init(_ slot: HashSlot) {
         self.init(uncheckedStart: slot, end: slot)
     }
@@ -46,6 +49,7 @@ public struct SlotRange: Hashable, Comparable, Sendable {
     /// Number of slots, at least 1.
     public var count: Int { end.index - start.index + 1 }
 
+    /// Both ends count.
     public func contains(_ slot: HashSlot) -> Bool { start <= slot && slot <= end }
 
     /// The slots in ascending order.
@@ -53,11 +57,13 @@ public struct SlotRange: Hashable, Comparable, Sendable {
         (start.rawValue...end.rawValue).lazy.map { HashSlot(unchecked: $0) }
     }
 
+    /// Orders by start, then by end.
     public static func < (left: SlotRange, right: SlotRange) -> Bool {
         (left.start, left.end) < (right.start, right.end)
     }
 }
 
 extension SlotRange: CustomStringConvertible {
+    /// `7` for one slot, otherwise `0-5460`.
     public var description: String { start == end ? "\(start)" : "\(start)-\(end)" }
 }

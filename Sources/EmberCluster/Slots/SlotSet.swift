@@ -9,31 +9,37 @@ public struct SlotSet: Hashable, Sendable {
     /// Number of slots in the set.
     public private(set) var count: Int
 
+    /// The empty set. It takes its 2 KiB at once.
     public init() {
         words = [UInt64](repeating: 0, count: Self.wordCount)
         count = 0
     }
 
+    /// The ranges may overlap, and may come in any order.
     public init(_ ranges: some Sequence<SlotRange>) {
         self.init()
         for range in ranges { insert(range) }
     }
 
+    /// The set of one slot.
     public init(_ slot: HashSlot) {
         self.init()
         insert(slot)
     }
 
+    /// All 16,384 slots.
     public static var all: SlotSet { SlotSet([SlotRange.all]) }
 
+    /// O(1).
     public var isEmpty: Bool { count == 0 }
 
+    /// O(1): it tests one bit.
     @inlinable
     public func contains(_ slot: HashSlot) -> Bool {
         words[slot.index &>> 6] & (1 &<< UInt64(slot.index & 63)) != 0
     }
 
-    /// Whether the slot was absent before.
+    /// Adds the slot, and returns whether it was absent before.
     @discardableResult
     public mutating func insert(_ slot: HashSlot) -> Bool {
         let bit: UInt64 = 1 << UInt64(slot.index & 63)
@@ -43,6 +49,7 @@ public struct SlotSet: Hashable, Sendable {
         return true
     }
 
+    /// Adds the range, 64 slots at a step.
     public mutating func insert(_ range: SlotRange) {
         let (first, last) = (range.start.index, range.end.index)
         for index in (first >> 6)...(last >> 6) {
@@ -54,7 +61,7 @@ public struct SlotSet: Hashable, Sendable {
         }
     }
 
-    /// Whether the slot was present before.
+    /// Removes the slot, and returns whether it was present before.
     @discardableResult
     public mutating func remove(_ slot: HashSlot) -> Bool {
         let bit: UInt64 = 1 << UInt64(slot.index & 63)
@@ -64,10 +71,12 @@ public struct SlotSet: Hashable, Sendable {
         return true
     }
 
+    /// The slots that are in both sets. Like all operations on two sets, it takes 256 steps.
     public func intersection(_ other: SlotSet) -> SlotSet {
         combining(other) { $0 & $1 }
     }
 
+    /// The slots that are in either set.
     public func union(_ other: SlotSet) -> SlotSet {
         combining(other) { $0 | $1 }
     }
@@ -80,10 +89,12 @@ public struct SlotSet: Hashable, Sendable {
         return result
     }
 
+    /// The slots of this set that are not in the other one.
     public func subtracting(_ other: SlotSet) -> SlotSet {
         combining(other) { $0 & ~$1 }
     }
 
+    /// The slots that are in exactly one of the sets.
     public func symmetricDifference(_ other: SlotSet) -> SlotSet {
         combining(other) { $0 ^ $1 }
     }
@@ -112,6 +123,7 @@ public struct SlotSet: Hashable, Sendable {
             rest = words[0]
         }
 
+        /// The next higher slot; nil after the highest.
         public mutating func next() -> HashSlot? {
             while rest == 0 {
                 guard index + 1 < words.count else { return nil }

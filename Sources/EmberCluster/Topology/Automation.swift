@@ -1,5 +1,6 @@
 /// Operators have stopped something that the leader does by itself, for a time.
 public struct AutomationPause: Identifiable, Hashable, Sendable {
+    /// The kind of automatic action that a pause stops.
     public enum Scope: UInt8, Hashable, Comparable, Sendable, CaseIterable {
         /// No shard gets another primary, or a replica of another shard, unless an operator orders
         /// it.
@@ -17,18 +18,23 @@ public struct AutomationPause: Identifiable, Hashable, Sendable {
         }
     }
 
+    /// The paused scope. Each scope has at most one pause.
     public let id: Scope
+    /// The operator's explanation: 1 to ``reasonByteLimit`` bytes of UTF-8.
     public let reason: String
     /// The client that asked, as in ``Job/createdBy``.
     public let createdBy: String
     /// Wall-clock milliseconds since 1970.
     public let createdAt: Int64
+    /// Wall-clock milliseconds since 1970; after ``createdAt``, by at most ``lengthLimit``.
     public let expiresAt: Int64
 
+    /// The longest ``reason``, in bytes of UTF-8.
     public static let reasonByteLimit = 256
     /// A week, in milliseconds. A pause that everybody has forgotten must end by itself.
     public static let lengthLimit: Int64 = 7 * 86_400_000
 
+    /// Checks nothing. ``AutomationChange/pause(_:)`` is refused if a field is out of its range.
     public init(
         _ scope: Scope, reason: String, createdBy: String, createdAt: Int64, expiresAt: Int64
     ) {
@@ -42,11 +48,13 @@ public struct AutomationPause: Identifiable, Hashable, Sendable {
 
 /// A shard has lost its primary, and the leader does not give it another one.
 public struct SkippedFailover: Identifiable, Hashable, Sendable {
+    /// Why the leader did not fail over.
     public enum Reason: UInt8, Hashable, Sendable, CaseIterable {
-        /// Operators have turned automatic failovers off.
+        /// ``ClusterSettings/failsOver`` is off.
         case turnedOff = 0
+        /// An ``AutomationPause`` is in force.
         case paused = 1
-        /// The shard has had too many; see ``FailoverBlock``.
+        /// The shard has had five unplanned failovers within five minutes.
         case blocked = 2
         /// Nobody can take over.
         case noCandidate = 3
@@ -54,10 +62,14 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
 
     /// Index of its entry; 0 in the entry itself.
     public var id: Revision = 0
+    /// The shard that stays without a working primary.
     public let shard: ShardID
+    /// The primary that is lost.
     public let primary: NodeID
     /// ``Shard/primarySince`` of that primary.
     public let primarySince: Revision
+    /// What stopped the failover. A repetition with the same reason is recorded once in ten
+    /// minutes.
     public let reason: Reason
     /// Why the shard needs another primary.
     public let cause: FailoverAccount.Cause
@@ -65,12 +77,13 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
     public let candidates: [FailoverCandidate]
     /// Wall-clock milliseconds since 1970, as the leader read them.
     public let at: Int64
-    /// Whether an operator has seen it; see ``FailoverBlock``.
+    /// Whether an operator has seen it. That lifts a block of the shard's failovers.
     public var isAcknowledged = false
 
     /// The same is recorded again after this time, in milliseconds.
     static let repetitionInterval: Int64 = 600_000
 
+    /// Creates the record for ``AutomationChange/skip(_:)``. The log assigns its ``id``.
     public init(
         shard: ShardID, primary: NodeID, primarySince: Revision, reason: Reason,
         cause: FailoverAccount.Cause = .leaseExpired, candidates: [FailoverCandidate], at: Int64
@@ -92,7 +105,9 @@ public struct SkippedFailover: Identifiable, Hashable, Sendable {
 
 /// A step in what the leader does by itself.
 public enum AutomationChange: Hashable, Sendable {
+    /// Starts a pause, or replaces the one of the same scope.
     case pause(AutomationPause)
+    /// Ends the pause of the scope before its time.
     case resume(AutomationPause.Scope)
     /// The leader has left a shard without a primary.
     case skip(SkippedFailover)
@@ -140,7 +155,7 @@ extension ClusterState {
                 reported.filter { shards[$0.id]?.primarySince == $0.primarySince })
         }
         guard before != (pauses, skippedFailovers, failovers, outages) else { return .unchanged }
-        // Nodes that are not in the Raft group look for a later revision.
+        // Nodes that are not in the Raft group poll for a later revision.
         revision = index
         return .changed
     }
@@ -150,7 +165,11 @@ extension ClusterState {
         skippedFailovers.contains(where: skipped.repeats)
     }
 
-    /// The pause that is in force.
+    /// The pause that is in force; nil if there is none, or it has run out.
+    ///
+    /// - Parameters:
+    ///   - scope: The kind of automatic action.
+    ///   - now: Wall-clock milliseconds since 1970.
     public func pause(of scope: AutomationPause.Scope, at now: Int64) -> AutomationPause? {
         pauses[scope].flatMap { $0.expiresAt > now ? $0 : nil }
     }

@@ -14,13 +14,17 @@ public struct Boot: Hashable, Comparable, Sendable {
     /// No process is known.
     public static let none = Boot(rawValue: 0)
 
+    /// Restores a boot from ``rawValue``. Every number is valid.
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Names a process. The epoch must be below 2^32; the nonce is random.
     public init(epoch: BootEpoch, nonce: UInt32) {
         rawValue = epoch << 32 | UInt64(nonce)
     }
 
+    /// 1 at the first start of a node; 0 only in ``none``.
     public var epoch: BootEpoch { rawValue >> 32 }
+    /// Distinguishes processes that started from copies of one disk.
     public var nonce: UInt32 { UInt32(truncatingIfNeeded: rawValue) }
 
     /// The epoch after this one, with the nonce of the process that takes it.
@@ -30,6 +34,7 @@ public struct Boot: Hashable, Comparable, Sendable {
     /// copy of the other's disk. No process is its own successor.
     public func isOutdated(by other: Boot) -> Bool { self != other && epoch <= other.epoch }
 
+    /// Orders by epoch, then by nonce.
     public static func < (left: Boot, right: Boot) -> Bool { left.rawValue < right.rawValue }
 }
 

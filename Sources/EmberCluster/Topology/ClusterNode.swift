@@ -4,7 +4,10 @@ public typealias Revision = UInt64
 
 /// A member of the cluster, as the log records it.
 public struct ClusterNode: Identifiable, Hashable, Sendable {
+    /// Stays the same across restarts and changes of address.
     public let id: NodeID
+    /// Where clients and peers reach it; ``NodeAddress/none`` after another node has taken its
+    /// address over.
     public var address: NodeAddress
     /// The shard it serves as primary or replica.
     public var shard: ShardID
@@ -12,13 +15,14 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     public var raftID: UInt64
     /// Which join brought it in; a repeated join with the same nonce changes nothing.
     public var joinNonce: UInt64
-    /// Where it stands, as its operator labels it: a rack, a room, an availability zone. Voters are
-    /// spread over zones. Empty when it says nothing; at most ``zoneByteLimit`` bytes.
+    /// Its failure domain: a rack, a room, an availability zone. Voters are spread over zones.
+    /// Empty when unknown; at most ``zoneByteLimit`` bytes.
     public var zone: String
-    /// Whether an operator has said where it stands. Otherwise the node says it with each start.
+    /// Whether an operator has set the zone. Otherwise the node reports it at each start.
     public var hasFixedZone = false
     /// Whether its operator wants it to vote.
     public var voting: VotingPreference
+    /// Its rank when a failover chooses between replicas with equal data.
     public var promotion = PromotionRule.neutral
     /// Revision of the last change to this record.
     public var revision: Revision
@@ -26,6 +30,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// The longest zone label; a DNS label has 63 bytes too.
     public static let zoneByteLimit = 63
 
+    /// Creates a record as it is, for example from a snapshot. For a new node, use
+    /// ``primary(_:at:)``.
     public init(
         id: NodeID, address: NodeAddress, shard: ShardID, raftID: UInt64 = 0,
         joinNonce: UInt64 = 0, zone: String = "", voting: VotingPreference = .auto,
@@ -68,6 +74,8 @@ public enum VotingPreference: UInt8, Hashable, Sendable, CaseIterable {
 
 /// The role of a node in its shard.
 public enum NodeRole: String, Hashable, Sendable {
+    /// Takes the writes for the slots of its shard.
     case primary
+    /// Keeps a copy of the primary's keys, and can take over from it.
     case replica
 }

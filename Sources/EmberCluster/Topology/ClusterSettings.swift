@@ -16,7 +16,9 @@ public struct ClusterSettings: Hashable, Sendable {
         case degrade = 1
     }
 
+    /// Default: ``Durability/async``.
     public var durability = Durability.async
+    /// Default: ``WithoutReplicas/refuse``. It matters only in ``Durability/sync``.
     public var withoutReplicas = WithoutReplicas.refuse
     /// Whether the leader replaces a primary that is gone without being asked.
     public var failsOver = true
@@ -38,6 +40,7 @@ public struct ClusterSettings: Hashable, Sendable {
     /// In milliseconds. Replicas report ten times a second, and lag by that much without any fault.
     public static let lagMaxRange: ClosedRange<Int64> = 1_000...3_600_000
 
+    /// The defaults of a new cluster.
     public init() {}
 
     /// Whether a primary must have a replica in sync before it takes a write.
@@ -46,13 +49,20 @@ public struct ClusterSettings: Hashable, Sendable {
 
 /// The settings that a change names. All others stay as they are.
 public struct SettingsChange: Hashable, Sendable {
+    /// See ``ClusterSettings/durability``.
     public var durability: ClusterSettings.Durability?
+    /// See ``ClusterSettings/withoutReplicas``.
     public var withoutReplicas: ClusterSettings.WithoutReplicas?
+    /// See ``ClusterSettings/failsOver``.
     public var failsOver: Bool?
+    /// See ``ClusterSettings/migratesReplicas``.
     public var migratesReplicas: Bool?
+    /// Within ``ClusterSettings/replicaMigrationBarrierRange``.
     public var replicaMigrationBarrier: Int?
+    /// Within ``ClusterSettings/lagMaxRange``, in whole milliseconds.
     public var lagMax: Duration?
 
+    /// Checks nothing. ``ClusterCommand/configure(_:)`` is refused if a value is out of its range.
     public init(
         durability: ClusterSettings.Durability? = nil,
         withoutReplicas: ClusterSettings.WithoutReplicas? = nil, failsOver: Bool? = nil,
@@ -93,7 +103,7 @@ extension ClusterState {
         guard changed != settings else { return .unchanged }
         settings = changed
         settings.revision = index
-        // Nodes that are not in the Raft group look for a later revision.
+        // Nodes that are not in the Raft group poll for a later revision.
         revision = index
         return .changed
     }

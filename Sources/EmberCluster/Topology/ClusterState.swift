@@ -3,13 +3,17 @@
 ///
 /// Health is not here: it is observed (by gossip), never decided.
 public struct ClusterState: Hashable, Sendable {
+    /// Chosen when the cluster is founded. It never changes.
     public internal(set) var id: ClusterID
     /// Index of the last entry that changed nodes, shards or slots: Redis' `currentEpoch`.
     public internal(set) var revision: Revision = 0
     /// Nothing above this level is in the log, in snapshots or on the bus.
     public internal(set) var featureLevel = FeatureLevel.first
+    /// All members, primaries and replicas; at most ``nodeLimit``.
     public internal(set) var nodes = OrderedTable<ClusterNode>()
+    /// Each node is in exactly one of them. A shard may have no slots.
     public internal(set) var shards = OrderedTable<Shard>()
+    /// The owner of each slot. ``primary(of:)`` leads from a slot to its node.
     public internal(set) var slots: SlotMap
     /// The log index from which on the keys of each slot are valid.
     public internal(set) var generations: SlotGenerations
@@ -25,6 +29,7 @@ public struct ClusterState: Hashable, Sendable {
     package internal(set) var arrivals = OrderedTable<Arrival>()
     /// Nonces of finished joins that must not be repeated, oldest first.
     package internal(set) var spentJoins: [UInt64] = []
+    /// Running and ended operations, oldest first; see ``runningJobLimit`` and ``endedJobLimit``.
     public internal(set) var jobs = OrderedTable<Job>()
     /// Set while this cluster of one is on its way into another.
     public internal(set) var seal: ClusterSeal?
@@ -33,6 +38,7 @@ public struct ClusterState: Hashable, Sendable {
     public internal(set) var processes = OrderedTable<NodeProcess>()
     /// The latest failovers, by the index of their entries.
     public internal(set) var failovers: OrderedTable<FailoverRecord> = OrderedTable()
+    /// Changed by ``ClusterCommand/configure(_:)``.
     public package(set) var settings = ClusterSettings()
     /// The automation that operators have stopped. A pause may have run out.
     public package(set) var pauses: OrderedTable<AutomationPause> = OrderedTable()
@@ -45,6 +51,8 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var outages: OrderedTable<Outage> = OrderedTable()
     /// Slots that are changing hands, by the index of their entries.
     public package(set) var pausedSlots: OrderedTable<SlotPause> = OrderedTable()
+    /// The present options and key counts of migrations and imports. A job has no record until one
+    /// of them changes.
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
@@ -110,7 +118,7 @@ public struct ClusterState: Hashable, Sendable {
     }
 
     /// Keeps ``generations`` and ``spentJoins`` from now on. Every slot counts as never moved. The
-    /// first ``ClusterCommand/admitProcess`` or ``ClusterCommand/admitNode(_:)`` entry does this.
+    /// first `admitProcess` or ``ClusterCommand/admitNode(_:)`` entry does this.
     /// Only newer versions write them, and a primary serves nothing before the former.
     package mutating func keepGenerations() {
         guard !keepsGenerations else { return }
@@ -133,6 +141,7 @@ public struct ClusterState: Hashable, Sendable {
         return slots.slots(of: shard.id)
     }
 
+    /// Nil for a node that is no member.
     public func role(of node: NodeID) -> NodeRole? {
         guard let shard = nodes[node].flatMap({ shards[$0.shard] }) else { return nil }
         return shard.primary == node ? .primary : .replica
@@ -149,10 +158,12 @@ public struct ClusterState: Hashable, Sendable {
 public struct SlotQuarantine: Hashable, Sendable {
     /// The former owner.
     public let shard: ShardID
+    /// Never empty: the quarantine is dropped when the former owner has taken all slots back.
     public var slots: SlotSet
     /// Revision of the entry that took the slots away.
     public let revision: Revision
 
+    /// Restores a quarantine. ``ClusterCommand/unassignSlots(_:from:)`` makes new ones.
     public init(shard: ShardID, slots: SlotSet, revision: Revision) {
         self.shard = shard
         self.slots = slots
@@ -160,8 +171,9 @@ public struct SlotQuarantine: Hashable, Sendable {
     }
 }
 
-/// A removed node. It is told so when it comes back, and cannot come back by gossip.
+/// A removed node. It is notified of its removal when it comes back, and cannot rejoin by gossip.
 public struct Tombstone: Identifiable, Hashable, Sendable {
+    /// The node that was removed.
     public let id: NodeID
     /// Revision of the removal.
     public let revision: Revision
@@ -169,6 +181,7 @@ public struct Tombstone: Identifiable, Hashable, Sendable {
     /// for a replica, and at the first feature level.
     public let shard: ShardID?
 
+    /// Restores a tombstone. ``ClusterCommand/removeNode(_:)`` makes new ones.
     public init(id: NodeID, revision: Revision, shard: ShardID? = nil) {
         self.id = id
         self.revision = revision
@@ -191,12 +204,14 @@ package struct UnknownSection: Hashable, Sendable {
 /// in, or the other side has refused it. Committed in its own log first, so that a crash keeps the
 /// promise.
 public struct ClusterSeal: Hashable, Sendable {
+    /// The cluster that this one will join.
     public let target: ClusterID
     /// A node of the target cluster.
     public let contact: NodeAddress
     /// Names this attempt, so that a repeated request is recognised.
     public let nonce: UInt64
 
+    /// Creates the seal for ``ClusterCommand/seal(_:)``. Draw the nonce at random.
     public init(target: ClusterID, contact: NodeAddress, nonce: UInt64) {
         self.target = target
         self.contact = contact

@@ -12,6 +12,7 @@ public struct FailoverEstimate: Identifiable, Hashable, Sendable {
     /// 1970. Nil if the successor is behind all reports that the leader remembers.
     public let keptUntil: Int64?
 
+    /// Creates the estimate for ``Failover/estimate``. Leave `id` at 0: the log assigns it.
     public init(
         id: Revision = 0, silenceMilliseconds: UInt64, lostBytes: UInt64?, keptUntil: Int64?
     ) {

@@ -1,5 +1,6 @@
 /// A shard gets another primary, or another process of the same one (DESIGN D6).
 public struct Failover: Hashable, Sendable {
+    /// The entry is refused with ``ClusterError/unknownShard(_:)`` if this shard is gone.
     public let shard: ShardID
     /// ``Shard/primarySince`` of the primary that is replaced. If the shard has another one by now,
     /// the entry does nothing.
@@ -8,10 +9,12 @@ public struct Failover: Hashable, Sendable {
     public let successor: NodeProcess
     /// The members whose data is complete in the successor's history, ascending. It is one of them.
     public let inSync: [InSyncMember]
+    /// Copied into the ``FailoverRecord``, for operators.
     public let account: FailoverAccount
     /// Nil if the old primary has handed over, or this leader has never heard it.
     public var estimate: FailoverEstimate?
 
+    /// Creates the entry without an ``estimate``. The caller must have fenced the old primary.
     public init(
         shard: ShardID, primarySince: Revision, successor: NodeProcess, inSync: [InSyncMember],
         account: FailoverAccount
@@ -36,7 +39,9 @@ public struct FailoverAccount: Hashable, Sendable {
         case unsafe = 2
     }
 
+    /// Why a shard needed another primary.
     public enum Cause: UInt8, Hashable, Sendable, CaseIterable {
+        /// An operator asked for it.
         case requested = 0
         /// The primary has not renewed its lease.
         case leaseExpired = 1
@@ -58,8 +63,11 @@ public struct FailoverAccount: Hashable, Sendable {
         case ended = 2
     }
 
+    /// How much loss of data was allowed.
     public let mode: Mode
+    /// As stored. Read ``FailoverRecord/cause``, which also recognises a process that has ended.
     public let cause: Cause
+    /// The proof that two primaries never served at the same time.
     public let fence: Fence
     /// The operation that asked for it.
     public let job: JobID?
@@ -77,6 +85,7 @@ public struct FailoverAccount: Hashable, Sendable {
 
     package static let candidateLimit = Shard.replicaLimit + 1
 
+    /// Creates an account. The defaults describe a failover that no job ordered, with unknown loss.
     public init(
         mode: Mode, cause: Cause, fence: Fence, job: JobID? = nil,
         candidates: [FailoverCandidate], beganAt: Int64, fencingMilliseconds: UInt64 = 0,
@@ -98,6 +107,7 @@ public struct FailoverAccount: Hashable, Sendable {
 public struct FailoverCandidate: Hashable, Sendable {
     /// Why a member did not become the primary, or that nothing spoke against it.
     public enum Verdict: UInt8, Hashable, Sendable, CaseIterable {
+        /// Nothing speaks against it.
         case fit = 0
         /// It did not answer in time.
         case silent = 1
@@ -117,11 +127,14 @@ public struct FailoverCandidate: Hashable, Sendable {
         case lagging = 8
     }
 
+    /// A replica, or the former primary.
     public let node: NodeID
-    /// Nil when it has not told.
+    /// The end of its data; nil when it has not reported one.
     public let position: StreamPosition?
+    /// Whether it could become the primary, or why not.
     public let verdict: Verdict
 
+    /// Records one judgement for ``FailoverAccount/candidates``.
     public init(node: NodeID, position: StreamPosition?, verdict: Verdict) {
         self.node = node
         self.position = position
@@ -136,8 +149,10 @@ public struct FailoverCandidate: Hashable, Sendable {
 public struct StreamPosition: Hashable, Sendable {
     /// ``Shard/primarySince`` of the primary whose effects these are.
     public let history: Revision
+    /// In bytes; Redis calls it the replication offset.
     public let offset: UInt64
 
+    /// Creates a position. Compare positions with ``contains(_:)``, never by their offsets alone.
     public init(history: Revision, offset: UInt64) {
         self.history = history
         self.offset = offset
@@ -153,11 +168,16 @@ public struct StreamPosition: Hashable, Sendable {
 public struct FailoverRecord: Identifiable, Hashable, Sendable {
     /// Index of its entry.
     public let id: Revision
+    /// The shard may have been removed since.
     public let shard: ShardID
+    /// Equal to ``primary`` if a new process of the same node took over.
     public let formerPrimary: NodeID
+    /// The successor.
     public let primary: NodeID
+    /// The reasons, the candidates and the durations.
     public let account: FailoverAccount
-    /// Whether an operator has seen it; see ``FailoverBlock``.
+    /// Whether an operator has seen it. Five unplanned failovers of a shard within five minutes
+    /// block further ones for a minute, unless they are acknowledged.
     public var isAcknowledged = false
 
     /// Why the shard needed another primary.
@@ -168,9 +188,9 @@ public struct FailoverRecord: Identifiable, Hashable, Sendable {
     /// The end of the last history, where the new primary's begins. Nil if it began without data.
     public var fork: StreamPosition? { account.candidates.first?.position }
 
-    /// Bytes that are certainly lost: the new primary lacks them, and the former one had told the
-    /// leader of them. Nobody knows how many more it had when
-    /// ``FailoverAccount/lostBytes`` is nil.
+    /// Bytes that are certainly lost: the new primary lacks them, and the former one had reported
+    /// them to the leader. Nobody knows how many more it had when ``FailoverAccount/lostBytes`` is
+    /// nil.
     public var knownLostBytes: UInt64 {
         if let lostBytes = account.lostBytes { return lostBytes }
         let former = account.candidates.first { $0.node == formerPrimary }?.position
@@ -178,6 +198,7 @@ public struct FailoverRecord: Identifiable, Hashable, Sendable {
         return former.offset - min(former.offset, fork.offset)
     }
 
+    /// Restores a record. ``ClusterCommand/failOver(_:)`` makes new ones.
     public init(
         id: Revision, shard: ShardID, formerPrimary: NodeID, primary: NodeID,
         account: FailoverAccount

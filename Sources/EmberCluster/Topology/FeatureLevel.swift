@@ -4,6 +4,7 @@
 /// binaries cannot read, so nothing above it is written. It rises when every member's binary knows
 /// the next one, and never falls. Until it rises, each member can return to its older binary.
 public struct FeatureLevel: Hashable, Comparable, Sendable {
+    /// From 1 on. Levels are ordered by it.
     public let number: Int
     /// The first release that knows this level, as `ember-node --version` prints it.
     public let release: String
@@ -12,6 +13,7 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// In bytes of UTF-8.
     package static let releaseByteLimit = 32
 
+    /// Names a level, also one that only a later release knows. Known levels are in ``all``.
     public init(number: Int, release: String) {
         self.number = number
         self.release = release
@@ -39,5 +41,6 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
 }
 
 extension FeatureLevel: CustomStringConvertible {
+    /// For messages to operators, such as `2 (ember-node 0.2.0 and later)`.
     public var description: String { "\(number) (ember-node \(release) and later)" }
 }

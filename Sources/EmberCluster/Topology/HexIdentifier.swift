@@ -7,11 +7,14 @@ public struct HexIdentifier<Subject>: Hashable, Comparable, Sendable {
     /// Bytes in the binary form.
     public static var byteCount: Int { 20 }
 
-    /// The 160 bits, most significant first.
+    /// Digits 1 to 16: the most significant 64 bits.
     public let high: UInt64
+    /// Digits 17 to 32.
     public let middle: UInt64
+    /// Digits 33 to 40.
     public let low: UInt32
 
+    /// Every combination of bits is a valid identifier.
     public init(high: UInt64, middle: UInt64, low: UInt32) {
         self.high = high
         self.middle = middle
@@ -49,12 +52,14 @@ public struct HexIdentifier<Subject>: Hashable, Comparable, Sendable {
         self.init(high: words.0, middle: words.1, low: UInt32(words.2))
     }
 
+    /// The order of the text forms.
     public static func < (left: Self, right: Self) -> Bool {
         (left.high, left.middle, left.low) < (right.high, right.middle, right.low)
     }
 }
 
 extension HexIdentifier: CustomStringConvertible, LosslessStringConvertible {
+    /// Same as ``init(hex:)``.
     public init?(_ description: String) {
         self.init(hex: description)
     }
@@ -79,7 +84,7 @@ extension HexIdentifier: CustomStringConvertible, LosslessStringConvertible {
     public var short: String { String(description.prefix(8)) }
 }
 
-/// A node, for its whole life: kept on disk, never reused.
+/// Identifies a node across restarts. It is kept on disk and never reused.
 public typealias NodeID = HexIdentifier<ClusterNode>
 /// A shard: a primary, its replicas, and the slots they serve.
 public typealias ShardID = HexIdentifier<Shard>

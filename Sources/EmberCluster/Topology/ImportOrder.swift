@@ -1,7 +1,8 @@
 /// The keys of a Redis or Valkey server, or of an RDB file, that a job takes over.
 ///
-/// The password of the server is not part of it: see ``ImportAccess``.
+/// The password of the server is not part of it, because it must not get into the log.
 public struct ImportOrder: Hashable, Sendable {
+    /// Where the keys come from.
     public enum Source: Hashable, Sendable {
         /// A server, or any node of a cluster. All primaries of the cluster are sources then.
         case server(host: String, port: UInt16)
@@ -9,6 +10,7 @@ public struct ImportOrder: Hashable, Sendable {
         case file(String)
     }
 
+    /// Stays the same when the job moves to another process.
     public let source: Source
     /// Runs the job.
     public let node: NodeID
@@ -30,6 +32,8 @@ public struct ImportOrder: Hashable, Sendable {
     /// The same, when the former process may have held the writers of the source back.
     package static let resumeAfterCutOverPhase = "resuming after a cut-over"
 
+    /// Creates the order for ``Job/Kind/keyImport(_:)``. By default the cluster must be empty, and
+    /// every key must be of a supported type.
     public init(
         from source: Source, by node: NodeID, boot: Boot, merges: Bool = false,
         isPartial: Bool = false
@@ -87,6 +91,7 @@ extension Job {
 }
 
 extension ImportOrder.Source: CustomStringConvertible {
+    /// `host:port`, or the name of the file.
     public var description: String {
         switch self {
         case .server(let host, let port): NodeAddress.authority(host, port)

@@ -1,8 +1,11 @@
 /// 128 bits that order by time of creation (RFC 9562 UUIDv7), written as a UUID.
 public struct JobID: Hashable, Comparable, Sendable {
+    /// 48 bits of milliseconds since 1970, the version, and 12 random bits.
     public let high: UInt64
+    /// The variant, and 62 random bits.
     public let low: UInt64
 
+    /// Takes any bits; the version and the variant are not checked.
     public init(high: UInt64, low: UInt64) {
         self.high = high
         self.low = low
@@ -15,6 +18,7 @@ public struct JobID: Hashable, Comparable, Sendable {
         low = 0x8000_0000_0000_0000 | generator.next() >> 2
     }
 
+    /// Older ids come first. Ids of the same millisecond are in random order.
     public static func < (left: JobID, right: JobID) -> Bool {
         (left.high, left.low) < (right.high, right.low)
     }
@@ -31,6 +35,7 @@ extension JobID: LosslessStringConvertible {
         self.init(high: high, low: low)
     }
 
+    /// The 36-character form in lower case (RFC 9562, section 4).
     public var description: String {
         let digits = Array(high.hexadecimal + low.hexadecimal)
         return [digits[0..<8], digits[8..<12], digits[12..<16], digits[16..<20], digits[20..<32]]
@@ -41,6 +46,7 @@ extension JobID: LosslessStringConvertible {
 /// A committed, durable, observable long action (DESIGN D9). The envelope is the same for every
 /// kind.
 public struct Job: Identifiable, Hashable, Sendable {
+    /// What a job does, with its parameters.
     public enum Kind: Hashable, Sendable {
         /// Bring these nodes together and spread the slots over them.
         case bootstrap(BootstrapManifest)
@@ -56,22 +62,30 @@ public struct Job: Identifiable, Hashable, Sendable {
 
     /// `running → succeeded | failed | cancelled`. Ended states never change.
     public enum Status: Hashable, Sendable {
+        /// Also while the job waits for its turn, or is obstructed.
         case running
+        /// ``Job/phase`` is `done`.
         case succeeded
+        /// ``Job/phase`` is the step that failed.
         case failed(ClusterError)
         /// An operator has cancelled the job. Its completed steps stay.
         case cancelled
 
+        /// Whether the status is final.
         public var isEnded: Bool { self != .running }
     }
 
+    /// Chosen by the proposer. A second job with the same id is taken for a repetition.
     public let id: JobID
+    /// Two requests with one ``idempotencyKey`` must have equal kinds.
     public let kind: Kind
+    /// Changed by ``ClusterCommand/endJob(_:_:at:)``.
     public var status: Status
     /// The present step, or the last one.
     public var phase: String
     /// Wall-clock milliseconds since 1970, as the node that proposed the change read them.
     public let createdAt: Int64
+    /// Wall-clock milliseconds since 1970; nil while the job runs.
     public var endedAt: Int64?
     /// The client that asked: `rest` or `resp`, with its address.
     public let createdBy: String
@@ -82,6 +96,7 @@ public struct Job: Identifiable, Hashable, Sendable {
     /// Revision of the last change to this record.
     public var revision: Revision
 
+    /// With the defaults, a new job for ``ClusterCommand/createJob(_:)``.
     public init(
         id: JobID, kind: Kind, status: Status = .running, phase: String = "queued",
         createdAt: Int64, endedAt: Int64? = nil, createdBy: String,
@@ -102,11 +117,15 @@ public struct Job: Identifiable, Hashable, Sendable {
 
 /// An operator wants another primary for a shard.
 public struct FailoverOrder: Hashable, Sendable {
+    /// It must have a replica. It has at most one such job at a time.
     public let shard: ShardID
     /// Nil for the member that is best suited.
     public let successor: NodeID?
+    /// Whether the primary is asked, and whether data may be lost.
     public let mode: FailoverAccount.Mode
 
+    /// Creates the order for ``Job/Kind/failover(_:)``. A named successor must be a replica of the
+    /// shard.
     public init(shard: ShardID, successor: NodeID? = nil, mode: FailoverAccount.Mode) {
         self.shard = shard
         self.successor = successor
@@ -118,11 +137,13 @@ public struct FailoverOrder: Hashable, Sendable {
 public struct JobObstacle: Hashable, Sendable {
     /// `host:port` of the RESP listener, as the job names it.
     public let address: String
+    /// The error of the last attempt.
     public let reason: ClusterError
 
     /// Maximum number of obstacles in a job's record. So many are enough to find the cause.
     public static let countLimit = 16
 
+    /// Creates an entry for ``ClusterCommand/obstructJob(_:_:)``.
     public init(address: String, reason: ClusterError) {
         self.address = address
         self.reason = reason
@@ -155,7 +176,8 @@ public struct BootstrapManifest: Hashable, Sendable {
         layout.isEmpty ? Self.evenSplit(over: nodes.count).map { SlotSet([$0]) } : layout
     }
 
-    /// The even split: every shard gets `16384 / n` slots, the first `16384 % n` one more.
+    /// Divides all slots into `count` consecutive ranges, whose sizes differ by at most one.
+    /// `count` must be in 0...16384.
     public static func evenSplit(over count: Int) -> [SlotRange] {
         precondition(
             count >= 0 && count <= HashSlot.count, "cannot split slots over \(count) nodes")
@@ -168,8 +190,11 @@ public struct BootstrapManifest: Hashable, Sendable {
 
 /// How to reach a node that is not a member yet.
 public struct JoinTarget: Hashable, Sendable {
+    /// A name or an IP address, without brackets.
     public let host: String
+    /// Where it listens for Redis clients.
     public let respPort: UInt16
+    /// Where it listens for other nodes; see ``busPortOffset``.
     public let busPort: UInt16
     /// Whether the node may take over an address at which another member is listed.
     public let takesOverAddress: Bool
@@ -177,6 +202,7 @@ public struct JoinTarget: Hashable, Sendable {
     /// By convention the bus listens at `respPort + 10000`.
     public static let busPortOffset = 10_000
 
+    /// Checks nothing. Use ``NodeAddress/host(_:)`` on a host that a user has typed.
     public init(
         host: String, respPort: UInt16, busPort: UInt16, takesOverAddress: Bool = false
     ) {

@@ -16,7 +16,9 @@ public struct MigrationOptions: Hashable, Sendable {
     /// Of the jobs that wait for a source, the one with the highest goes first, and the oldest of
     /// equals.
     public var priority = 5
+    /// A paused job copies nothing, and lets other jobs go first.
     public var isPaused = false
+    /// Only a plan with one move may have another value than ``CutOver/automatic``.
     public var cutOver = CutOver.automatic
 
     /// The highest rate, in bytes per second. Whoever wants more wants no limit.
@@ -25,6 +27,7 @@ public struct MigrationOptions: Hashable, Sendable {
     /// The highest priority; 0 is the lowest.
     public static let priorityLimit = 9
 
+    /// The defaults: 100 MB/s, priority 5, automatic cut-over.
     public init() {}
 
     /// Whether slots may change hands now.
@@ -33,14 +36,19 @@ public struct MigrationOptions: Hashable, Sendable {
 
 /// The options that an operator changes. All others stay as they are.
 public struct MigrationOptionsChange: Hashable, Sendable {
+    /// Bytes per second, up to ``MigrationOptions/rateLimitMax``; 0 removes the limit.
     public var rateLimit: UInt64?
+    /// From 0 to ``MigrationOptions/priorityLimit``.
     public var priority: Int?
+    /// True pauses the job, false resumes it.
     public var isPaused: Bool?
+    /// ``MigrationOptions/CutOver/automatic`` releases a cut-over that waits.
     public var cutOver: MigrationOptions.CutOver?
     /// If given, nothing changes unless the slots are to change hands at this time; see
     /// ``MigrationOptions/CutOver/at(_:)``. An operator may have decided otherwise meanwhile.
     public var dueTime: Int64?
 
+    /// Creates the change for ``ClusterCommand/steerMigration(_:_:)``.
     public init(
         rateLimit: UInt64? = nil, priority: Int? = nil, isPaused: Bool? = nil,
         cutOver: MigrationOptions.CutOver? = nil, dueTime: Int64? = nil
@@ -52,6 +60,7 @@ public struct MigrationOptionsChange: Hashable, Sendable {
         self.dueTime = dueTime
     }
 
+    /// The options after the change; the same options if ``dueTime`` does not match.
     public func changed(_ options: MigrationOptions) -> MigrationOptions {
         if let dueTime, options.cutOver != .at(dueTime) { return options }
         var options = options
@@ -65,11 +74,14 @@ public struct MigrationOptionsChange: Hashable, Sendable {
 
 /// The present state of a migration, beside the plan that was ordered.
 public struct MigrationRecord: Identifiable, Hashable, Sendable {
+    /// The job of the migration, or of an import.
     public let id: JobID
+    /// In force now. They replace ``MigrationPlan/options``.
     public var options: MigrationOptions
     /// Number of keys that have moved.
     public var movedKeyCount: Int
 
+    /// Restores a record. The log makes one when options change or keys move.
     public init(of id: JobID, _ options: MigrationOptions, movedKeyCount: Int = 0) {
         self.id = id
         self.options = options

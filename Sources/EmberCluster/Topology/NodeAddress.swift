@@ -12,6 +12,7 @@ public struct NodeAddress: Hashable, Sendable {
     /// The longest host name of the DNS (RFC 1035, 2.3.4).
     public static let hostByteLimit = 253
 
+    /// Checks nothing. Use ``host(_:)`` on a host that a user has typed.
     public init(host: String, respPort: UInt16, httpPort: UInt16, busPort: UInt16) {
         self.host = host
         self.respPort = respPort

@@ -4,9 +4,12 @@
 public struct NodeProcess: Identifiable, Hashable, Sendable {
     /// The node.
     public let id: NodeID
+    /// Which start of the node this is.
     public let boot: Boot
+    /// Lets a later process at the same place prove that this one has ended.
     public let place: BootPlace
 
+    /// Names a process for ``ClusterCommand/admitProcess(_:after:)``.
     public init(id: NodeID, boot: Boot, place: BootPlace) {
         self.id = id
         self.boot = boot

@@ -4,18 +4,23 @@
 ///     migrating ──▶ closed, moved       SETSLOT NODE, or a migration of the slot
 ///         └──▶ returning ──▶ closed     SETSLOT STABLE, or the job is cancelled
 public struct OpenSlot: Identifiable, Hashable, Sendable {
+    /// A slot is open for one pair of shards at a time.
     public let slot: HashSlot
     /// Index of the entry that opened the slot. Keys at the target have it as their generation.
     public let opening: Revision
     /// A migration of this slot alone. It runs until the slot closes.
     public let job: JobID
+    /// Redis shows the slot there as `MIGRATING`. It answers `ASK` for keys that it does not have.
     public let source: ShardID
+    /// Redis shows the slot there as `IMPORTING`. It serves commands that follow `ASKING`.
     public let target: ShardID
     /// Whether the keys at the target go back to the source.
     public var isReturning: Bool
 
+    /// Same as ``slot``.
     public var id: HashSlot { slot }
 
+    /// Restores an open slot. ``ClusterCommand/openSlot(_:)`` makes new ones.
     public init(
         _ slot: HashSlot, opening: Revision, job: JobID, from source: ShardID, to target: ShardID,
         isReturning: Bool = false
@@ -34,9 +39,10 @@ public struct OpenSlot: Identifiable, Hashable, Sendable {
 
 /// The end of an open slot.
 public struct SlotClosing: Hashable, Sendable {
+    /// Who has the keys in the end. It decides the status of the slot's job.
     public enum Outcome: Hashable, Sendable {
-        /// The source has no key left, by the word of the primary with this
-        /// ``Shard/primarySince``. The target gets the slot.
+        /// The source has no key left, as reported by the primary with this ``Shard/primarySince``.
+        /// The target gets the slot.
         case moved(sourceSince: Revision)
         /// The source has all keys again, and keeps the slot.
         case returned(sourceSince: Revision)
@@ -47,13 +53,17 @@ public struct SlotClosing: Hashable, Sendable {
         case targetLost
     }
 
+    /// The entry is refused with ``ClusterError/notReady(_:)`` unless this slot is open.
     public let slot: HashSlot
     /// ``OpenSlot/opening``.
     public let opening: Revision
+    /// ``Outcome/returned(sourceSince:)`` needs a returning slot; ``Outcome/moved(sourceSince:)``
+    /// needs one that is not.
     public let outcome: Outcome
     /// Wall-clock milliseconds since 1970.
     public let time: Int64
 
+    /// Creates the entry for ``ClusterCommand/closeSlot(_:)``.
     public init(_ slot: HashSlot, opening: Revision, _ outcome: Outcome, at time: Int64) {
         self.slot = slot
         self.opening = opening
@@ -64,7 +74,7 @@ public struct SlotClosing: Hashable, Sendable {
 
 /// The answer of a slot's owner to the question whether keys of the slot are left.
 package enum DrainReport: Hashable, Sendable {
-    /// The primary cannot tell now.
+    /// The primary does not know now.
     case unknown
     /// It has keys in the slot.
     case hasKeys

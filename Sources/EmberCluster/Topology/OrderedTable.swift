@@ -1,14 +1,17 @@
 /// Records with a unique, ordered id, kept sorted by it.
 ///
 /// Stands where a dictionary would, wherever the order of a walk can be seen: in replies, in hashes
-/// of the state, in effects. Look-up O(log n); insertion O(n), which suits tables of some
-/// thousands.
+/// of the state, in a machine's actions. Lookup O(log n); insertion O(n), which suits tables of
+/// some thousands.
 public struct OrderedTable<Element: Identifiable & Sendable>: Sendable
 where Element.ID: Comparable & Sendable {
+    /// Ascending by id, each id once.
     public private(set) var elements: [Element] = []
 
+    /// An empty table.
     public init() {}
 
+    /// Takes elements in any order. Of two with the same id, the later one stays.
     public init(_ elements: some Sequence<Element>) {
         for element in elements { self[element.id] = element }
     }
@@ -51,6 +54,7 @@ where Element.ID: Comparable & Sendable {
         for position in elements.indices { try update(at: position, body) }
     }
 
+    /// Removes the matching elements and keeps the order of the others. O(n).
     public mutating func removeAll(where isUnwanted: (Element) throws -> Bool) rethrows {
         try elements.removeAll(where: isUnwanted)
     }
@@ -77,8 +81,11 @@ where Element.ID: Comparable & Sendable {
 }
 
 extension OrderedTable: RandomAccessCollection {
+    /// Always 0.
     public var startIndex: Int { elements.startIndex }
+    /// The number of elements.
     public var endIndex: Int { elements.endIndex }
+    /// The element with the `position`-th lowest id. O(1).
     public subscript(position: Int) -> Element { elements[position] }
 }
 

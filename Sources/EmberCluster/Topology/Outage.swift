@@ -1,6 +1,7 @@
-/// A shard whose primary is alive and does not do its work. The leader notices that and tells it to
-/// all nodes by the log.
+/// A shard whose primary is alive and does not do its work. The leader notices that and reports it
+/// to all nodes through the log.
 public struct Outage: Identifiable, Hashable, Sendable {
+    /// What clients of the shard experience.
     public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
         /// The primary has no lease, so it refuses all commands.
         case unserved = 0
@@ -8,13 +9,16 @@ public struct Outage: Identifiable, Hashable, Sendable {
         case diskFull = 1
     }
 
+    /// The shard. It has at most one outage.
     public let id: ShardID
     /// ``Shard/primarySince`` of that primary. The next one has no outage.
     public let primarySince: Revision
+    /// A new report may replace it.
     public let kind: Kind
     /// Wall-clock milliseconds since 1970, as the leader read them.
     public let noticedAt: Int64
 
+    /// Creates an entry for ``AutomationChange/report(_:)``.
     public init(of shard: ShardID, primarySince: Revision, _ kind: Kind, noticedAt: Int64) {
         id = shard
         self.primarySince = primarySince

@@ -2,7 +2,9 @@
 ///
 /// Data comes first: a replica that has more of it wins over a preferred one.
 public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
+    /// The default.
     case neutral = 0
+    /// Wins among replicas with equal data.
     case prefer = 1
     /// Only if nobody else has as much data.
     case preferNot = 2
@@ -32,10 +34,13 @@ public enum PromotionRule: UInt8, Hashable, Sendable, CaseIterable {
 
 /// An operator's changes to a node. A nil field stays as it is.
 public struct NodeDescription: Hashable, Sendable {
+    /// The new ``ClusterNode/promotion``.
     public var promotion: PromotionRule?
-    /// Empty: from now on the node says itself where it stands.
+    /// At most ``ClusterNode/zoneByteLimit`` bytes. Empty: from now on the node reports its zone
+    /// itself.
     public var zone: String?
 
+    /// Creates the change for ``ClusterCommand/describeNode(_:_:)``.
     public init(promotion: PromotionRule? = nil, zone: String? = nil) {
         self.promotion = promotion
         self.zone = zone

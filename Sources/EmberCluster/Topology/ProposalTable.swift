@@ -59,7 +59,7 @@ package struct ProposalTable: Hashable, Sendable {
     /// rate that the log takes, as long as a call waits; and bound the table to a few megabytes.
     package static let window: Revision = 65_536
 
-    /// Old sessions are looked for at every index that this divides.
+    /// Old sessions are swept at every index that this divides.
     package static let sweepInterval: Revision = 1_024
 
     package private(set) var sessions: OrderedTable<Session>

@@ -1,9 +1,12 @@
 /// Counts changes of a shard's primary or membership; slot moves do not raise it.
 public struct ShardEpoch: RawRepresentable, Hashable, Comparable, Sendable {
+    /// 1 for a new shard.
     public let rawValue: UInt64
 
+    /// Takes a number that was read earlier, for example from a client's request.
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// The epoch after one more change.
     public var next: ShardEpoch { ShardEpoch(rawValue: rawValue + 1) }
 
     public static func < (left: ShardEpoch, right: ShardEpoch) -> Bool {
@@ -13,8 +16,11 @@ public struct ShardEpoch: RawRepresentable, Hashable, Comparable, Sendable {
 
 /// A primary, its replicas, and (in the ``SlotMap``) the slots they serve.
 public struct Shard: Identifiable, Hashable, Sendable {
+    /// Stays the same when the primary changes.
     public let id: ShardID
+    /// Commands can name it, to be refused if the members have changed meanwhile.
     public var epoch: ShardEpoch
+    /// The node that takes writes. It is not in ``replicas``.
     public var primary: NodeID
     /// Revision at which the present primary and its process were set (DESIGN D3). Leases name it.
     /// At the first feature level it equals ``configEpoch``.
@@ -32,7 +38,8 @@ public struct Shard: Identifiable, Hashable, Sendable {
     /// do slots that migrate.
     public var revision: Revision
 
-    /// - Parameter primarySince: Nil for `configEpoch`.
+    /// Creates a record as it is, for example from a snapshot. A nil `primarySince` stands for
+    /// `configEpoch`.
     public init(
         id: ShardID, epoch: ShardEpoch = ShardEpoch(rawValue: 1), primary: NodeID,
         primarySince: Revision? = nil, replicas: [NodeID] = [], inSync: [InSyncMember] = [],
@@ -59,15 +66,19 @@ public struct Shard: Identifiable, Hashable, Sendable {
 
 /// A node whose data of its shard is complete, and the process that had it.
 public struct InSyncMember: Hashable, Comparable, Sendable {
+    /// The primary, or a replica.
     public let node: NodeID
     /// ``Boot/none`` until the log names a process.
     public let boot: Boot
 
+    /// Names a process. After a restart the node is not in sync until it is listed with its new
+    /// boot.
     public init(node: NodeID, boot: Boot) {
         self.node = node
         self.boot = boot
     }
 
+    /// Orders by node, then by boot: the order of ``Shard/inSync``.
     public static func < (left: InSyncMember, right: InSyncMember) -> Bool {
         (left.node, left.boot) < (right.node, right.boot)
     }
@@ -75,7 +86,7 @@ public struct InSyncMember: Hashable, Comparable, Sendable {
 
 extension ShardID {
     /// The id of the shard that the entry at `index` has made. No other shard of the cluster ever
-    /// has it, because it contains the index. The other digits only tell ids apart by eye.
+    /// has it, because it contains the index. The other digits only make ids easy to distinguish.
     public init(madeAt index: Revision, in cluster: ClusterID) {
         var mixer = SplitMix64(seed: cluster.high ^ index)
         self.init(high: mixer.next(), middle: index, low: cluster.low)

@@ -243,7 +243,7 @@ struct DamageTests {
         return (disk, "snapshot-0000000000000009-0000000000000002")
     }
 
-    @Test func `errors tell the operator what to do`() throws {
+    @Test func `errors say what the operator must do`() throws {
         let (disk, starts) = try logOfRecords(3)
         disk[segment][starts[1] + 25] ^= 1
         let error = #expect(throws: LogError.self) { try open(disk) }

@@ -19,10 +19,10 @@ func milliseconds(_ count: Int64) -> Instant {
 struct Conversation {
     var core: GossipCore
     var now = Instant.zero
-    /// Effects since the last ``take()``.
+    /// Actions since the last ``take()``.
     private var pending: [GossipAction] = []
 
-    /// The machine among `count` members, its start-up news told and its first exchange answered.
+    /// The machine among `count` members, its start-up news sent and its first exchange answered.
     init(members count: UInt32, settings: GossipSettings = .lan, seed: UInt64 = 1) {
         var generator = SplitMix64(seed: seed)
         core = GossipCore(
@@ -38,7 +38,7 @@ struct Conversation {
         }
     }
 
-    /// A conversation in which all that was to be told is told: the next packets carry no rumors.
+    /// A conversation in which all news has been sent: the next packets carry no rumors.
     static func quiet(
         members count: UInt32, settings: GossipSettings = .lan, seed: UInt64 = 1
     ) -> Conversation {
@@ -174,7 +174,7 @@ func left(_ subject: UInt32, boot: Boot = 1, _ incarnation: UInt64 = 0) -> Gossi
         claim: .left)
 }
 
-// MARK: Reading effects
+// MARK: Reading actions
 
 extension Sequence<GossipAction> {
     var events: [MemberEvent] {

@@ -6,7 +6,7 @@ import Testing
 @Suite struct DisseminationTests {
     // MARK: Rumors
 
-    @Test func `a newcomer tells of itself`() {
+    @Test func `a newcomer announces itself`() {
         var conversation = Conversation(members: 3)
         conversation.run(for: .milliseconds(500), answering: [2, 3])
         #expect(conversation.take().rumors.contains(alive(1)))
@@ -38,7 +38,7 @@ import Testing
         #expect(begun.duration(to: conversation.now) == .milliseconds(100))
     }
 
-    @Test func `a packet never exceeds its bytes, however much there is to tell`() {
+    @Test func `a packet never exceeds its bytes, however many rumors wait`() {
         var conversation = Conversation.quiet(members: 80)
         for subject: UInt32 in 3...80 { conversation.hear(from: 2, [suspect(subject, by: 2)]) }
         conversation.run(for: .seconds(1))
@@ -57,7 +57,7 @@ import Testing
         #expect(conversation.core.counters.rumorsDropped == droppedBefore + 98 - 16)
     }
 
-    @Test func `a suspect is told with every packet what it must refute`() {
+    @Test func `a suspect gets with every packet what it must refute`() {
         var conversation = Conversation.quiet(members: 3)
         conversation.hear(from: 3, [suspect(2, by: 3)])
         conversation.run(for: .milliseconds(700), answering: [3])
@@ -69,7 +69,7 @@ import Testing
         #expect(conversation.take().packets.first?.rumors == [])
     }
 
-    @Test func `the recently dead are still told, and then no more`() {
+    @Test func `the recently dead still get gossip, and then no more`() {
         var conversation = Conversation.quiet(members: 3)
         conversation.hear(from: 3, [dead(2, by: 3)])
         conversation.run(for: .milliseconds(150), answering: [3])
@@ -92,7 +92,7 @@ import Testing
 
     // MARK: Topology
 
-    /// Sets the hint of the machine, and lets it tell the others.
+    /// Sets the hint of the machine, and lets it spread.
     private func spread(_ conversation: inout Conversation, _ hint: TopologyHint) {
         conversation.core.setTopologyHint(hint, at: conversation.now)
         conversation.run(for: .seconds(1), answering: [2, 3])
@@ -232,7 +232,7 @@ import Testing
         #expect(some.allSatisfy { MembershipDigest.bucket(of: $0.id) == 0 })
     }
 
-    /// What a node believes that has heard of all these, each alive in its first life.
+    /// What a node believes that has heard of all these, each alive in its first boot.
     private func digest(of numbers: ClosedRange<UInt32>) -> MembershipDigest {
         var digest = MembershipDigest()
         for number in numbers {
@@ -252,7 +252,7 @@ import Testing
         #expect(own.body == .digest(digest(of: 1...40)))
     }
 
-    @Test func `of members it has not heard of a node has nothing to tell`() {
+    @Test func `a node sends no record of members it has not heard of`() {
         var conversation = Conversation.quiet(members: 4)
         let members = (1...6).map { (id: node($0), address: address($0)) }
         conversation.core.setMembers(members, at: conversation.now)
@@ -263,7 +263,7 @@ import Testing
         #expect(syncs(conversation.take(), with: 2) == [.reply(expected)])
     }
 
-    @Test func `nobody is told where a member is that has not said it in this life`() {
+    @Test func `no address is passed on that its member has not announced in this boot`() {
         var conversation = Conversation.quiet(members: 4)
         conversation.hear(from: 3, .gossip, boot: 2)
         _ = conversation.take()
@@ -286,7 +286,7 @@ import Testing
         #expect(records.count < 20)
     }
 
-    @Test func `a remote death is an accusation, a remote farewell is final`() {
+    @Test func `a remote death is an accusation, a remote leave is final`() {
         var conversation = Conversation.quiet(members: 5)
         conversation.hear(reply(from: 2, [dead(3, by: 2), left(4), suspect(5, by: 3)]))
         #expect(conversation.core.health(of: node(3)) == .suspect)

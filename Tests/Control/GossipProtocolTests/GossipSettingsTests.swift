@@ -27,7 +27,7 @@ import Testing
         #expect(settings.packetByteLimit == 1_400)
     }
 
-    @Test func `the profiles differ in patience`() {
+    @Test func `the profiles differ in their timeouts`() {
         let (wan, lan, local) = (
             GossipProfile.wan.settings, GossipProfile.lan.settings, GossipProfile.local.settings
         )
@@ -63,7 +63,7 @@ import Testing
         #expect(conversation.core.healthScore == 0)
         let deadline = conversation.core.report(of: node(2))?.suspicionDeadline
         #expect(deadline == conversation.now.advanced(by: .milliseconds(800)))
-        // A late tick is taken at its word.
+        // A late tick counts like any other.
         conversation.tick(at: conversation.now.advanced(by: .seconds(10)))
         #expect(conversation.core.health(of: node(2)) == .dead)
     }

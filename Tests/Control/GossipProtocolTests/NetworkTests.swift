@@ -129,7 +129,7 @@ import Testing
     }
 
     @Test(arguments: 1...5 as ClosedRange<UInt64>)
-    func `a node stopped for a second is suspected, refutes and lives`(seed: UInt64) {
+    func `a node stopped for a second is suspected, refutes and stays alive`(seed: UInt64) {
         var network = warmedUp(8, seed: seed)
         network.stall(4, for: .seconds(1))
         network.run(for: .seconds(6))

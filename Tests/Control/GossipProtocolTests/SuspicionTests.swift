@@ -12,7 +12,7 @@ import Testing
 
     // MARK: Precedence
 
-    @Test func `of equal incarnations suspicion beats life, and life needs a higher one`() {
+    @Test func `of equal incarnations suspect beats alive, and alive needs a higher one`() {
         var conversation = Conversation.quiet(members: 5)
         conversation.hear(from: 3, [suspect(2, by: 3)])
         conversation.hear(from: 4, [alive(2)])
@@ -24,7 +24,7 @@ import Testing
         #expect(conversation.take().events.map(\.new) == [.suspect, .alive])
     }
 
-    @Test func `life and suspicion in one packet do not flip`() {
+    @Test func `alive and suspect in one packet do not flip`() {
         var conversation = Conversation.quiet(members: 5)
         conversation.hear(from: 3, [suspect(2, by: 3), alive(2, 1)])
         #expect(conversation.take().events == [])
@@ -126,7 +126,7 @@ import Testing
         #expect(rumors.isSuperset(of: [suspect(2, by: 3), suspect(2, by: 4)]))
     }
 
-    @Test func `an expired suspicion is a death that is told`() {
+    @Test func `an expired suspicion is a death that is gossiped`() {
         var conversation = Conversation.quiet(members: 3)
         conversation.hear(from: 3, [suspect(2, by: 3)])
         let begun = conversation.now
@@ -213,7 +213,7 @@ import Testing
         #expect(conversation.core.rumorQueueCount == 1)
     }
 
-    @Test func `who missed the refutation is told again`() {
+    @Test func `a node that missed the refutation gets it again`() {
         var conversation = Conversation.quiet(members: 3)
         conversation.hear(from: 3, [suspect(1, by: 3)])
         conversation.run(for: .seconds(2), answering: [2, 3])
@@ -247,7 +247,7 @@ import Testing
         #expect(conversation.take().rumors.contains(alive(1, boot: 8)))
     }
 
-    @Test func `a process of an earlier life is told so with the answer to its ping`() {
+    @Test func `a process of an earlier boot learns that from the answer to its ping`() {
         var conversation = Conversation.quiet(members: 3)
         conversation.hear(from: 3, [alive(2, boot: 5, 3)])
         while conversation.core.rumorQueueCount > 0 { conversation.step(answering: [2, 3]) }

@@ -80,7 +80,7 @@ import Testing
         group.converge()
         group.partition([old])
         _ = try group.propose(9, at: old)
-        // The election timeout, and a heartbeat interval because that is when the leader looks.
+        // The election timeout, and a heartbeat interval because that is when the leader checks.
         group.run(for: .milliseconds(410))
         #expect(!group.core(old).isLeader)
         #expect(group.members[old]!.roleChanges.contains(.lostLeadership(of: Term(1))))

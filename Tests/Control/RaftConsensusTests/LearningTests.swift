@@ -94,7 +94,7 @@ import Testing
         let cut = drain(&contradicting)
         #expect(cut == [1, 2])
 
-        // After a restart: nothing is known to be committed, and one word is enough.
+        // After a restart: nothing is known to be committed, and one message is enough.
         var restarted = core(9, entries: [entry(1, 1), entry(2, 1), entry(3, 1)], term: 1)
         #expect(restarted.lastPosition == position(3, 1))
         let isAgreed = restarted.learn([], after: restarted.lastPosition, at: start)

@@ -30,7 +30,7 @@ import Testing
         #expect(leader.takeActions().messages.count == 2)
     }
 
-    @Test func `a patient read goes with the next heartbeat and costs no message`() throws {
+    @Test func `a read that can wait goes with the next heartbeat and costs no message`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
         _ = leader.takeActions()
@@ -41,7 +41,7 @@ import Testing
         #expect(leader.leadership?.reads.map(\.tokens) == [[ReadToken(1)]])
     }
 
-    @Test func `a patient read that others wait for goes at once`() throws {
+    @Test func `a read that can wait goes at once when it is hurried`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())
         _ = leader.takeActions()

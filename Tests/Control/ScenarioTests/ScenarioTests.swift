@@ -17,7 +17,7 @@ import Testing
     }
 
     @Test(arguments: names)
-    func `a transcript tells what happens`(name: String) throws {
+    func `a transcript matches what happens`(name: String) throws {
         let file = Self.directory.appendingPathComponent(name)
         let text = try String(contentsOf: file, encoding: .utf8)
         let transcript = Transcript(text)

@@ -98,7 +98,7 @@ extension Stage {
         if let limit = try command.number("uncommitted") { settings.uncommittedByteLimit = limit }
     }
 
-    /// A group that begins with these voters; learners are told by the log.
+    /// A group that begins with these voters; the log adds learners.
     private func addNodes(_ command: StageCommand) throws {
         let voters = try command.ids("voters")
         for id in voters { try add(id, .founding(voters: voters)) }
@@ -219,23 +219,23 @@ extension Stage {
         }
         if ["deliver", "drop"].contains(command.name) { network = kept }
         for packet in moved {
-            write(command.name == "drop" ? "\(packet.words) (lost)" : packet.words)
+            write(command.name == "drop" ? "\(packet.text) (lost)" : packet.text)
             if ["deliver", "repeat"].contains(command.name) { try receive(packet) }
         }
     }
 
-    // MARK: Looking
+    // MARK: Inspection
 
     private func show(_ command: StageCommand) throws {
         for id in try command.words.isEmpty ? ids : command.ids() {
             let core = try core(id)
             switch command.name {
-            case "status": write(core.status.words)
-            case "progress": for peer in core.status.peers { write(peer.words) }
+            case "status": write(core.status.text)
+            case "progress": for peer in core.status.peers { write(peer.text) }
             case "state": write("\(id.number): \(members[id]!.applied.joined(separator: " "))")
             default:
                 let start = core.log.startIndex.rawValue
-                let entries = core.log.entries.map(\.words).joined(separator: ", ")
+                let entries = core.log.entries.map(\.text).joined(separator: ", ")
                 write("\(id.number): after \(start): \(entries)")
             }
         }

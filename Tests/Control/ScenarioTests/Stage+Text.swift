@@ -10,25 +10,25 @@ extension RaftID {
 }
 
 extension [RaftID] {
-    var words: String { map(\.number).joined(separator: ",") }
+    var text: String { map(\.number).joined(separator: ",") }
 }
 
 extension RaftConfiguration {
-    var words: String {
-        var parts = ["voters \(voters.words)"]
-        if isJoint { parts.append("outgoing \(outgoingVoters.words)") }
-        if !learners.isEmpty { parts.append("learners \(learners.words)") }
+    var text: String {
+        var parts = ["voters \(voters.text)"]
+        if isJoint { parts.append("outgoing \(outgoingVoters.text)") }
+        if !learners.isEmpty { parts.append("learners \(learners.text)") }
         return parts.joined(separator: " ")
     }
 }
 
 extension RaftEntry<String> {
-    var words: String { "\(index.rawValue)/\(term.rawValue) \(content)" }
+    var text: String { "\(index.rawValue)/\(term.rawValue) \(content)" }
 
     private var content: String {
         switch payload {
         case .noOp: "no-op"
-        case .configuration(let configuration): "(\(configuration.words))"
+        case .configuration(let configuration): "(\(configuration.text))"
         case .command(let command): command
         }
     }
@@ -36,7 +36,7 @@ extension RaftEntry<String> {
 
 extension RoleChange {
     /// Nil for what another line says.
-    func words(at id: RaftID) -> String? {
+    func text(at id: RaftID) -> String? {
         switch self {
         case .becameLeader(let term): "\(id.number) leads \(term)"
         case .lostLeadership(let term): "\(id.number) no longer leads \(term)"
@@ -48,7 +48,7 @@ extension RoleChange {
 }
 
 extension ReadOutcome {
-    var words: String {
+    var text: String {
         switch self {
         case .ready(let token, let index): "may read \(token.rawValue) at \(index.rawValue)"
         case .lost(let token): "cannot confirm read \(token.rawValue)"
@@ -57,7 +57,7 @@ extension ReadOutcome {
 }
 
 extension RaftRefusal {
-    var words: String {
+    var text: String {
         switch self {
         case .notLeader(let leader): "not the leader; that is \(leader?.number ?? "unknown")"
         case .transferring(let target): "handing over to \(target.number)"
@@ -87,7 +87,7 @@ extension Stage.Packet {
         }
     }
 
-    var words: String {
+    var text: String {
         "\(from.number)->\(envelope.to.number) \(kind) \(envelope.message.term)\(detail)"
     }
 
@@ -98,8 +98,8 @@ extension Stage.Packet {
                 + (request.isTransfer ? " transfer" : "")
         case .preVoteReply(let reply), .voteReply(let reply):
             reply.isGranted ? " granted" : " refused"
-        case .append(let request): request.words
-        case .appendReply(let reply): reply.words
+        case .append(let request): request.text
+        case .appendReply(let reply): reply.text
         case .timeoutNow: ""
         case .snapshot(let chunk):
             " of \(chunk.point.index.rawValue)/\(chunk.point.term.rawValue) bytes "
@@ -111,15 +111,15 @@ extension Stage.Packet {
 }
 
 extension AppendRequest<String> {
-    fileprivate var words: String {
-        let entries = entries.map { " [\($0.words)]" }.joined()
+    fileprivate var text: String {
+        let entries = entries.map { " [\($0.text)]" }.joined()
         return " after \(previousIndex.rawValue)/\(previousTerm.rawValue)\(entries) commit "
             + "\(commit.rawValue)"
     }
 }
 
 extension AppendReply {
-    fileprivate var words: String {
+    fileprivate var text: String {
         switch outcome {
         case .accepted(let match): " has \(match.rawValue)"
         case .rejected(let previous, let index, let term):
@@ -130,15 +130,15 @@ extension AppendReply {
 }
 
 extension RaftStatus {
-    var words: String {
+    var text: String {
         "\(id.number) \(role.rawValue) \(term) leader \(leader?.number ?? "-") committed "
             + "\(committed.rawValue) applied \(applied.rawValue) durable \(durable.rawValue) last "
-            + "\(lastIndex.rawValue), \(configuration.words)"
+            + "\(lastIndex.rawValue), \(configuration.text)"
     }
 }
 
 extension RaftStatus.Peer {
-    var words: String {
+    var text: String {
         "\(id.number) \(phase.rawValue) match \(match.rawValue) next \(next.rawValue)"
     }
 }

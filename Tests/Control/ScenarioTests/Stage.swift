@@ -7,7 +7,7 @@ typealias Core = RaftCore<String>
 /// Members of one Raft group, the messages between them and the writes of their disks, moved by
 /// hand: nothing happens that a transcript does not ask for.
 ///
-/// Time stands still but for `tick`, `campaign` and `wait`; each input is followed by a drain and
+/// Time passes only in `tick`, `campaign` and `wait`; each input is followed by a drain and
 /// by the core's own check of its invariants.
 final class Stage {
     struct Packet {
@@ -30,7 +30,7 @@ final class Stage {
     private(set) var ids: [RaftID] = []
     private(set) var members: [RaftID: Member] = [:]
     var network: [Packet] = []
-    /// What the command under way has brought about, in words.
+    /// What the command under way has brought about, as text.
     var lines: [String] = []
 
     func write(_ line: String) { lines.append(line) }
@@ -52,7 +52,7 @@ final class Stage {
 
     func start(_ id: RaftID) throws {
         guard let member = members[id], member.core == nil else {
-            throw StageError("\(id.number) does not stand still")
+            throw StageError("\(id.number) does not quiesce")
         }
         member.applied = member.disk.snapshotCommands
         member.core = Core(
@@ -74,7 +74,7 @@ final class Stage {
         do {
             try body(&member.core!)
         } catch let refusal as RaftRefusal {
-            write("\(id.number) refuses: \(refusal.words)")
+            write("\(id.number) refuses: \(refusal.text)")
         }
         drain(id)
     }
@@ -108,7 +108,7 @@ final class Stage {
         throw StageError("no end of messages")
     }
 
-    // MARK: Effects
+    // MARK: Actions
 
     private func drain(_ id: RaftID) {
         guard let member = members[id], let actions = member.core?.takeActions() else { return }
@@ -116,7 +116,7 @@ final class Stage {
         post(actions.messages, from: id)
         if let write = actions.write { member.writes.append(write) }
         for change in actions.roleChanges {
-            if let words = change.words(at: id) { write(words) }
+            if let text = change.text(at: id) { write(text) }
         }
         if let snapshot = actions.installedSnapshot {
             member.applied = MemberDisk.commands(snapshot.bytes)
@@ -124,9 +124,9 @@ final class Stage {
         }
         for entry in actions.committed {
             if case .command(let command) = entry.payload { member.applied.append(command) }
-            write("\(id.number) applies \(entry.words)")
+            write("\(id.number) applies \(entry.text)")
         }
-        for read in actions.reads { write("\(id.number) \(read.words)") }
+        for read in actions.reads { write("\(id.number) \(read.text)") }
         for request in actions.snapshotRequests { send(request, from: id) }
     }
 

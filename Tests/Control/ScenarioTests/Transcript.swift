@@ -5,7 +5,7 @@
 ///     command
 ///     command
 ///     ----
-///     what was told
+///     its output
 ///
 /// Paragraphs are separated by empty lines. A command that nothing follows from says `ok`.
 struct Transcript {

@@ -199,7 +199,7 @@ import WireSpecimens
         #expect(state.topologyHash64 != hash)
     }
 
-    @Test func `the hash of a state tells states apart, not how they came about`() {
+    @Test func `the hash of a state distinguishes states, not how they came about`() {
         var draw = Draw(seed: 3)
         let states = (0..<20).map { _ in draw.state() }
         #expect(Set(states.map(\.hash64)).count == Set(states).count)

@@ -69,7 +69,7 @@ struct MessageTests {
                 var bytes = specimen.bytes
                 let offset = Int.random(in: bytes.indices, using: &generator)
                 bytes[offset] ^= UInt8.random(in: 1...255, using: &generator)
-                // A refusal in the words of the first releases has another form now.
+                // A refusal in the form of the first releases has another form now.
                 guard !bytes.starts(with: [11, 8]) else { continue }
                 guard let again = try? specimen.recode(bytes) else { continue }
                 #expect(again == bytes, "\(specimen.name), byte \(offset), seed \(seed)")
@@ -156,10 +156,13 @@ struct MessageTests {
     }
 
     @Test func `numbers have one encoding`() throws {
-        for value in [0, 1, 127, 128, 16_383, 16_384, 1 << 62, UInt64.max] as [UInt64] {
+        let byteCounts: [UInt64: Int] = [
+            0: 1, 1: 1, 127: 1, 128: 2, 16_383: 2, 16_384: 3, 1 << 62: 9, .max: 10,
+        ]
+        for (value, byteCount) in byteCounts {
             var writer = WireWriter()
             writer.varint(value)
-            #expect(writer.count == varintByteCount(value))
+            #expect(writer.count == byteCount)
             let again = try WireReader.read(writer.bytes) { (reader) throws(WireError) in
                 try reader.varint("number")
             }

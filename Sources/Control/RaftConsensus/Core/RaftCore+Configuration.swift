@@ -11,10 +11,16 @@
 @_spi(Mutants) import EmberCluster
 
 extension RaftCore {
-    /// Asks for these members. Nil when they are the members already.
+    /// Proposes a new set of members, by joint consensus if the voters change (thesis, section
+    /// 4.3).
     ///
-    /// - `voters`: members now, as voters or learners; may differ from today's in any number.
-    /// - `learners`: anybody else. A member in neither list is removed.
+    /// - Parameters:
+    ///   - voters: Each must be a member already, as a voter or a learner. Any number may change.
+    ///   - learners: Members without a vote. A member in neither list is removed.
+    /// - Returns: The position of the entry; nil if these are the members already.
+    /// - Throws: ``RaftRefusal/noCommitInTerm`` or ``RaftRefusal/changeInFlight`` if it is too
+    ///   early; ``RaftRefusal/noVoters`` or ``RaftRefusal/notAMember(_:)`` for wrong lists; or as
+    ///   ``propose(_:byteCount:)`` does on a member that takes no proposals.
     public mutating func proposeConfiguration(
         voters: [RaftID], learners: [RaftID]
     ) throws(RaftRefusal) -> LogPosition? {

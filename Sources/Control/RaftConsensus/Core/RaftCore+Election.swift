@@ -20,10 +20,11 @@ extension RaftCore {
         return configurations.hasVote(id, since: committed)
     }
 
-    /// This member's disk is not what it was in an earlier life: it may have voted otherwise than
-    /// it knows, and vouched for entries that it no longer has. From here on it does not campaign,
-    /// and if it leads it stops; even alone, for what it learns of the log may show it a time in
-    /// which it was. Its caller sees to it that it hears and says nothing under this id.
+    /// Call this when the member has lost durable state. It may have forgotten a vote, or entries
+    /// that it acknowledged.
+    ///
+    /// The member steps down and never campaigns again, not even as the only voter. The caller must
+    /// no longer pass messages to or from this id.
     public mutating func abstain(at now: Instant) {
         isAbstaining = true
         mayHaveActions = true

@@ -2,6 +2,8 @@
 // violation is our own mistake, so it ends the process and says what it saw.
 
 extension RaftCore {
+    /// Ends the process if the core contradicts itself. It walks the whole log in memory, so it is
+    /// for tests and simulations. Call it between inputs.
     public func checkInvariants() {
         checkIndexes()
         checkLog()

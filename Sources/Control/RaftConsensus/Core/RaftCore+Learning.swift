@@ -1,7 +1,7 @@
 // Committed entries that come another way than from the leader.
 //
 // A node that the configuration does not name is sent nothing, and a member may be cut off from its
-// leader alone. Either may be told by any other node what is committed. That is safe: a committed
+// leader alone. Either may learn from any other node what is committed. That is safe: a committed
 // entry is the only one there will ever be at its index, and with it goes everything before it. So
 // what is learned this way is what a leader would have sent, early; later appends and snapshots
 // find it there, and a node that is made a member goes on from it.

@@ -55,9 +55,9 @@ extension RaftCore {
     /// ended.
     ///
     /// The group can commit without this member's disk. But a leader applies only entries that are
-    /// durable here, so it could neither answer clients nor do its duties. It hands leadership over
-    /// after the others have committed without it. If no other member can take over, it continues
-    /// to lead. A follower with a hanging disk does not start an election.
+    /// durable here, so it could neither answer clients nor run its controllers. It hands
+    /// leadership over after the others have committed without it. If no other member can take
+    /// over, it continues to lead. A follower with a hanging disk does not start an election.
     public mutating func storage(isHanging: Bool, at now: Instant) {
         guard isHanging != isStorageHanging else { return }
         isStorageHanging = isHanging
@@ -136,7 +136,7 @@ extension RaftCore {
         pendingWrite.firstUnwritten = nil
     }
 
-    // MARK: Effects
+    // MARK: Actions
 
     private mutating func issueWrite() {
         if !pendingWrite.hasContent {

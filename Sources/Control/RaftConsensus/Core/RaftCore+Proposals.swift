@@ -1,9 +1,12 @@
 /// Where a proposal stands in the log. It is committed if, and only if, an entry with this index
 /// *and* this term is applied; another term at the index means that it was lost.
 public struct LogPosition: Hashable, Sendable {
+    /// Where the entry is, or was.
     public let index: LogIndex
+    /// Of the leader that appended it.
     public let term: Term
 
+    /// Names an entry. Index and term together identify it in every log (Raft, section 5.3).
     public init(index: LogIndex, term: Term) {
         self.index = index
         self.term = term
@@ -41,7 +44,14 @@ public enum RaftRefusal: Error, Hashable, Sendable {
 }
 
 extension RaftCore {
-    /// Appends a command to the log. `byteCount` is the size of its encoding in bytes.
+    /// Appends a command to the leader's log. It leaves with the next ``takeActions()``.
+    ///
+    /// - Parameters:
+    ///   - command: Comes back in ``RaftActions/committed`` on every member, if it is committed.
+    ///   - byteCount: The size of its encoding, for flow control.
+    /// - Returns: Its position. Compare it with the entries that are applied, to learn the outcome.
+    /// - Throws: ``RaftRefusal/notLeader(leader:)``, ``RaftRefusal/transferring(to:)``,
+    ///   ``RaftRefusal/storageIsFull`` or ``RaftRefusal/tooManyUncommittedBytes``.
     public mutating func propose(
         _ command: Command, byteCount: Int
     ) throws(RaftRefusal) -> LogPosition {

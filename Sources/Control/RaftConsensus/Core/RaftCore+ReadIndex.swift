@@ -6,11 +6,15 @@
 @_spi(Mutants) import EmberCluster
 
 extension RaftCore {
-    /// Asks up to which index a read must see. The answer comes as a ``ReadOutcome``, after a round
-    /// trip to a quorum; a new leader first commits an entry of its term.
+    /// Asks which index must be applied before a read is linearizable (thesis, section 6.4). The
+    /// answer comes in ``RaftActions/reads``, after a round trip to a quorum. A new leader first
+    /// commits an entry of its term.
     ///
-    /// - Parameter canWait: Whether to wait for the next heartbeat, at most
-    ///   ``RaftSettings/heartbeatInterval`` from now, rather than to cost a round of its own.
+    /// - Parameters:
+    ///   - token: Comes back in the ``ReadOutcome``.
+    ///   - canWait: Whether to wait for the next heartbeat, at most
+    ///     ``RaftSettings/heartbeatInterval`` from now, rather than to cost a round of its own.
+    /// - Throws: ``RaftRefusal/notLeader(leader:)``.
     public mutating func readIndex(
         _ token: ReadToken, canWait: Bool = false
     ) throws(RaftRefusal) {

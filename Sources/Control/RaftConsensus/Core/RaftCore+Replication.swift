@@ -1,13 +1,13 @@
 // Log replication: Raft section 5.3, commit rule 5.4.2, pipelining as in thesis 10.2. A leader's
 // answers and proposals only change its state; what follows for each peer is sent by `pump()` when
-// the effects are drained, so that many inputs share one message.
+// the actions are drained, so that many inputs share one message.
 
 @_spi(Mutants) import EmberCluster
 
 // MARK: - Leader
 
 extension RaftCore {
-    /// Appends an entry of the current term; it is in force and on its way with the next effects.
+    /// Appends an entry of the current term; it is in force and on its way with the next actions.
     @discardableResult
     mutating func appendAsLeader(
         _ payload: RaftEntry<Command>.Payload, byteCount: Int
@@ -79,8 +79,8 @@ extension RaftCore {
         }
     }
 
-    /// Tells a peer of a commit index that no message to it has carried yet, or it would apply
-    /// a heartbeat later than it could.
+    /// Sends a peer a commit index that no message to it has carried yet, or it would apply a
+    /// heartbeat later than it could.
     private mutating func sendCommit(toPeerAt position: Int) {
         guard let peer = leadership?.peers[position], peer.phase == .replicate,
             min(committed, peer.next.previous) > peer.commitSent
@@ -261,7 +261,7 @@ extension RaftCore {
     }
 
     /// An answer to entries waits for their flush. An answer to a heartbeat leaves at once and
-    /// tells what is durable of the part that is known to agree. A leader that wants the same
+    /// reports what is durable of the part that is known to agree. A leader that wants the same
     /// answer again begins a new round.
     private mutating func acknowledge(
         through last: LogIndex, of request: AppendRequest<Command>, to leader: RaftID

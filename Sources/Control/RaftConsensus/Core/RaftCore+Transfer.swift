@@ -1,11 +1,14 @@
-// Leadership transfer, thesis section 3.10: stop taking proposals, bring the target up to date,
-// tell it to campaign at once.
+// Leadership transfer, thesis section 3.10: stop taking proposals, bring the target up to date, ask
+// it to campaign at once.
 
 public import EmberCluster
 
 extension RaftCore {
-    /// Hands leadership to `target`. Proposals are refused until it leads, or until an election
-    /// timeout has passed without that; already leading counts as done.
+    /// Hands leadership to `target` (thesis, section 3.10). Proposals are refused until it leads,
+    /// or until an election timeout has passed. Naming this member does nothing.
+    ///
+    /// - Throws: ``RaftRefusal/notLeader(leader:)``, ``RaftRefusal/notAVoter(_:)``, or
+    ///   ``RaftRefusal/transferring(to:)`` during a transfer to another member.
     public mutating func transferLeadership(
         to target: RaftID, at now: Instant
     ) throws(RaftRefusal) {

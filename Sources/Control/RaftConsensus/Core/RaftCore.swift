@@ -3,7 +3,7 @@
 /// One member's side of Raft (Ongaro and Ousterhout 2014; "thesis": Ongaro 2014), as a value.
 ///
 /// Inputs are messages, ticks, proposals and reports of finished disk writes; they return at once.
-/// Their effects are drained with ``takeActions()``, after one input or after many:
+/// The resulting actions are drained with ``takeActions()``, after one input or after many:
 /// proposals and reads that arrive between two drains share their messages, write and heartbeat
 /// round. The core reads no clock, sends nothing, and has no randomness but what it is seeded with.
 ///
@@ -20,7 +20,9 @@
 /// appended (4.3); a tick that comes later than the election timeout blames this node and not the
 /// leader.
 public struct RaftCore<Command: Sendable & Equatable>: Sendable {
+    /// This member. It need not be in the configuration: a new member waits until a leader adds it.
     public let id: RaftID
+    /// Fixed for the lifetime of the core.
     public let settings: RaftSettings
 
     var hardState: HardState
@@ -100,12 +102,16 @@ public struct RaftCore<Command: Sendable & Equatable>: Sendable {
 
 /// The content of a member's disk at the start.
 public struct RecoveredState<Command: Sendable & Equatable>: Equatable, Sendable {
+    /// The last one that a ``RaftWrite`` made durable.
     public var hardState: HardState
+    /// The newest durable snapshot. The caller restores its state machine from it; entries after it
+    /// are applied again.
     public var snapshot: SnapshotPoint
 
     /// Consecutive; may begin before the snapshot's end, but not leave a gap after it.
     public var entries: [RaftEntry<Command>]
 
+    /// With the defaults, the empty disk of a member that will be added to a group.
     public init(
         hardState: HardState = HardState(), snapshot: SnapshotPoint = .origin,
         entries: [RaftEntry<Command>] = []
@@ -209,8 +215,12 @@ extension RaftCore {
 // MARK: - Queries
 
 extension RaftCore {
+    /// The latest term that this member has seen. It may not be durable yet.
     public var term: Term { hardState.term }
+    /// The end of the log in memory, committed or not.
     public var lastIndex: LogIndex { log.lastIndex }
+    /// The highest index that this member knows to be committed. After a restart it begins at the
+    /// snapshot.
     public var commitIndex: LogIndex { committed }
 
     /// In force now, committed or not.
@@ -225,6 +235,8 @@ extension RaftCore {
         }
     }
 
+    /// Whether this member believes that it leads. A deposed leader may not know yet, so use
+    /// ``readIndex(_:canWait:)`` for reads.
     public var isLeader: Bool {
         if case .leader = role { return true }
         return false

@@ -20,7 +20,8 @@ public struct ForcedConfiguration<Command: Sendable & Equatable>: Equatable, Sen
 }
 
 extension RecoveredState {
-    /// The last entry, which tells the most complete of several survivors.
+    /// The last entry. Of several survivors, the one with the highest term, then index, has the
+    /// most complete log.
     public var lastPosition: LogPosition {
         LogPosition(
             index: entries.last?.index ?? snapshot.index, term: entries.last?.term ?? snapshot.term)
@@ -40,7 +41,9 @@ extension RecoveredState {
     /// all entries that were lost, so that no later entry has the index of one of these. Other
     /// members may have data that names them.
     ///
-    /// - Parameter state: The state machine after the last entry.
+    /// - Parameters:
+    ///   - id: This member.
+    ///   - state: The state machine after the last entry.
     /// - Returns: Nil when `id` is no member, or is the only voter already.
     public func forcingConfiguration(
         of id: RaftID, withState state: [UInt8]

@@ -1,15 +1,20 @@
 /// A period of at most one leader (Raft, section 5.1). Zero before the first election.
 public struct Term: RawRepresentable, Hashable, Comparable, Sendable {
+    /// Rises by one with each election.
     public let rawValue: UInt64
 
+    /// For decoders; every number is valid.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Short for ``init(rawValue:)``.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// The term of a new member, and of the position before the first entry.
     public static let zero = Term(0)
 
+    /// The term of the next election.
     @inlinable public var next: Term { Term(rawValue + 1) }
 
     @inlinable
@@ -18,21 +23,27 @@ public struct Term: RawRepresentable, Hashable, Comparable, Sendable {
 
 /// A position in the replicated log. The first entry has index 1; zero stands before it.
 public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable {
+    /// Counts entries from the beginning of the log, compacted ones included.
     public let rawValue: UInt64
 
+    /// For decoders; every number is valid.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Short for ``init(rawValue:)``.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// The position before the first entry, and the last index of an empty log.
     public static let zero = LogIndex(0)
 
+    /// The index of the entry after this one.
     @inlinable public var next: LogIndex { LogIndex(rawValue + 1) }
 
     /// Must not be asked of ``zero``.
     @inlinable public var previous: LogIndex { LogIndex(rawValue - 1) }
 
+    /// The index `count` entries later. `count` must not be negative.
     @inlinable
     public func advanced(by count: Int) -> LogIndex { LogIndex(rawValue + UInt64(count)) }
 
@@ -50,15 +61,17 @@ public struct LogIndex: RawRepresentable, Hashable, Comparable, Sendable {
 
 /// The identity of a member in Raft: the log index of the entry that added it.
 ///
-/// An index is used once in the life of a log, so an id is never reused: a node that was removed
-/// and added again is a new member, and votes or acknowledgements of its former self count for
-/// nothing.
+/// An index is used once in a log, so an id is never reused: a node that was removed and added
+/// again is a new member, and votes or acknowledgements of its former self count for nothing.
 public struct RaftID: RawRepresentable, Hashable, Comparable, Sendable {
+    /// Any number that no other member of the group has ever had.
     public let rawValue: UInt64
 
+    /// For decoders; every number is valid.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Short for ``init(rawValue:)``.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
@@ -68,40 +81,50 @@ public struct RaftID: RawRepresentable, Hashable, Comparable, Sendable {
 
 /// Names one disk write of one core since its start, in the order in which they must be made.
 public struct WriteToken: RawRepresentable, Hashable, Comparable, Sendable {
+    /// 1 for the first write after a start.
     public let rawValue: UInt64
 
+    /// For callers that pass the number through their storage layer.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Short for ``init(rawValue:)``.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Whether `left` must be written first.
     @inlinable
     public static func < (left: WriteToken, right: WriteToken) -> Bool {
         left.rawValue < right.rawValue
     }
 }
 
-/// Chosen by the caller of ``RaftCore/readIndex(_:)`` and never used twice: an answer to an old
-/// request must not be taken for the answer to its repetition.
+/// Chosen by the caller of ``RaftCore/readIndex(_:canWait:)`` and never used twice: an answer to an
+/// old request must not be taken for the answer to its repetition.
 public struct ReadToken: RawRepresentable, Hashable, Sendable {
+    /// The core only hands it back. A counter will do.
     public let rawValue: UInt64
 
+    /// Wraps the caller's number for a read.
     @inlinable
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Short for ``init(rawValue:)``.
     @inlinable
     public init(_ rawValue: UInt64) { self.rawValue = rawValue }
 }
 
 extension Term: CustomStringConvertible {
+    /// Such as `t3`.
     public var description: String { "t\(rawValue)" }
 }
 
 extension LogIndex: CustomStringConvertible {
+    /// Such as `i42`.
     public var description: String { "i\(rawValue)" }
 }
 
 extension RaftID: CustomStringConvertible {
+    /// Such as `n1`.
     public var description: String { "n\(rawValue)" }
 }

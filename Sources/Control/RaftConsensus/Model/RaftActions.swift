@@ -15,6 +15,7 @@ public struct RaftActions<Command: Sendable & Equatable>: Equatable, Sendable {
     /// Entries to apply, in order, each exactly once per start; committed and durable here.
     public var committed: [RaftEntry<Command>] = []
 
+    /// Answers to ``RaftCore/readIndex(_:canWait:)``, one for each accepted call.
     public var reads: [ReadOutcome] = []
 
     /// The changes of leadership, in order.
@@ -27,8 +28,10 @@ public struct RaftActions<Command: Sendable & Equatable>: Equatable, Sendable {
     /// members that they were.
     public var forgetfulPeers: [RaftID] = []
 
+    /// Nothing to do.
     public init() {}
 
+    /// Whether the caller has nothing to do.
     public var isEmpty: Bool {
         messages.isEmpty && write == nil && installedSnapshot == nil && committed.isEmpty
             && reads.isEmpty && roleChanges.isEmpty && snapshotRequests.isEmpty
@@ -36,7 +39,7 @@ public struct RaftActions<Command: Sendable & Equatable>: Equatable, Sendable {
     }
 }
 
-/// The answer to a ``RaftCore/readIndex(_:)`` that was accepted.
+/// The answer to a ``RaftCore/readIndex(_:canWait:)`` that was accepted.
 public enum ReadOutcome: Hashable, Sendable {
     /// A read is linearizable once the state machine that serves it has applied `index`.
     case ready(ReadToken, index: LogIndex)
@@ -45,6 +48,7 @@ public enum ReadOutcome: Hashable, Sendable {
     case lost(ReadToken)
 }
 
+/// A change of leadership, as this member sees it.
 public enum RoleChange: Hashable, Sendable {
     /// Elected; nothing may be proposed to anybody else in this term.
     case becameLeader(Term)
@@ -58,14 +62,19 @@ public enum RoleChange: Hashable, Sendable {
 
 /// Asks the caller for a piece of its newest snapshot.
 public struct SnapshotRequest: Hashable, Sendable {
+    /// The member that needs the piece.
     public let peer: RaftID
 
     /// Of the snapshot being sent. With offset 0, the lowest index that is of use; nil for any. If
     /// that snapshot is gone, the caller starts over with the first piece of a later one.
     public let index: LogIndex?
+    /// Of the first byte that is wanted.
     public let offset: UInt64
+    /// The most bytes that the piece may have.
     public let byteLimit: Int
 
+    /// For callers that cut a ``SnapshotSource`` for their own transfers. The core makes its
+    /// requests itself.
     public init(peer: RaftID, index: LogIndex?, offset: UInt64, byteLimit: Int) {
         self.peer = peer
         self.index = index

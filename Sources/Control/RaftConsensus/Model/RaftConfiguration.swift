@@ -20,8 +20,10 @@ public struct RaftConfiguration: Hashable, Sendable {
         self.learners = Self.normalized(learners).filter { !voters.contains($0) }
     }
 
+    /// That of a member that has not heard from a leader yet. Nobody can be elected in it.
     public static let empty = RaftConfiguration(voters: [])
 
+    /// Whether a change of voters is under way.
     public var isJoint: Bool { !outgoingVoters.isEmpty }
 
     /// Everybody the leader sends to, itself included; ascending.
@@ -32,6 +34,7 @@ public struct RaftConfiguration: Hashable, Sendable {
         voters.contains(id) || outgoingVoters.contains(id)
     }
 
+    /// Whether `id` is a voter of either half, or a learner.
     public func contains(_ id: RaftID) -> Bool { isVoter(id) || learners.contains(id) }
 
     /// The configuration that a joint one leads to.

@@ -1,21 +1,28 @@
 /// One position of the replicated log.
 public struct RaftEntry<Command: Sendable & Equatable>: Equatable, Sendable {
+    /// What an entry holds. A state machine applies commands, and skips the rest.
     public enum Payload: Equatable, Sendable {
         /// The first entry of a new leader. It needs an entry of its own term to commit.
         case noOp
         /// In force from the moment it is appended.
         case configuration(RaftConfiguration)
+        /// What was passed to ``RaftCore/propose(_:byteCount:)``.
         case command(Command)
     }
 
+    /// From 1 on, without gaps.
     public let index: LogIndex
+    /// Of the leader that appended it. Terms never fall along a log.
     public let term: Term
+    /// Equal in all entries with the same index and term (Raft, section 5.3).
     public let payload: Payload
 
     /// Size of the encoded payload in bytes, as the proposer stated it. Windows and limits count
     /// with it; it travels with the entry so that every node counts alike.
     public let byteCount: Int
 
+    /// For the decoders of transport and storage. ``RaftCore/propose(_:byteCount:)`` makes new
+    /// entries.
     public init(index: LogIndex, term: Term, payload: Payload, byteCount: Int) {
         self.index = index
         self.term = term
@@ -26,9 +33,12 @@ public struct RaftEntry<Command: Sendable & Equatable>: Equatable, Sendable {
 
 /// The state that must survive a restart besides the log (Raft, figure 2: persistent state).
 public struct HardState: Hashable, Sendable {
+    /// The latest term that the member has seen: `currentTerm` in the paper.
     public var term: Term
+    /// The candidate that got its vote in ``term``; nil if none did.
     public var votedFor: RaftID?
 
+    /// With the defaults, the state of a new member.
     public init(term: Term = .zero, votedFor: RaftID? = nil) {
         self.term = term
         self.votedFor = votedFor
@@ -37,10 +47,14 @@ public struct HardState: Hashable, Sendable {
 
 /// The last entry that a snapshot stands for, and the configuration that was committed there.
 public struct SnapshotPoint: Hashable, Sendable {
+    /// The snapshot holds the result of all entries up to and including this one.
     public let index: LogIndex
+    /// Of the entry at ``index``.
     public let term: Term
+    /// Kept here because the entry that stated it may be compacted.
     public let configuration: RaftConfiguration
 
+    /// For decoders. ``RaftCore/snapshotPoint(at:)`` gives the point for a new snapshot.
     public init(index: LogIndex, term: Term, configuration: RaftConfiguration) {
         self.index = index
         self.term = term

@@ -1,40 +1,52 @@
 /// A message from one member to another. Sender, receiver and cluster travel in the envelope around
 /// it; the transport may lose, repeat and reorder messages.
 public struct RaftMessage<Command: Sendable & Equatable>: Equatable, Sendable {
+    /// The RPCs of the paper and their results, each as a message of its own.
     public enum Body: Equatable, Sendable {
         /// "Would you vote for me?" Changes no term and is not persisted (thesis, section 9.6).
         case preVote(VoteRequest)
+        /// A grant promises nothing.
         case preVoteReply(VoteReply)
+        /// RequestVote (Raft, section 5.2).
         case vote(VoteRequest)
+        /// A grant leaves only after the vote is durable.
         case voteReply(VoteReply)
-        /// A heartbeat is an append without entries.
+        /// AppendEntries (Raft, section 5.3). A heartbeat is an append without entries.
         case append(AppendRequest<Command>)
+        /// Also acknowledges a complete snapshot.
         case appendReply(AppendReply)
         /// The leader hands over: start an election now (thesis, section 3.10).
         case timeoutNow
+        /// InstallSnapshot (Raft, section 7), one piece at a time.
         case snapshot(SnapshotChunk)
+        /// Asks for the next piece.
         case snapshotReply(SnapshotReply)
     }
 
     /// The sender's term; in a pre-vote the term it would campaign in, and in a granted pre-vote's
     /// reply the term that was asked for.
     public let term: Term
+    /// A transport must carry every case, with all its fields.
     public let body: Body
 
+    /// For the decoder of a transport.
     public init(term: Term, body: Body) {
         self.term = term
         self.body = body
     }
 }
 
+/// A candidate's request for a vote or a pre-vote. Its term is that of the ``RaftMessage``.
 public struct VoteRequest: Hashable, Sendable {
     /// The candidate's last entry: who has a later one refuses (Raft, section 5.4.1).
     public let lastIndex: LogIndex
+    /// Of the entry at ``lastIndex``. It is compared first.
     public let lastTerm: Term
 
     /// The leader itself asked for this election, so having heard from it is no reason to refuse.
     public let isTransfer: Bool
 
+    /// For the decoder of a transport.
     public init(lastIndex: LogIndex, lastTerm: Term, isTransfer: Bool) {
         self.lastIndex = lastIndex
         self.lastTerm = lastTerm
@@ -42,15 +54,20 @@ public struct VoteRequest: Hashable, Sendable {
     }
 }
 
+/// The answer to a ``VoteRequest``.
 public struct VoteReply: Hashable, Sendable {
+    /// False if the request's term is old, the vote is taken, or the candidate's log is behind.
     public let isGranted: Bool
 
+    /// For the decoder of a transport.
     public init(isGranted: Bool) { self.isGranted = isGranted }
 }
 
+/// Entries from the leader, or its heartbeat (Raft, section 5.3).
 public struct AppendRequest<Command: Sendable & Equatable>: Equatable, Sendable {
     /// The entry before `entries`; the receiver must have it (Raft, figure 2).
     public let previousIndex: LogIndex
+    /// Of the entry at ``previousIndex``.
     public let previousTerm: Term
 
     /// Consecutive from `previousIndex + 1`; empty in a heartbeat.
@@ -59,10 +76,11 @@ public struct AppendRequest<Command: Sendable & Equatable>: Equatable, Sendable 
     /// The leader's commit index.
     public let commit: LogIndex
 
-    /// Counts the leader's heartbeat rounds in its term. The reply returns it, which tells that the
-    /// receiver still followed after the round began.
+    /// Counts the leader's heartbeat rounds in its term. The reply returns it, which proves that
+    /// the receiver still followed after the round began.
     public let round: UInt64
 
+    /// For the decoder of a transport.
     public init(
         previousIndex: LogIndex, previousTerm: Term, entries: [RaftEntry<Command>],
         commit: LogIndex, round: UInt64
@@ -75,7 +93,9 @@ public struct AppendRequest<Command: Sendable & Equatable>: Equatable, Sendable 
     }
 }
 
+/// A follower's answer to an ``AppendRequest``, or to the last piece of a snapshot.
 public struct AppendReply: Hashable, Sendable {
+    /// The result of the follower's consistency check.
     public enum Outcome: Hashable, Sendable {
         /// The sender's log agrees with the leader's and is durable up to here.
         case accepted(match: LogIndex)
@@ -84,15 +104,18 @@ public struct AppendReply: Hashable, Sendable {
         /// last of its log that may agree, and has `hintTerm`: one refusal skips a whole term.
         case rejected(previousIndex: LogIndex, hintIndex: LogIndex, hintTerm: Term)
 
-        /// The request was of an older term: `RaftMessage.term` tells the leader it is deposed.
+        /// The request was of an older term: `RaftMessage.term` shows the leader that it is
+        /// deposed.
         case stale
     }
 
+    /// The leader updates its ``RaftStatus/Peer`` by it.
     public let outcome: Outcome
 
     /// Copied from the request.
     public let round: UInt64
 
+    /// For the decoder of a transport.
     public init(outcome: Outcome, round: UInt64) {
         self.outcome = outcome
         self.round = round
@@ -101,6 +124,7 @@ public struct AppendReply: Hashable, Sendable {
 
 /// A piece of a snapshot. Its bytes are opaque here.
 public struct SnapshotChunk: Hashable, Sendable {
+    /// Identifies the snapshot. It is the same in all of its pieces.
     public let point: SnapshotPoint
 
     /// Of the whole snapshot.
@@ -108,11 +132,13 @@ public struct SnapshotChunk: Hashable, Sendable {
 
     /// Of the first of `bytes` in the whole snapshot.
     public let offset: UInt64
+    /// At most ``RaftSettings/snapshotChunkByteLimit``.
     public let bytes: [UInt8]
 
     /// Of the whole snapshot up to the end of this piece.
     public let checksum: SnapshotChecksum
 
+    /// For the decoder of a transport. ``SnapshotSource/chunk(for:)`` cuts pieces.
     public init(
         point: SnapshotPoint, totalByteCount: UInt64, offset: UInt64, bytes: [UInt8],
         checksum: SnapshotChecksum
@@ -125,7 +151,7 @@ public struct SnapshotChunk: Hashable, Sendable {
     }
 }
 
-/// Progress of a snapshot's receiver. That it is installed is told by an ``AppendReply``.
+/// Progress of a snapshot's receiver. An ``AppendReply`` reports that it is installed.
 public struct SnapshotReply: Hashable, Sendable {
     /// Of ``SnapshotChunk/point``.
     public let index: LogIndex
@@ -133,6 +159,7 @@ public struct SnapshotReply: Hashable, Sendable {
     /// How many bytes the receiver has, which is the offset to send next.
     public let nextOffset: UInt64
 
+    /// For the decoder of a transport.
     public init(index: LogIndex, nextOffset: UInt64) {
         self.index = index
         self.nextOffset = nextOffset
@@ -141,9 +168,12 @@ public struct SnapshotReply: Hashable, Sendable {
 
 /// A message with its destination.
 public struct RaftEnvelope<Command: Sendable & Equatable>: Equatable, Sendable {
+    /// Never the sender itself.
     public let to: RaftID
+    /// Pass it to ``RaftCore/receive(_:from:at:)`` of that member.
     public let message: RaftMessage<Command>
 
+    /// For decoders. The core makes the envelopes in ``RaftActions``.
     public init(to: RaftID, message: RaftMessage<Command>) {
         self.to = to
         self.message = message

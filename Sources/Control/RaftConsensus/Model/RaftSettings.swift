@@ -36,5 +36,6 @@ public struct RaftSettings: Hashable, Sendable {
     /// The largest snapshot accepted, because it is gathered in memory. Default 256 MiB.
     public var snapshotByteLimit = 256 << 20
 
+    /// The defaults, which suit one data centre.
     public init() {}
 }

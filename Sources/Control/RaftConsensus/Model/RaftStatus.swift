@@ -2,37 +2,55 @@ public import EmberCluster
 
 /// One member's view, for operators and for the autopilot.
 public struct RaftStatus: Hashable, Sendable {
+    /// The states of the paper's figure 4, and two more. A pre-candidate asks for pre-votes. A
+    /// learner is a follower without a vote.
     public enum Role: String, Hashable, Sendable {
         case follower, preCandidate, candidate, leader, learner
     }
 
     /// A leader's knowledge about another member.
     public struct Peer: Hashable, Sendable {
+        /// How the leader sends to a peer: one message at a time until it has found where their
+        /// logs agree (`probe`), ahead of the answers (`replicate`), or in pieces of a snapshot.
         public enum Phase: String, Hashable, Sendable {
             case probe, replicate, snapshot
         }
 
+        /// A voter or a learner.
         public let id: RaftID
 
-        /// Durable there, as far as the leader was told.
+        /// The peer has acknowledged the log as durable up to here: `matchIndex` in the paper.
         public let match: LogIndex
+        /// The first entry to send next: `nextIndex` in the paper.
         public let next: LogIndex
+        /// A healthy peer is in `replicate`.
         public let phase: Phase
 
         /// When it last answered in this term; nil when never.
         public let lastContact: Instant?
     }
 
+    /// The member that reports.
     public let id: RaftID
+    /// A member that the configuration does not name counts as a learner.
     public let role: Role
+    /// See ``RaftCore/term``.
     public let term: Term
+    /// Nil while this member knows none.
     public let leader: RaftID?
+    /// See ``RaftCore/commitIndex``.
     public let committed: LogIndex
+    /// The last entry that was handed out in ``RaftActions/committed``, or replaced by a snapshot.
     public let applied: LogIndex
+    /// The log is on this member's disk up to here.
     public let durable: LogIndex
+    /// The end of the log in memory.
     public let lastIndex: LogIndex
+    /// The last entry that the newest snapshot covers; zero without one.
     public let snapshotIndex: LogIndex
+    /// In force now, committed or not.
     public let configuration: RaftConfiguration
+    /// No further change of members is accepted while this is false.
     public let isConfigurationCommitted: Bool
 
     /// Of a leader; ascending by id.
@@ -44,6 +62,7 @@ public struct RaftStatus: Hashable, Sendable {
 }
 
 extension RaftCore {
+    /// A copy of this member's view. It allocates, so do not ask for it after every input.
     public var status: RaftStatus {
         RaftStatus(
             id: id, role: statusRole, term: term, leader: leader, committed: committed,

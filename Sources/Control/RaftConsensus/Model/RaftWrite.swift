@@ -7,6 +7,7 @@
 /// Order within a write: snapshot, truncation and entries (one record: recovery must never see the
 /// new entries before an old longer suffix), hard state. All of it or none survives a crash.
 public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
+    /// Pass it to ``RaftCore/persisted(_:at:)`` when the write is durable.
     public let token: WriteToken
 
     /// Nil when unchanged.
@@ -24,6 +25,7 @@ public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
     /// To be sent after the flush, in this order.
     public let messagesAfterFlush: [RaftEnvelope<Command>]
 
+    /// For storage that reads its own records back. The core makes new writes.
     public init(
         token: WriteToken, hardState: HardState?, snapshot: SnapshotToInstall?,
         truncateFrom: LogIndex?, entries: [RaftEntry<Command>],
@@ -46,9 +48,12 @@ public struct RaftWrite<Command: Sendable & Equatable>: Equatable, Sendable {
 /// A complete snapshot that came from the leader. The state machine takes it over when
 /// ``RaftActions/installedSnapshot`` says so, which is after its flush.
 public struct SnapshotToInstall: Hashable, Sendable {
+    /// The last entry that the state includes.
     public let point: SnapshotPoint
+    /// The state machine in the caller's own encoding.
     public let bytes: [UInt8]
 
+    /// Pairs an encoded state with its ``RaftCore/snapshotPoint(at:)``.
     public init(point: SnapshotPoint, bytes: [UInt8]) {
         self.point = point
         self.bytes = bytes

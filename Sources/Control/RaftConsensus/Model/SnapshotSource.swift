@@ -1,12 +1,15 @@
 /// 64 bits of FNV-1a over the bytes of a snapshot up to some point. Finds damage, not malice.
 public struct SnapshotChecksum: RawRepresentable, Hashable, Sendable {
+    /// What a transport sends.
     public private(set) var rawValue: UInt64
 
     /// Of no bytes.
     public init() { rawValue = 0xCBF2_9CE4_8422_2325 }
 
+    /// For the decoder of a transport.
     public init(rawValue: UInt64) { self.rawValue = rawValue }
 
+    /// Continues the checksum. The result does not depend on how the bytes are divided.
     public mutating func add(_ bytes: ArraySlice<UInt8>) {
         for byte in bytes { rawValue = (rawValue ^ UInt64(byte)) &* 0x0000_0100_0000_01B3 }
     }
@@ -14,13 +17,14 @@ public struct SnapshotChecksum: RawRepresentable, Hashable, Sendable {
 
 /// A snapshot that is being sent, in pieces that each vouch for everything before them.
 public struct SnapshotSource: Sendable {
+    /// Held in memory as a whole.
     public let snapshot: SnapshotToInstall
     private let stride: Int
     /// Of the bytes before each multiple of `stride`.
     private let checkpoints: [SnapshotChecksum]
 
-    /// - Parameter chunkByteLimit: ``RaftSettings/snapshotChunkByteLimit``; other pieces than these
-    ///   can be cut too, at some cost.
+    /// Reads the snapshot once, to prepare its checksums. Pass
+    /// ``RaftSettings/snapshotChunkByteLimit``; pieces of other sizes can be cut too, at some cost.
     public init(_ snapshot: SnapshotToInstall, chunkByteLimit: Int) {
         self.snapshot = snapshot
         stride = max(1, chunkByteLimit)
@@ -36,6 +40,7 @@ public struct SnapshotSource: Sendable {
         self.checkpoints = checkpoints
     }
 
+    /// Compare it with ``SnapshotRequest/index``, to see whether a newer snapshot is needed.
     public var point: SnapshotPoint { snapshot.point }
 
     /// The piece that was asked for; the first one if this is not the snapshot that was meant.

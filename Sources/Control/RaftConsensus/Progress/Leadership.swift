@@ -22,7 +22,7 @@ struct Leadership: Sendable {
     var uncommittedByteCount = 0
     var heartbeatDeadline: Instant
 
-    /// A heartbeat to everybody leaves with the next effects.
+    /// A heartbeat to everybody leaves with the next actions.
     var isHeartbeatDue = false
     var round: UInt64 = 0
 

@@ -8,7 +8,7 @@
 /// Invariants: `match < next`; the windows are empty outside `replicate`.
 struct PeerProgress: Sendable {
     enum Phase: Equatable, Sendable {
-        /// Where the logs agree is being looked for: one message with entries at a time.
+        /// The leader searches for where the logs agree: one message with entries at a time.
         case probe(isPaused: Bool)
 
         /// Entries are sent ahead of their acknowledgement, within the windows.
@@ -79,7 +79,7 @@ struct PeerProgress: Sendable {
         }
     }
 
-    /// Whether the peer has the whole log up to `index`, and was told that this is committed.
+    /// Whether the peer has the whole log up to `index`, and was sent that commit index.
     func hasEverything(through index: LogIndex) -> Bool {
         phase == .replicate && flights.isEmpty && match == index && commitSent == index
     }

@@ -63,7 +63,7 @@ final class Group {
         }
     }
 
-    /// A member that was not there; without a history it waits to be told.
+    /// A member that was not there; without a history it waits for a leader.
     func add(_ id: RaftID, recovered: RecoveredState<UInt64> = RecoveredState()) {
         ids.append(id)
         ids.sort()
@@ -241,7 +241,7 @@ final class Group {
         return best
     }
 
-    // MARK: Effects
+    // MARK: Actions
 
     private func drain(_ id: RaftID) {
         guard let actions = members[id]!.core?.takeActions() else { return }
