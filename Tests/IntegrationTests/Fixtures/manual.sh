@@ -1,0 +1,40 @@
+# shellcheck shell=bash
+set -euo pipefail
+#
+# The head of the script that ManualTests makes of a page. The script runs in an empty directory,
+# which gets what the page uses of a built repository. Its arguments are the repository, the
+# program, the Python of the tests, and the first port of the local cluster.
+
+exec 2>&1
+mkdir -p deploy .build/release tmp
+ln -s "$1/openapi" openapi
+ln -s "$1/deploy/prometheus" deploy/prometheus
+ln -s "$2" .build/release/ember-node
+printf '#!/bin/bash\nEMBER_NODE=%q exec %q "$@" --base-port %q\n' \
+    "$2" "$1/deploy/local-cluster" "$4" >deploy/local-cluster
+chmod +x deploy/local-cluster
+export PATH=${3%/*}:$PATH TMPDIR=$PWD/tmp
+
+# The process group dies with a script that hangs; this is for one that ends.
+trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT
+
+# Both programs take an error reply for a success. `curl -sf` checks the status itself.
+redis-cli() { command redis-cli -e "$@"; }
+curl() {
+    [[ $1 != -sf ]] || { command curl "$@"; return; }
+    local status=0 headers=$TMPDIR/headers-$BASHPID
+    command curl --dump-header "$headers" "$@" || status=$?
+    sed -n 's/^HTTP[^ ]* \([45][0-9][0-9]\).*/\n@refused \1/p' "$headers" >&2
+    return $status
+}
+
+# Repeats a line of the page's comments until it succeeds.
+eventually() {
+    local deadline=$((SECONDS + 60))
+    set +o pipefail
+    until eval "$1" >"$TMPDIR/attempt" 2>&1; do
+        ((SECONDS < deadline)) || { cat "$TMPDIR/attempt"; exit 1; }
+        sleep 0.1
+    done
+    set -o pipefail
+}
