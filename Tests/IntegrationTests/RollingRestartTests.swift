@@ -2,7 +2,7 @@ import Testing
 
 extension RealProcesses {
     @Suite struct RollingRestart {
-        /// Stop, start, wait for `/readyz`: the loop of the README.
+        /// Stop, start, wait for `/readyz`: the loop of the manual.
         private func restart(_ node: TestNode) async throws {
             #expect(try await node.terminate() == .exited(0))
             try await node.start()

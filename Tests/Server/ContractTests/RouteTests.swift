@@ -53,7 +53,7 @@ struct RouteTests {
         }
     }
 
-    @Test func `every change can be planned, except for those that the README names`() throws {
+    @Test func `every change can be planned, except for those that the guide names`() throws {
         let unplanned = try Contract.load().operations.filter { operation in
             operation.method != "GET"
                 && operation.definition["parameters"]?.array?.contains {
