@@ -111,7 +111,7 @@ final class Bus {
                     try channel.pipeline.syncOperations.addHandler(AcceptPause(limit: limit))
                 }
             }
-            .childChannelOption(.socketOption(.tcp_nodelay), value: 1)
+            .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
             // This node sends nothing on these streams. Only keep-alive packets show, after 12 s,
             // that the other side is gone.
             .childChannelOption(.socketOption(.so_keepalive), value: 1)

@@ -156,7 +156,7 @@ final class PeerStream {
         ClientBootstrap(group: loop)
             .resolver(KnownNames(names: NIOLoopBound(names, eventLoop: loop)))
             .connectTimeout(.seconds(1))
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.tcpOption(.userTimeout), value: Self.userTimeout)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {

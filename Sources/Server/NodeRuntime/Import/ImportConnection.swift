@@ -32,7 +32,7 @@ final class ImportConnection: ChannelInboundHandler {
         let connection = ImportConnection(report)
         let bound = NIOLoopBound(connection, eventLoop: loop)
         ClientBootstrap(group: loop)
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.tcpOption(.userTimeout), value: userTimeout)
             .channelOption(.maxMessagesPerRead, value: 4)
             .channelOption(

@@ -80,7 +80,7 @@ final class DataConnection: ChannelInboundHandler {
     ) -> ClientBootstrap {
         let bound = NIOLoopBound(connection, eventLoop: loop)
         return ClientBootstrap(group: loop)
-            .channelOption(.socketOption(.tcp_nodelay), value: 1)
+            .channelOption(.tcpOption(.tcp_nodelay), value: 1)
             .channelOption(.tcpOption(.userTimeout), value: userTimeout)
             .channelOption(.maxMessagesPerRead, value: 4)
             .channelOption(
