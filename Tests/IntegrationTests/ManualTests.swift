@@ -21,7 +21,7 @@ extension RealProcesses {
                 let script = head + page.script(base: cluster.base)
                 let arguments = try [repository, Environment.node, Environment.python]
                 let output = try await run(
-                    ["bash", "-c", script, path] + arguments + ["\(cluster.base)"],
+                    Self.bash + ["-c", script, path] + arguments + ["\(cluster.base)"],
                     in: cluster.state, environment: ["XDG_STATE_HOME": cluster.state],
                     within: .seconds(300))
                 #expect(output.succeeded, "\(output)")
@@ -100,6 +100,12 @@ extension RealProcesses {
             #expect(passes("more\nf5a9333973c175a0 succeeded 17\n"))
             #expect(!passes("f5a9333973c175a0 failed 17\n"))
             #expect(!passes("f5a9333973c175a0 succeeded 17\n@refused 404\n"))
+        }
+
+        /// Readers of the manual are not root, so a node must not need root's network privileges.
+        private static var bash: [String] {
+            let drop = ["setpriv", "--bounding-set=-net_admin", "--inh-caps=-net_admin"]
+            return (geteuid() == 0 ? drop : []) + ["bash"]
         }
 
         private static func markdown(in folder: String) throws -> [String] {

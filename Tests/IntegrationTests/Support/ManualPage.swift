@@ -108,7 +108,7 @@ struct ManualPage {
     /// move to `base` and on, and their hosts 10.0.0.x to loopback.
     func script(base: Int) -> String {
         steps.map { step in
-            let moved = step.script.replacing(#/([78])0([0-2][0-9])|[0-9]+/#) { match in
+            let moved = step.script.replacing(#/([78])0([0-2][0-9])(?![0-9])|[0-9]+/#) { match in
                 guard let kind = match.1, let number = match.2.flatMap({ Int($0) }),
                     (1...Self.portCount).contains(number)
                 else { return String(match.0) }
