@@ -260,6 +260,14 @@ extension RealProcesses {
                 try await eventually(
                     "the rest is served",
                     holds: { try await client.redis("GET", "{bar}\(key)") == "\(key)" })
+                try await nodes[gone].start()
+                try await eventually(
+                    "the side that is back has set its keys aside",
+                    holds: {
+                        try await nodes[gone].client.get("/v1/set_aside").json["items"].list
+                            .map { $0["reason"].string } == ["orphaned"]
+                    })
+                #expect(try await client.get("/v1/set_aside").json["items"].list.isEmpty)
             }
         }
 

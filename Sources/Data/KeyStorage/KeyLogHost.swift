@@ -19,6 +19,8 @@ package protocol KeyLogHost: AnyObject, StoreDisk {
     func publish(_ state: KeyDiskState, after old: KeyDiskState)
     /// Has the disk's thread call ``beginFlush()`` and then ``complete(_:)``.
     func scheduleFlush()
+    /// Passes the call on to the store's keyspace. Never called under the lock.
+    func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool)
     /// Files with this name have come. It is for operators.
     func didSetAside(_ id: SetAsideID)
 }
@@ -35,6 +37,7 @@ extension KeyLogHost {
         withWriter { $0.requestPeriodicFlush() }
         checkSpace()
         write(isRetry: true)
+        saveOrphans(hasRoom: hasRoom) { setAside(commands: $0, as: SetAsideID(.orphaned, $1)) }
     }
 
     /// Has the journal flushed up to so many bytes.
@@ -137,8 +140,11 @@ extension KeyLogHost {
     }
 
     package func setAside(commands: [UInt8], as number: UInt64) -> Bool {
+        setAside(commands: commands, as: SetAsideID(.diverged, number))
+    }
+
+    private func setAside(commands: [UInt8], as id: SetAsideID) -> Bool {
         guard hasRoom(for: commands.count) else { return false }
-        let id = SetAsideID(.diverged, number)
         do throws(DiskError) {
             try SetAsideFiles.write(commands, to: "commands.resp", of: id, on: disk)
         } catch {

@@ -15,6 +15,8 @@ package struct SetAsideID: Hashable, Sendable, CustomStringConvertible {
         case damaged
         /// The shard's primary lacks writes that they have.
         case diverged
+        /// Their slot has gone to another shard without them.
+        case orphaned
     }
 
     private static let prefix = "aside-"

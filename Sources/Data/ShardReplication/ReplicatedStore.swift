@@ -27,7 +27,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// another shard or the disk.
     package var partByteLimit = LinkMessage.bodyByteLimit
     /// Nil when the keys are in memory only.
-    package var disk: (any StoreDisk)?
+    package var disk: (any StoreDisk)? {
+        didSet { keyspace.setSavesOrphans(disk != nil) }
+    }
     /// Whether damage has cut the log, and neither a primary nor an operator has vouched for the
     /// keys since. Such a store does not lead unless an operator wants it to.
     package internal(set) var isDamaged = false

@@ -65,8 +65,8 @@ extension ClusterState {
         case .sourceLost:
             _ = unassign(slot, from: open.source, index)
             generations.bring(slot, by: open.target, at: open.opening)
-            status = .failed(open.loss(at: open.source))
-        case .targetLost: status = .failed(open.loss(at: open.target))
+            status = .failed(.loss(of: open.slot, at: open.source))
+        case .targetLost: status = .failed(.loss(of: open.slot, at: open.target))
         }
         return end(open.job, status, closing.time, index)
     }
@@ -106,8 +106,11 @@ extension OpenSlot {
             ? .notReady("the keys of slot \(slot) are on their way back, by operation \(job)")
             : .conflictingJob(job)
     }
+}
 
-    fileprivate func loss(at shard: ShardID) -> ClusterError {
+extension ClusterError {
+    /// The record of a job has it, and a shard that comes back looks for it there.
+    static func loss(of slot: HashSlot, at shard: ShardID) -> ClusterError {
         .unsupported("slot \(slot) was closed by force; its keys at shard \(shard) are lost")
     }
 }

@@ -117,11 +117,15 @@ package struct OwnedSlots: Sendable {
     package let generations: SlotGenerations
     /// Slots that the log may give to this node at any moment. Their keys are here already.
     package let expected: SlotSet
+    /// Whether a move has left this node's keys of a slot and a generation with another shard.
+    package let isHeldElsewhere: @Sendable (HashSlot, Revision) -> Bool
 
     package init(
         number: UInt64, cluster: ClusterID, revision: Revision, memberSince: Revision,
-        slots: SlotSet?, generations: SlotGenerations, expected: SlotSet = SlotSet()
+        slots: SlotSet?, generations: SlotGenerations, expected: SlotSet = SlotSet(),
+        isHeldElsewhere: @escaping @Sendable (HashSlot, Revision) -> Bool = { _, _ in true }
     ) {
+        self.isHeldElsewhere = isHeldElsewhere
         self.expected = expected
         self.number = number
         self.cluster = cluster

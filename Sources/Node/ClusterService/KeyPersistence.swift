@@ -29,7 +29,7 @@ package protocol KeyPersistence: Sendable {
 /// Keys or writes that a node does not use any more, and that no other node is known to hold.
 package struct SetAsideData: Hashable, Sendable {
     package let id: String
-    /// `damaged` or `diverged`.
+    /// `damaged`, `diverged` or `orphaned`.
     package let reason: String
     /// Relative to the data directory, ascending.
     package let files: [String]

@@ -13,7 +13,7 @@ public struct SetAsideListDocument: Codable, Hashable, Sendable {
 /// Keys or writes that a node does not use any more, and that no other node is known to hold.
 public struct SetAsideDocument: Codable, Hashable, Sendable {
     public var id: String
-    /// `damaged` or `diverged`.
+    /// `damaged`, `diverged` or `orphaned`.
     public var reason: String
     /// Paths relative to the node's data directory.
     public var files: [String]

@@ -83,6 +83,10 @@ final class KeptStore: KeyLogHost {
     var kept: UInt64 { writer.state.written }
     var admission: DiskAdmission { writer.state.admission }
 
+    func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool) {
+        store.keyspace.saveOrphans(hasRoom: hasRoom, write: write)
+    }
+
     func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<SimDisk>) -> Result) -> Result {
         body(&writer)
     }

@@ -122,7 +122,10 @@ package final class RoutingSnapshot: Sendable {
             number: number, cluster: state.id, revision: state.revision,
             memberSince: member.rawValue,
             slots: isListed ? kept : nil, generations: state.generations.importing(imports),
-            expected: expected)
+            expected: expected
+        ) { [own = shard?.id] slot, generation in
+            own.map { state.isHeldElsewhere(slot, keysOf: generation, in: $0) } ?? false
+        }
     }
 
     /// The same routing, in which of the slots of this node exactly `slots` are held.

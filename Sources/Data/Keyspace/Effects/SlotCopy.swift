@@ -156,7 +156,7 @@ extension StorePartition {
         cursor.large = large
     }
 
-    private func copy(_ entry: Entry, into commands: inout ReplyWriter) {
+    func copy(_ entry: Entry, into commands: inout ReplyWriter) {
         ValuePayload.dump(entry.value, as: entry.type).withUnsafeBytes { payload in
             commands.restore(entry.key, payload, expiry: contents.expiries.when(entry))
         }

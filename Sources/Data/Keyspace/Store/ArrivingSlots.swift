@@ -76,7 +76,7 @@ extension StorePartition {
     }
 
     private mutating func setEmpty(_ place: Int, generation: Revision) {
-        if !Mutant.attemptsMix.isPlanted { drop(place) }
+        if !Mutant.attemptsMix.isPlanted { displace(place) }
         keeping.records[place] = SlotKeeping.Record(generation: generation)
         propagateGeneration(at: place, isEmptied: true)
     }
@@ -90,12 +90,13 @@ extension StorePartition {
 
     /// Drops the keys of a slot that another shard has now.
     ///
-    /// - Returns: False if the topology that this store follows does not show that.
+    /// - Returns: False if the topology that this store follows does not show that, or if the
+    ///   keys have to be set aside first.
     mutating func dropOutdated(in slot: HashSlot) -> Bool {
         let place = layout.place(of: slot)
         guard keyCount(in: slot) > 0 else { return true }
-        let isOutdated = keeping.records[place].outdatedSince != nil
-        guard role == .primary, isOutdated || Mutant.ownSlotTrimmed.isPlanted else { return false }
+        let mayGo = keeping.records[place].outdatedSince != nil && !isOrphaned(place)
+        guard role == .primary, mayGo || Mutant.ownSlotTrimmed.isPlanted else { return false }
         dropOutdated(at: place)
         return true
     }
@@ -132,7 +133,7 @@ extension EmbeddedKeyspace {
 
     /// Drops keys in slots that another shard has now. Otherwise that happens after a while.
     ///
-    /// - Returns: The slots of which the store does not know that yet.
+    /// - Returns: The slots that still have keys.
     package func dropOutdated(in slots: SlotSet) -> SlotSet {
         var left = SlotSet()
         for slot in slots.slots where !at(slot, { $0.dropOutdated(in: slot) }) { left.insert(slot) }

@@ -4,6 +4,7 @@
 //     kept      the slot has no owner, or the node is catching up; the keys may be served again
 //     outdated  another shard has the slot, or had it since; dropped after a while, and at once
 //               when the slot comes back
+//     orphaned  outdated, and on no other shard; see OrphanedKeys.swift
 //     dropped   out of reach, and freed in small steps
 //     arriving  another shard hands them over; see ArrivingSlots.swift
 
@@ -19,6 +20,8 @@ struct SlotKeeping {
         var outdatedSince: Instant?
         /// Whether ``StorePartition/takeFound(since:)`` has told of them.
         var isPropagated = false
+        /// Whether a file has the orphaned keys.
+        var isSetAside = false
     }
 
     /// One for each slot of the partition.
@@ -33,6 +36,10 @@ struct SlotKeeping {
     var comparedAt: Instant?
     /// Whether some keys are newer than the state that the topology comes from.
     var isAhead = false
+    /// False for a store without a disk.
+    var savesOrphans = false
+    /// Orphaned keys whose slots have come back, until a file has them.
+    var displaced: [OrphanedKeys] = []
 
     /// Without a topology, a store serves every slot.
     init(slotCount: Int) {
@@ -196,11 +203,10 @@ extension StorePartition {
             guard isKnown || record.generation == SlotKeeping.arriving else {
                 return keeping.serve(place, false)
             }
+            let isReplaced = record.generation != generation
+            if isReplaced, !Mutant.oldKeysServed.isPlanted { displace(place) }
             keeping.records[place] = SlotKeeping.Record(generation: generation)
-            if record.generation != generation {
-                if !Mutant.oldKeysServed.isPlanted { drop(place) }
-                propagateGeneration(at: place, isEmptied: true)
-            }
+            if isReplaced { propagateGeneration(at: place, isEmptied: true) }
             return
         }
         // If the applied state is older than the keys, it cannot show that they are outdated.
@@ -257,7 +263,7 @@ extension StorePartition {
             keeping.hasOutdated = false
             for place in keeping.records.indices {
                 guard let since = keeping.records[place].outdatedSince else { continue }
-                if since <= limit {
+                if since <= limit, !isOrphaned(place) {
                     dropOutdated(at: place)
                 } else {
                     keeping.hasOutdated = true

@@ -29,6 +29,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     /// The other parts of the node.
     struct Ports: Sendable {
         let keyByteCount: @Sendable () -> Int
+        let saveOrphans: @Sendable ((Int) -> Bool, ([UInt8], UInt64) -> Bool) -> Void
         /// Whether a primary may wait for this disk.
         let isReplica: @Sendable () -> Bool
         /// Puts an event into the queue of the data thread.
@@ -99,6 +100,10 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
 
     var keyByteCount: Int { ports.keyByteCount() }
 
+    func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool) {
+        ports.saveOrphans(hasRoom, write)
+    }
+
     func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<Storage>) -> Result) -> Result {
         writer.withLock { writer in
             writeBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
@@ -157,9 +162,9 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     }
 
     func didSetAside(_ id: SetAsideID) {
+        let data = id.reason == .orphaned ? "keys of lost slots" : "writes that the primary lacks"
         log.warning(
-            "writes that the primary lacks are set aside; GET /v1/set_aside lists them",
-            metadata: ["id": "\(id)"])
+            "\(data) are set aside; GET /v1/set_aside lists them", metadata: ["id": "\(id)"])
     }
 
     // MARK: StoreDisk and KeyDiskPort

@@ -71,6 +71,7 @@ extension ReplicationService {
         report(recovered, in: time)
         let ports = KeyLogThread<Storage>.Ports(
             keyByteCount: { [keyspace] in keyspace.copyByteCount },
+            saveOrphans: { [keyspace] in keyspace.saveOrphans(hasRoom: $0, write: $1) },
             isReplica: { [weak self] in self?.isReplica.load(ordering: .relaxed) ?? false },
             send: { [weak self] in self?.send(.disk($0)) },
             recover: { [unowned self] () throws(KeyLogError) in

@@ -113,7 +113,7 @@ final class KeyFileChecker: Checker {
 
     private func judge(_ before: Held, replacedBy now: Held, at node: SimNode, in world: World) {
         for files in (try? SetAsideFiles.list(on: node.volume.keys)) ?? []
-        where setAside[node.index]?[files.id] == nil {
+        where files.id.reason != .orphaned && setAside[node.index]?[files.id] == nil {
             setAside[node.index, default: [:]][files.id] = world.time
         }
         for history in before.histories.former.map(\.history) + [before.histories.current] {

@@ -77,6 +77,10 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
 
     var keyByteCount: Int { store.keyspace.copyByteCount }
 
+    func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool) {
+        store.keyspace.saveOrphans(hasRoom: hasRoom, write: write)
+    }
+
     func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<SimDisk>) -> Result) -> Result {
         body(&writer)
     }

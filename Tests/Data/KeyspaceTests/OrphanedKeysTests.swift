@@ -1,0 +1,208 @@
+import EmberCluster
+import Keyspace
+import Testing
+
+/// Which keys of a lost slot are set aside before they are dropped (DESIGN D15).
+@Suite struct OrphanedKeysTests {
+    private static let slot = keySlot("bar")
+    private static let nodes = [1, 2].map { NodeID(high: $0, middle: 0, low: 0) }
+
+    /// The primary of `own`, with a disk. It hears of the log only in ``follow()``.
+    private final class Primary {
+        let store = StoreHarness()
+        var state = ClusterState(id: ClusterID(high: 1, middle: 0, low: 0))
+        var index: Revision = 0
+
+        var own: ShardID { state.nodes[nodes[0]]!.shard }
+        var other: ShardID { state.nodes[nodes[1]]!.shard }
+
+        init(isOwner: Bool) {
+            let addresses = [1, 2].map {
+                NodeAddress(host: "h", respPort: $0, httpPort: $0, busPort: $0)
+            }
+            apply(.found(founder: nodes[0], address: addresses[0], at: .third))
+            var admission = NodeAdmission(
+                id: nodes[1], address: addresses[1], slots: SlotSet(), nonce: 1)
+            admission.level = 3
+            apply(.admitNode(admission))
+            apply(.arriveNode(nodes[1], nonce: 1))
+            let owner = isOwner ? own : other
+            apply(.assignSlots([SlotAssignment(shard: owner, slots: SlotSet(slot))]))
+            store.keyspace.setSavesOrphans(true)
+            follow()
+        }
+
+        func apply(_ command: ClusterCommand) {
+            index += 1
+            let outcome = state.apply(command, at: index)
+            if case .refused = outcome { Issue.record("\(command): \(outcome)") }
+        }
+
+        func follow() {
+            let imports = state.openSlots.filter { $0.target == own }
+            let slots = imports.isEmpty ? state.slots.slots(of: own) : SlotSet(slot)
+            let owned = OwnedSlots(
+                number: index, cluster: state.id, revision: state.revision, memberSince: 1,
+                slots: slots, generations: state.generations.importing(imports)
+            ) { [state, own] in state.isHeldElsewhere($0, keysOf: $1, in: own) }
+            store.keyspace.follow(owned, at: .zero)
+        }
+
+        func write() {
+            follow()
+            #expect(store.send("SET", "bar", "only") == "+OK\r\n")
+        }
+
+        func reassign(from former: ShardID, to shard: ShardID) {
+            apply(.unassignSlots(SlotSet(slot), from: nil))
+            give(from: former, to: shard)
+        }
+
+        func give(from former: ShardID, to shard: ShardID) {
+            apply(.releaseSlots(former, upTo: index))
+            apply(.assignSlots([SlotAssignment(shard: shard, slots: SlotSet(slot))]))
+        }
+
+        func migration(from source: ShardID, to target: ShardID) -> Job {
+            let plan = MigrationPlan([SlotMove(SlotSet(slot), from: source, to: target)])
+            return Job(
+                id: JobID(high: index, low: 0), kind: .migration(plan), createdAt: 0,
+                createdBy: "test")
+        }
+
+        /// - Returns: The revision of the pause.
+        func pause(for job: Job, from source: ShardID, to target: ShardID) -> Revision {
+            apply(.createJob(job))
+            apply(
+                .pauseSlots(
+                    SlotPause(
+                        of: SlotMove(SlotSet(slot), from: source, to: target), for: job.id,
+                        sourceSince: state.shards[source]!.primarySince,
+                        targetSince: state.shards[target]!.primarySince, keyCount: 1)))
+            return index
+        }
+
+        func move(from source: ShardID, to target: ShardID, as status: Job.Status = .succeeded) {
+            let job = migration(from: source, to: target)
+            apply(.moveSlots(pause(for: job, from: source, to: target)))
+            if status.isEnded { apply(.endJob(job.id, status, at: 0)) }
+        }
+
+        func close(_ outcome: SlotClosing.Outcome) {
+            let opening = state.openSlots[slot]!.opening
+            apply(.closeSlot(SlotClosing(slot, opening: opening, outcome, at: 0)))
+        }
+
+        /// Tries both ways to drop outdated keys.
+        func keyCountAfterDrop() -> Int {
+            follow()
+            _ = store.keyspace.dropOutdated(in: SlotSet(slot))
+            _ = store.keyspace.dropOutdated(since: .zero, count: 9)
+            return store.keyspace.keyCount(in: slot)
+        }
+
+        /// - Returns: The commands that were offered to the disk.
+        func save(hasRoom: Bool = true, isDurable: Bool = true) -> [UInt8] {
+            var file: [UInt8] = []
+            store.keyspace.saveOrphans(hasRoom: { _ in hasRoom }) { commands, _ in
+                file = commands
+                return isDurable
+            }
+            return file
+        }
+
+        func expectSaved() {
+            #expect(save(hasRoom: false).isEmpty)
+            #expect(!save(isDurable: false).isEmpty)
+            let restored = StoreHarness()
+            let file = save()
+            #expect(restored.send(raw: file) == "+OK\r\n")
+            #expect(restored.send("GET", "bar") == "$4\r\nonly\r\n")
+            #expect(save().isEmpty)
+        }
+
+        func expectKeptUntilSaved() {
+            #expect(keyCountAfterDrop() == 1)
+            _ = save(isDurable: false)
+            #expect(keyCountAfterDrop() == 1)
+            expectSaved()
+            #expect(keyCountAfterDrop() == 0)
+        }
+
+        func expectDropped() {
+            follow()
+            #expect(save().isEmpty)
+            #expect(keyCountAfterDrop() == 0)
+        }
+    }
+
+    @Test func `a target that was given up keeps its keys until they are saved`() {
+        let node = Primary(isOwner: false)
+        node.apply(.openSlot(node.migration(from: node.other, to: node.own)))
+        node.write()
+        node.close(.targetLost)
+        node.expectKeptUntilSaved()
+    }
+
+    @Test(arguments: [false, true])
+    func `a source that was given up keeps its keys until they are saved`(isFinishing: Bool) {
+        let node = Primary(isOwner: true)
+        node.write()
+        node.apply(.openSlot(node.migration(from: node.own, to: node.other)))
+        if isFinishing { node.apply(.createJob(node.migration(from: node.own, to: node.other))) }
+        node.close(.sourceLost)
+        node.give(from: node.own, to: node.other)
+        node.expectKeptUntilSaved()
+    }
+
+    @Test func `earlier jobs do not vouch for the keys that an assignment leaves`() {
+        let node = Primary(isOwner: true)
+        node.move(from: node.own, to: node.other)
+        node.move(from: node.other, to: node.own)
+        node.write()
+        let job = node.migration(from: node.own, to: node.other)
+        node.apply(.createJob(job))
+        node.apply(.endJob(job.id, .cancelled, at: 0))
+        node.reassign(from: node.own, to: node.other)
+        node.expectKeptUntilSaved()
+    }
+
+    @Test(arguments: [false, true])
+    func `keys are saved although their slot is back first`(byMove: Bool) {
+        let node = Primary(isOwner: true)
+        node.write()
+        node.reassign(from: node.own, to: node.other)
+        if !byMove { node.reassign(from: node.other, to: node.own) }
+        node.follow()
+        if byMove { #expect(node.store.keyspace.beginArrival(in: SlotSet(Self.slot))) }
+        #expect(node.store.keyspace.keyCount(in: Self.slot) == 0)
+        node.expectSaved()
+    }
+
+    @Test(arguments: [Job.Status.running, .succeeded, .cancelled])
+    func `keys that have moved are not saved`(status: Job.Status) {
+        let node = Primary(isOwner: true)
+        node.write()
+        node.move(from: node.own, to: node.other, as: status)
+        node.expectDropped()
+    }
+
+    @Test func `the copy for a cancelled move is not saved`() {
+        let node = Primary(isOwner: false)
+        let job = node.migration(from: node.other, to: node.own)
+        #expect(node.store.keyspace.beginArrival(in: SlotSet(Self.slot)))
+        node.write()
+        let pause = node.pause(for: job, from: node.other, to: node.own)
+        #expect(node.store.keyspace.endArrival(in: SlotSet(Self.slot), as: pause))
+        node.apply(.endJob(job.id, .cancelled, at: 0))
+        node.expectDropped()
+    }
+
+    @Test func `a store without a disk drops orphaned keys`() {
+        let node = Primary(isOwner: true)
+        node.store.keyspace.setSavesOrphans(false)
+        node.write()
+        node.reassign(from: node.own, to: node.other)
+        node.expectDropped()
+    }
+}
