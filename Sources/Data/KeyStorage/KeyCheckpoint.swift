@@ -8,8 +8,9 @@
 //       16      4  1 if the shard has other members, else 0
 //       20      4  CRC32C of bytes 0..<20
 //
-// It is overwritten in place after each flush of the log. An older content is still true, and an
-// unreadable one says nothing.
+// It is overwritten in place after each flush of the log. An older content is still true, and a
+// power cut does not tear one sector. Recovery makes the file before the log gets a record, and the
+// log says so (KeyRecord.swift). That tells a lost checkpoint from the files of an older version.
 
 import DurableLog
 import ShardReplication

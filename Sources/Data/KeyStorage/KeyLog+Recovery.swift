@@ -35,20 +35,34 @@ extension KeyLog {
         endFile: () throws(LinkEnd) -> Void = {}
     ) throws(KeyLogError) -> RecoveredKeyLog<Storage> {
         let scan = try KeyLogScan(disk)
-        if let damage = scan.damage, !acceptsLoss, scan.checkpoint?.hasPeers != true {
-            throw damage
-        }
+        if let damage = scan.damage, !acceptsLoss, !scan.hasPeers { throw damage }
         let id = scan.damage == nil ? nil : try setAsideID(for: scan, on: disk)
         try repair(scan, settingAside: id, on: disk)
         try replay(scan, on: disk, take, endFile)
-        let loss: JournalLoss =
-            scan.isBaseCut ? .slots : id != nil ? .flushed : scan.isTorn ? .unflushed : .nothing
+        let hasCheckpoint = try id == nil ? ensureCheckpoint(for: scan, on: disk) : true
         return RecoveredKeyLog(
-            log: KeyLog(disk, settings, scan),
+            log: KeyLog(disk, settings, scan, hasCheckpoint: hasCheckpoint),
             recordCount: scan.nextNumber - scan.bases.start.number,
             byteCount: scan.position - scan.bases.start.position,
-            repair: id == nil ? scan.repair : nil, loss: loss,
+            repair: id == nil ? scan.repair : nil, loss: scan.loss,
             damage: id.map { (scan.damage?.fault ?? "", $0) })
+    }
+
+    /// Gives a new log, or one of an older version, its first checkpoint.
+    ///
+    /// - Returns: False if the disk has no room for it.
+    private static func ensureCheckpoint(
+        for scan: KeyLogScan, on disk: Storage
+    ) throws(KeyLogError) -> Bool {
+        guard scan.checkpoint == nil, !scan.isCheckpointLost else { return true }
+        do throws(KeyLogError) {
+            try KeyCheckpoint(flushed: scan.nextNumber - 1, hasPeers: false)
+                .write(to: disk, flushing: true)
+            return true
+        } catch {
+            guard error.isRetryable else { throw error }
+            return false
+        }
     }
 
     /// Also makes sure that the checkpoint proves the damage. The records that do may go now, and
@@ -57,7 +71,7 @@ extension KeyLog {
         for scan: KeyLogScan, on disk: Storage
     ) throws(KeyLogError) -> SetAsideID {
         let flushed = max(scan.checkpoint?.flushed ?? 0, scan.nextNumber)
-        try KeyCheckpoint(flushed: flushed, hasPeers: scan.checkpoint?.hasPeers ?? false)
+        try KeyCheckpoint(flushed: flushed, hasPeers: scan.hasPeers)
             .write(to: disk, flushing: true)
         var mixer = SplitMix64(seed: flushed &<< 32 ^ scan.nextNumber ^ UInt64(scan.position) << 16)
         return SetAsideID(.damaged, mixer.next())

@@ -32,7 +32,7 @@ package struct KeyLog<Storage: Disk> {
         fileprivate let files: [String]
         fileprivate let hasNewNames: Bool
         fileprivate let through: UInt64
-        fileprivate let checkpoint: KeyCheckpoint
+        fileprivate let checkpoint: KeyCheckpoint?
         fileprivate let flushesCheckpoint: Bool
         /// The stream's offset that is safe when the flush is done.
         package let offset: UInt64
@@ -64,8 +64,12 @@ package struct KeyLog<Storage: Disk> {
     private var hasPeers: Bool
     /// Whether the device may have an older checkpoint than the next flush would write.
     private var isCheckpointDirty: Bool
+    /// Whether a checkpoint was ever on stable storage.
+    private let hasCheckpoint: Bool
+    /// A lost checkpoint is not replaced before the log has the place that records the loss.
+    private var withholdsCheckpoint: Bool
 
-    init(_ disk: Storage, _ settings: KeyLogSettings, _ found: KeyLogScan) {
+    init(_ disk: Storage, _ settings: KeyLogSettings, _ found: KeyLogScan, hasCheckpoint: Bool) {
         self.disk = disk
         self.settings = settings
         segments = found.segments
@@ -73,7 +77,9 @@ package struct KeyLog<Storage: Disk> {
         flushed = found.nextNumber - 1
         bases = found.bases
         position = found.position
-        hasPeers = found.checkpoint?.hasPeers ?? false
+        hasPeers = found.hasPeers
+        self.hasCheckpoint = hasCheckpoint
+        withholdsCheckpoint = found.isCheckpointLost
         // Recovery has flushed all records.
         isCheckpointDirty = found.checkpoint?.flushed ?? 0 < found.nextNumber - 1
     }
@@ -123,6 +129,7 @@ package struct KeyLog<Storage: Disk> {
         let last = segments.count - 1
         let before = (nextNumber, bases)
         output.removeAll(keepingCapacity: output.capacity <= 2 << 20)
+        hasPeers = batch.hasPeers ?? hasPeers
         batch.forEach { add($0, $1) }
         do throws(DiskError) {
             try disk.write(output, to: segments[last].name, at: segments[last].byteCount)
@@ -136,7 +143,7 @@ package struct KeyLog<Storage: Disk> {
         position += output.count
         unflushedByteCount += output.count
         offset = batch.end
-        hasPeers = batch.hasPeers ?? hasPeers
+        withholdsCheckpoint = false
         noteDirty(segments[last].name)
     }
 
@@ -151,7 +158,12 @@ package struct KeyLog<Storage: Disk> {
         let mark = KeyLogMark(
             number: nextNumber, offset: segments[segments.count - 1].byteCount + output.count,
             position: position + output.count)
-        KeyRecord.append(kind, payload, number: nextNumber, flushed: flushed, to: &output)
+        var flags: KeyRecord.Flags = []
+        if kind != .effects, kind != .copy, hasCheckpoint {
+            flags = hasPeers ? [.hasCheckpoint, .hasPeers] : .hasCheckpoint
+        }
+        KeyRecord.append(
+            kind, payload, number: nextNumber, flushed: flushed, flags: flags, to: &output)
         nextNumber += 1
         bases.note(kind, payload, at: mark)
     }
@@ -186,9 +198,10 @@ package struct KeyLog<Storage: Disk> {
         isCheckpointDirty = !withCheckpoint
         // Recovery removes an unfinished copy, so the checkpoint ends before it.
         let end = bases.unfinished?.first.number ?? nextNumber
+        let checkpoint = KeyCheckpoint(flushed: end - 1, hasPeers: hasPeers)
         return Flush(
             files: dirty, hasNewNames: hasNewNames, through: nextNumber - 1,
-            checkpoint: KeyCheckpoint(flushed: end - 1, hasPeers: hasPeers),
+            checkpoint: withholdsCheckpoint ? nil : checkpoint,
             flushesCheckpoint: withCheckpoint, offset: offset)
     }
 
@@ -201,7 +214,7 @@ package struct KeyLog<Storage: Disk> {
             if flush.hasNewNames { try disk.flushDirectory() }
         }
         do throws(KeyLogError) {
-            try flush.checkpoint.write(to: disk, flushing: flush.flushesCheckpoint)
+            try flush.checkpoint?.write(to: disk, flushing: flush.flushesCheckpoint)
         } catch {
             // The former checkpoint is still true.
             guard error.isRetryable else { throw error }

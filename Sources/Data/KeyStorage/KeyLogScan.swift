@@ -15,6 +15,8 @@ struct KeyLogScan {
     /// Whether the log ends in the middle of records that were not flushed.
     private(set) var isTorn = false
     let checkpoint: KeyCheckpoint?
+    /// Of the last record that has any.
+    private var flags: KeyRecord.Flags = []
     /// Set if records are lost that had been flushed. The log then ends before them.
     private(set) var damage: KeyLogError?
     /// Whether the damage is in the base, so that only the keys of some slots are left.
@@ -32,12 +34,27 @@ struct KeyLogScan {
         surplus = rest.filter { $0 != segments.last?.firstNumber }.map { KeySegment.name($0) }
         damage = try findDamage(before: rest, on: disk)
         if Mutant.damageTakenForTornEnd.isPlanted { damage = nil }
+        if isCheckpointLost {
+            repair = "the file 'checkpoint' is lost, so the log may lack its end"
+        }
         guard let first = numbers.first, bases.start.number < first else {
             dropUnfinishedCopy()
             return
         }
         isBaseCut = damage != nil && bases.startWithUnfinished()
         if !isBaseCut { try beginAnew(without: numbers, on: disk) }
+    }
+
+    /// Whether the log had a checkpoint that is missing or damaged now. Any record behind the last
+    /// intact one may have been flushed then.
+    var isCheckpointLost: Bool { checkpoint == nil && flags.contains(.hasCheckpoint) }
+
+    /// Whether another node may have the same keys.
+    var hasPeers: Bool { checkpoint?.hasPeers ?? flags.contains(.hasPeers) }
+
+    var loss: JournalLoss {
+        if damage != nil { return isBaseCut ? .slots : .flushed }
+        return isCheckpointLost ? .unknown : isTorn ? .unflushed : .nothing
     }
 
     /// The log has no beginning, so nothing in it counts. That is no damage if power was lost
@@ -78,6 +95,7 @@ struct KeyLogScan {
                     throw .unknownFormat(file: name, offset: offset)
                 }
                 bases.note(kind, payload, at: mark)
+                if !record.flags.isEmpty { flags = record.flags }
                 isNext = true
             }
             guard isNext else {
@@ -101,7 +119,8 @@ struct KeyLogScan {
     private func findDamage(
         before rest: ArraySlice<UInt64>, on disk: some Disk
     ) throws(KeyLogError) -> KeyLogError? {
-        guard try isFlushed(nextNumber, by: rest, on: disk) else { return nil }
+        let isProven = try isFlushed(nextNumber, by: rest, on: disk)
+        guard isProven || isCheckpointLost && isTorn else { return nil }
         guard let number = rest.first, number <= nextNumber else {
             return .damaged(
                 file: segments.last?.name ?? KeySegment.name(nextNumber),

@@ -5,17 +5,26 @@
 //        4      4  kind, as in StoreJournal.swift
 //        8      8  length of the payload
 //       16      8  number of the record: one more than the record before it, also across segments
-//       24      8  records up to this number were flushed when this one was written
+//       24      8  records up to this number were flushed when this one was written. In a place,
+//                  bit 63 says that the log has a checkpoint, and bit 62 that the shard has peers.
 //       32      n  payload
 //
 // Records are written far more often than flushed, so a power cut may damage any record since the
 // last flush and leave later ones intact. Byte 24 tells such damage from a disk that has lost what
-// it had promised to keep.
+// it had promised to keep. Older versions read a record with these bits, and take it for no proof.
 
 import ShardReplication
 import WireCodec
 
 struct KeyRecord {
+    /// What the log remembers of its ``KeyCheckpoint``, in case that file is lost.
+    struct Flags: OptionSet {
+        let rawValue: UInt64
+
+        static let hasCheckpoint = Flags(rawValue: 1 << 63)
+        static let hasPeers = Flags(rawValue: 1 << 62)
+    }
+
     static let headByteCount = 32
 
     let checksum: UInt32
@@ -23,6 +32,7 @@ struct KeyRecord {
     let payloadByteCount: Int
     let number: UInt64
     let flushed: UInt64
+    let flags: Flags
 
     var byteCount: Int { Self.headByteCount + payloadByteCount }
 
@@ -41,7 +51,8 @@ struct KeyRecord {
         kind = UInt32(truncatingIfNeeded: word(0) >> 32)
         payloadByteCount = count
         number = word(16)
-        flushed = word(24)
+        flags = Flags(rawValue: word(24)).intersection([.hasCheckpoint, .hasPeers])
+        flushed = word(24) & ~flags.rawValue
     }
 
     /// - Parameter bytes: The whole record.
@@ -51,7 +62,7 @@ struct KeyRecord {
 
     static func append(
         _ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer, number: UInt64,
-        flushed: UInt64, to output: inout [UInt8]
+        flushed: UInt64, flags: Flags, to output: inout [UInt8]
     ) {
         let start = output.count
         func add(_ value: some FixedWidthInteger) {
@@ -61,7 +72,7 @@ struct KeyRecord {
         add(UInt32(kind.rawValue))
         add(UInt64(payload.count))
         add(number)
-        add(flushed)
+        add(flushed | flags.rawValue)
         output += payload
         output.withUnsafeMutableBytes { bytes in
             let covered = UnsafeRawBufferPointer(rebasing: bytes[(start + 4)...])

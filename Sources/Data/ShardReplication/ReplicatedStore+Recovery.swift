@@ -111,6 +111,10 @@ extension ReplicatedStore {
     private func judge(_ last: JournalPlace?, lacking loss: JournalLoss) {
         (isDamaged, cutBefore) = (last?.isDamaged ?? false, last?.cutBefore ?? 0)
         if loss == .flushed || loss == .slots { (isDamaged, cutBefore) = (true, .max) }
+        if loss == .unknown {
+            cutBefore = .max
+            return
+        }
         guard histories != nil, !isDamaged, let writer, let former = last?.writer else { return }
         // The kernel has not kept what it had taken, so only a flush counts.
         keptBoot = former.boot(keptAt: loss == .unflushed ? .unknown : writer.place)

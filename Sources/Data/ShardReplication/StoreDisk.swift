@@ -28,6 +28,8 @@ package enum JournalLoss: Hashable, Sendable {
     case nothing
     /// Its end is torn, behind the last flush.
     case unflushed
+    /// It looks whole, and its checkpoint is lost. So it may have been cut between two records.
+    case unknown
     /// Damage has cut it before the last flush.
     case flushed
     /// Damage has cut its base, so it has the keys of the first slots only.

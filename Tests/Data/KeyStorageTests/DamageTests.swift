@@ -86,6 +86,57 @@ import Testing
         #expect(kept.send("GET", "{t0}1").hasPrefix("-LOADING"))
     }
 
+    private func loseCheckpoint(isZeroed: Bool) throws {
+        guard isZeroed else { return try volume.root.remove("checkpoint") }
+        try volume.root.write([UInt8](repeating: 0, count: 24), to: "checkpoint", at: 0)
+    }
+
+    @Test(arguments: [Harm.bit, .cut], [false, true])
+    func `a bad end beside a lost checkpoint is damage`(harm: Harm, isZeroed: Bool) throws {
+        try apply(harm, to: primary(isFollowed: true))
+        try loseCheckpoint(isZeroed: isZeroed)
+        let kept = try KeptStore(volume)
+        #expect(kept.store.isDamaged && kept.store.cutBefore == .max)
+        #expect(try KeptStore(volume).store.isDamaged)
+    }
+
+    @Test func `a lone node with a bad end and a lost checkpoint stops`() throws {
+        try apply(.cut, to: primary())
+        try loseCheckpoint(isZeroed: false)
+        #expect(throws: KeyLogError.self) { try KeptStore(volume) }
+    }
+
+    @Test(arguments: [false, true])
+    func `a log without its checkpoint may lack its last file, and is served`(isZeroed: Bool) throws
+    {
+        try apply(.lastFile, to: primary())
+        try loseCheckpoint(isZeroed: isZeroed)
+        // This process flushes before it has written anything, and ends.
+        var log = try KeptStore(volume).log
+        if let flush = log.beginFlush() { try KeyLog.carryOut(flush, on: volume.root) }
+        let kept = try KeptStore(volume)
+        #expect(kept.store.cutBefore == .max && kept.store.keptBoot == .none)
+        kept.lead(since: 2)
+        #expect(kept.send("GET", "{t0}1").hasPrefix("$50"))
+        try kept.flush()
+        let next = try KeptStore(volume)
+        #expect(next.store.cutBefore == 2 && next.repair == nil)
+    }
+
+    /// A process that cannot make a checkpoint writes the records that older versions wrote.
+    @Test func `a torn log that never had a checkpoint is repaired`() throws {
+        volume.byteCountLimit = 0
+        let kept = try KeptStore(volume)
+        volume.byteCountLimit = nil
+        kept.lead(since: 1)
+        try kept.fill(100)
+        try loseCheckpoint(isZeroed: false)
+        try apply(.cut, to: kept)
+        let next = try KeptStore(volume)
+        #expect(next.repair?.contains("was cut") == true)
+        #expect(!next.store.isDamaged && next.store.cutBefore == 0)
+    }
+
     @Test func `a segment of a later version is no damage`() throws {
         let name = try #require(try primary(isFollowed: true).segments.last)
         try volume.root.write([2, 0, 0, 0, 0, 0, 0, 0, 1, 2, 3, 4], to: name, at: 8)
