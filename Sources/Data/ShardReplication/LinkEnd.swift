@@ -21,6 +21,8 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case storesDiffer(String)
     /// The replica's disk is full or slow, and so many bytes wait for it.
     case diskFull(waiting: Int)
+    /// More of the stream would leave the replica's disk no room for a copy of the keys.
+    case outgrown
     /// The replica needs a copy of so many bytes. Its disk has no room for that beside the keys
     /// that the replica has, so it keeps these.
     case noRoom(for: UInt64)
@@ -56,6 +58,7 @@ extension LinkEnd: CustomStringConvertible {
         case .diskFull(let count):
             "the replica's disk is full or too slow: \(count) bytes wait for it; "
                 + Self.spaceAdvice
+        case .outgrown: "the keys have outgrown the replica's disk; \(Self.spaceAdvice)"
         case .noRoom(let count):
             "the replica's disk has no room for a copy of \(count >> 20) MiB "
                 + "beside the files that are there; \(Self.spaceAdvice)"
@@ -66,10 +69,8 @@ extension LinkEnd: CustomStringConvertible {
         }
     }
 
-    /// A log that has filled the disk leaves no room for a rewrite or a copy, however few keys the
-    /// shard has by now.
     private static var spaceAdvice: String {
-        "free some space on it, or, while the primary is healthy, stop the replica, move the "
-            + "folder 'keys' off that disk, and start it again"
+        "free some space on it, delete keys at the primary, or, while the primary is healthy, stop "
+            + "the replica, move the folder 'keys' off that disk, and start it again"
     }
 }

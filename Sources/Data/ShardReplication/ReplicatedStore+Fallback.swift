@@ -69,8 +69,22 @@ extension ReplicatedStore {
     /// begins at 1. The history still tells an empty primary not to send one.
     func placeToContinue(in shard: ShardID) -> StreamPlace? {
         guard let place = completeData(of: shard)?.place else { return nil }
-        return needsCopy || histories == nil
-            ? StreamPlace(history: place.history, offset: 0) : place
+        // The stream may have more than fits before the deletions that have made the keys fewer.
+        let wantsCopy = needsCopy || histories == nil || refusedByteCount.map(isOutgrown) == true
+        return wantsCopy ? StreamPlace(history: place.history, offset: 0) : place
+    }
+
+    /// Whether a replica must not take so many bytes of the stream. A log that fills the disk could
+    /// never be replaced, so the replica stops while a copy of fewer keys still fits beside it.
+    func isOutgrown(by byteCount: Int) -> Bool {
+        guard let disk else { return false }
+        let admission = disk.admission
+        // A stall holds the link up by itself.
+        guard byteCount > admission.requestByteLimit, !admission.isStalled else { return false }
+        // The rewrite is about to free space, unless a large value stalls the disk first.
+        if admission.isRewriting { return byteCount > 1 << 20 && !disk.hasRoom(for: byteCount) }
+        // A primary with an equal disk refuses writes an eighth earlier, so its deletions arrive.
+        return !disk.hasRoom(for: max(byteCount, (keyspace.copyByteCount + byteCount) / 8 * 7))
     }
 
     // MARK: Before a copy

@@ -51,6 +51,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     package private(set) var copyCount = 0
     /// Whether an effect of the primary could not be executed, so that only a copy helps.
     var needsCopy = false
+    /// Bytes of the present primary's stream that the disk had no room for; nil if it took all.
+    var refusedByteCount: Int?
     /// Whether the present primary is known to have all that this store has.
     var isConfirmed = false
     /// Whether the keys may have changed without an effect in the log.
@@ -132,7 +134,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The store follows a primary from now on. What it has of the same shard stays until the
     /// primary has judged it.
     package func follow(primaryOf shard: ShardID) {
-        isFollowed = nil
+        (isFollowed, refusedByteCount) = (nil, nil)
         defer { isConfirmed = false }
         log.withBacklog { $0.journal?.hasPeers = true }
         // At offset 0 the store has what damage has left of a base, and clients must not read that.
@@ -190,7 +192,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     /// The primary has what this store has, and goes on from there.
     func proceed(_ histories: HistoryChain) {
-        (self.histories, isDamaged) = (histories, false)
+        (self.histories, isDamaged, refusedByteCount) = (histories, false, nil)
         note(.place)
     }
 
@@ -218,7 +220,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     }
 
     func endCopy(_ histories: HistoryChain) {
-        self.histories = histories
+        (self.histories, refusedByteCount) = (histories, nil)
         haveEverything()
         keyspace.take(.replica)
         noteEndOfCopy()
@@ -235,6 +237,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// - Returns: Their number of bytes.
     func apply(effects: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
         try checkRoom()
+        if !isCopying, isOutgrown(by: effects.count) {
+            refusedByteCount = effects.count
+            throw .outgrown
+        }
         let count = try execute(effects)
         guard count > 0 else { return 0 }
         _ = log.withBacklog { $0.append(UnsafeRawBufferPointer(rebasing: effects[..<count])) }

@@ -177,6 +177,12 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// Whether the next primary is being chosen. What the last one has sent must be taken then.
     package var isPaused: Bool { pause != nil }
 
+    /// Whether the primary hands over, and this replica's disk would refuse the clients' writes.
+    /// Only a graceful failover has a target. In any other one the keys count more than the room.
+    package var declinesHandover: Bool {
+        pause?.target ?? 0 > 0 && assignment?.isPrimary == false && !store.hasRoom
+    }
+
     /// Whether the data goes no further.
     package var isQuiesced: Bool {
         pause != nil && (primary == nil || Mutant.reportedDataMoves.isPlanted)

@@ -224,7 +224,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         let lacksFiles = replicator.assignment == nil && store.hasFoundNothing
         return StreamReport(
             position: position ?? (isDamaged ? StreamPosition(history: 0, offset: 0) : nil),
-            isComplete: data != nil && !isDamaged,
+            isComplete: data != nil && !isDamaged && !replicator.declinesHandover,
             primaryOffset: max(replicator.primaryOffset, store.offset),
             isRecovered: data?.isRecovered == true || isDamaged || lacksFiles,
             keptBoot: data.flatMap { $0.isRecovered ? $0.keptBoot : nil } ?? .none)

@@ -40,13 +40,14 @@ final class KeptStore: KeyLogHost {
     ///   - flushesFirst: Whether effects are acknowledged only when they are flushed.
     init(
         _ volume: SimVolume, at place: BootPlace = BootPlace(rawValue: 1),
-        flushesFirst: Bool = false, acceptsLoss: Bool = false
+        flushesFirst: Bool = false, acceptsLoss: Bool = false, backlogByteLimit: Int = 1_000
     ) throws(KeyLogError) {
         self.volume = volume
         let partitions = UnguardedPartitions(
             partitionCount: 2, seed: HashSeed(low: 1, high: UInt64(volume.operationCount)))
         let store = ReplicatedStore(
-            keyspace: EmbeddedKeyspace(partitions), log: UnguardedBacklog(byteLimit: 1_000))
+            keyspace: EmbeddedKeyspace(partitions),
+            log: UnguardedBacklog(byteLimit: backlogByteLimit))
         signature = JournalWriter(place: place, flushesFirst: flushesFirst)
         let recovered = try Self.recover(store, from: volume.root, as: signature, acceptsLoss)
         self.store = store

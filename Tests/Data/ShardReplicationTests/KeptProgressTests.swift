@@ -1,6 +1,8 @@
 import EmberCluster
 import Keyspace
+import NodeDriver
 import Testing
+import WireCodec
 
 @testable import ShardReplication
 
@@ -116,6 +118,20 @@ import Testing
         disk.admission = DiskAdmission(requestByteLimit: 0, admitsDeletions: true)
         pass(world)
         #expect(world.nodes[0].replicator.replicas.map(\.hasRoom) == [false])
+    }
+
+    @Test(arguments: [false, true])
+    func `a replica without room takes over only if it must`(isGraceful: Bool) {
+        let disk = HeldDisk()
+        let world = shard(disk)
+        let member = ShardMember(world.nodes[1].replicator)
+        let target = isGraceful ? world.nodes[0].replicator.store.offset : nil
+        let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1, target: target)
+        #expect(member.converge(request, at: world.now))
+        pass(world, 4)
+        #expect(member.quiescedReport?.isComplete == true)
+        disk.admission = DiskAdmission(requestByteLimit: 0, admitsDeletions: true)
+        #expect(member.quiescedReport?.isComplete == !isGraceful)
     }
 
     @Test func `a primary whose log was cut does not overwrite a replica that has more`() {

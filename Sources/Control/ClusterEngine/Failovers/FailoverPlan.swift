@@ -315,7 +315,8 @@ extension FailoverCandidate.Verdict {
         switch self {
         case .fit: "is fit"
         case .silent: "does not answer"
-        case .incomplete: "has not finished its first synchronisation, or has damaged key files"
+        case .incomplete:
+            "has not finished its first synchronisation, has damaged key files, or has a full disk"
         case .otherHistory: "has the data of another primary"
         case .notInSync: "is not in sync"
         case .notNamed: "was not asked for"
