@@ -129,7 +129,6 @@ package struct KeyLog<Storage: Disk> {
         let last = segments.count - 1
         let before = (nextNumber, bases)
         output.removeAll(keepingCapacity: output.capacity <= 2 << 20)
-        hasPeers = batch.hasPeers ?? hasPeers
         batch.forEach { add($0, $1) }
         do throws(DiskError) {
             try disk.write(output, to: segments[last].name, at: segments[last].byteCount)
@@ -143,6 +142,7 @@ package struct KeyLog<Storage: Disk> {
         position += output.count
         unflushedByteCount += output.count
         offset = batch.end
+        hasPeers = batch.hasPeers ?? hasPeers
         withholdsCheckpoint = false
         noteDirty(segments[last].name)
     }
@@ -158,12 +158,9 @@ package struct KeyLog<Storage: Disk> {
         let mark = KeyLogMark(
             number: nextNumber, offset: segments[segments.count - 1].byteCount + output.count,
             position: position + output.count)
-        var flags: KeyRecord.Flags = []
-        if kind != .effects, kind != .copy, hasCheckpoint {
-            flags = hasPeers ? [.hasCheckpoint, .hasPeers] : .hasCheckpoint
-        }
         KeyRecord.append(
-            kind, payload, number: nextNumber, flushed: flushed, flags: flags, to: &output)
+            kind, payload, number: nextNumber, flushed: flushed,
+            hasCheckpoint: hasCheckpoint && kind != .effects && kind != .copy, to: &output)
         nextNumber += 1
         bases.note(kind, payload, at: mark)
     }

@@ -15,8 +15,8 @@ struct KeyLogScan {
     /// Whether the log ends in the middle of records that were not flushed.
     private(set) var isTorn = false
     let checkpoint: KeyCheckpoint?
-    /// Of the last record that has any.
-    private var flags: KeyRecord.Flags = []
+    /// Whether a record says that the log has a checkpoint.
+    private var hadCheckpoint = false
     /// Set if records are lost that had been flushed. The log then ends before them.
     private(set) var damage: KeyLogError?
     /// Whether the damage is in the base, so that only the keys of some slots are left.
@@ -47,10 +47,11 @@ struct KeyLogScan {
 
     /// Whether the log had a checkpoint that is missing or damaged now. Any record behind the last
     /// intact one may have been flushed then.
-    var isCheckpointLost: Bool { checkpoint == nil && flags.contains(.hasCheckpoint) }
+    var isCheckpointLost: Bool { checkpoint == nil && hadCheckpoint }
 
-    /// Whether another node may have the same keys.
-    var hasPeers: Bool { checkpoint?.hasPeers ?? flags.contains(.hasPeers) }
+    /// Whether another node may have the same keys. If that is lost with the checkpoint, a lone
+    /// node with damage stops later, when it learns its role.
+    var hasPeers: Bool { checkpoint?.hasPeers ?? isCheckpointLost }
 
     var loss: JournalLoss {
         if damage != nil { return isBaseCut ? .slots : .flushed }
@@ -95,7 +96,7 @@ struct KeyLogScan {
                     throw .unknownFormat(file: name, offset: offset)
                 }
                 bases.note(kind, payload, at: mark)
-                if !record.flags.isEmpty { flags = record.flags }
+                if record.hasCheckpoint { hadCheckpoint = true }
                 isNext = true
             }
             guard isNext else {

@@ -6,33 +6,26 @@
 //        8      8  length of the payload
 //       16      8  number of the record: one more than the record before it, also across segments
 //       24      8  records up to this number were flushed when this one was written. In a place,
-//                  bit 63 says that the log has a checkpoint, and bit 62 that the shard has peers.
+//                  bit 63 says that the log has a checkpoint.
 //       32      n  payload
 //
 // Records are written far more often than flushed, so a power cut may damage any record since the
 // last flush and leave later ones intact. Byte 24 tells such damage from a disk that has lost what
-// it had promised to keep. Older versions read a record with these bits, and take it for no proof.
+// it had promised to keep. Older versions read a record with bit 63, and take it for no proof.
 
 import ShardReplication
 import WireCodec
 
 struct KeyRecord {
-    /// What the log remembers of its ``KeyCheckpoint``, in case that file is lost.
-    struct Flags: OptionSet {
-        let rawValue: UInt64
-
-        static let hasCheckpoint = Flags(rawValue: 1 << 63)
-        static let hasPeers = Flags(rawValue: 1 << 62)
-    }
-
     static let headByteCount = 32
+    private static let checkpointBit: UInt64 = 1 << 63
 
     let checksum: UInt32
     let kind: UInt32
     let payloadByteCount: Int
     let number: UInt64
     let flushed: UInt64
-    let flags: Flags
+    let hasCheckpoint: Bool
 
     var byteCount: Int { Self.headByteCount + payloadByteCount }
 
@@ -51,8 +44,8 @@ struct KeyRecord {
         kind = UInt32(truncatingIfNeeded: word(0) >> 32)
         payloadByteCount = count
         number = word(16)
-        flags = Flags(rawValue: word(24)).intersection([.hasCheckpoint, .hasPeers])
-        flushed = word(24) & ~flags.rawValue
+        flushed = word(24) & ~Self.checkpointBit
+        hasCheckpoint = word(24) & Self.checkpointBit != 0
     }
 
     /// - Parameter bytes: The whole record.
@@ -62,7 +55,7 @@ struct KeyRecord {
 
     static func append(
         _ kind: StoreJournal.Kind, _ payload: UnsafeRawBufferPointer, number: UInt64,
-        flushed: UInt64, flags: Flags, to output: inout [UInt8]
+        flushed: UInt64, hasCheckpoint: Bool, to output: inout [UInt8]
     ) {
         let start = output.count
         func add(_ value: some FixedWidthInteger) {
@@ -72,7 +65,7 @@ struct KeyRecord {
         add(UInt32(kind.rawValue))
         add(UInt64(payload.count))
         add(number)
-        add(flushed | flags.rawValue)
+        add(hasCheckpoint ? flushed | checkpointBit : flushed)
         output += payload
         output.withUnsafeMutableBytes { bytes in
             let covered = UnsafeRawBufferPointer(rebasing: bytes[(start + 4)...])

@@ -103,7 +103,10 @@ import Testing
     @Test func `a lone node with a bad end and a lost checkpoint stops`() throws {
         try apply(.cut, to: primary())
         try loseCheckpoint(isZeroed: false)
-        #expect(throws: KeyLogError.self) { try KeptStore(volume) }
+        let kept = try KeptStore(volume)
+        kept.lead(since: 2)
+        #expect(kept.failure?.contains("--repair-keys") == true)
+        #expect(kept.send("GET", "{t0}1").hasPrefix("-LOADING"))
     }
 
     @Test(arguments: [false, true])

@@ -250,7 +250,10 @@ import Testing
     /// The last record before a power cut says that the damaged one had been flushed.
     @Test func `one record is enough to prove a loss`() throws {
         let volume = SimVolume()
+        // The log begins without a checkpoint, so the lack of one proves nothing.
+        volume.byteCountLimit = 0
         let kept = try KeptStore(volume)
+        volume.byteCountLimit = nil
         kept.lead(since: 1)
         try kept.commit()
         let name = try #require(kept.segments.last)
