@@ -127,7 +127,7 @@ import WireCodec
         let member = ShardMember(world.nodes[1].replicator)
         let target = isGraceful ? world.nodes[0].replicator.store.offset : nil
         let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1, target: target)
-        #expect(member.converge(request, at: world.now))
+        #expect(member.quiesce(request, at: world.now))
         pass(world, 4)
         #expect(member.quiescedReport?.isComplete == true)
         disk.admission = DiskAdmission(requestByteLimit: 0, admitsDeletions: true)
