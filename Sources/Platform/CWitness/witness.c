@@ -26,7 +26,7 @@ enum { SEAL_BYTES = EMBER_WITNESS_HEADER + crypto_aead_xchacha20poly1305_ietf_AB
 /// The descriptors that a replacement gets.
 enum { MEMORY_DESCRIPTOR = 0, PARENT_DESCRIPTOR = 1 };
 
-struct letter {
+struct notice {
     size_t byte_count;
     size_t receiver_count;
     ptrdiff_t checksum_position;
@@ -44,10 +44,10 @@ struct ember_witness {
     int memory;
     int parent;
     _Atomic uint64_t offset;
-    /// Of the letters, the one that is complete; -1 before the first.
+    /// Of the notices, the one that is complete; -1 before the first.
     atomic_int current;
     /// While one is written, the other one stays as it is.
-    struct letter letters[2];
+    struct notice notices[2];
 };
 
 static socklen_t size_of(const struct sockaddr_storage *address) {
@@ -55,32 +55,32 @@ static socklen_t size_of(const struct sockaddr_storage *address) {
 }
 
 /// The layout is that of GossipDatagram.swift.
-static void write_offset(struct letter *letter, uint64_t offset) {
+static void write_offset(struct notice *notice, uint64_t offset) {
     offset = htole64(offset);
-    uint8_t *end = letter->message + letter->byte_count;
+    uint8_t *end = notice->message + notice->byte_count;
     memcpy(end - sizeof(offset), &offset, sizeof(offset));
-    uint8_t *place = letter->message + letter->checksum_position;
+    uint8_t *place = notice->message + notice->checksum_position;
     uint8_t *rest = place + sizeof(uint32_t);
-    uint32_t checksum = crc32_iscsi(letter->message, (int)letter->checksum_position, ~0U);
+    uint32_t checksum = crc32_iscsi(notice->message, (int)notice->checksum_position, ~0U);
     checksum = htole32(~crc32_iscsi(rest, (int)(end - rest), checksum));
     memcpy(place, &checksum, sizeof(checksum));
 }
 
 /// The layout is that of SealedDatagram.swift.
-static void seal(struct letter *letter) {
+static void seal(struct notice *notice) {
     uint8_t plain[EMBER_WITNESS_MESSAGE];
-    memcpy(plain, letter->message, letter->byte_count);
-    memcpy(letter->message, letter->header, EMBER_WITNESS_HEADER);
+    memcpy(plain, notice->message, notice->byte_count);
+    memcpy(notice->message, notice->header, EMBER_WITNESS_HEADER);
     const uint8_t *nonce =
-        letter->header + EMBER_WITNESS_HEADER - crypto_aead_xchacha20poly1305_ietf_NPUBBYTES;
+        notice->header + EMBER_WITNESS_HEADER - crypto_aead_xchacha20poly1305_ietf_NPUBBYTES;
     crypto_aead_xchacha20poly1305_ietf_encrypt(
-        letter->message + EMBER_WITNESS_HEADER, NULL, plain, letter->byte_count, letter->header,
-        EMBER_WITNESS_HEADER, NULL, nonce, letter->key);
-    letter->byte_count += SEAL_BYTES;
+        notice->message + EMBER_WITNESS_HEADER, NULL, plain, notice->byte_count, notice->header,
+        EMBER_WITNESS_HEADER, NULL, nonce, notice->key);
+    notice->byte_count += SEAL_BYTES;
 }
 
 /// Datagrams may be lost, so each receiver gets several.
-static void send_letter(const struct letter *letter) {
+static void send_notice(const struct notice *notice) {
     static const long pauses[] = {0, 20, 80, 300, 600};
     int sockets[2] = {
         socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK, 0),
@@ -89,10 +89,10 @@ static void send_letter(const struct letter *letter) {
     for (size_t round = 0; round < sizeof(pauses) / sizeof(*pauses); round++) {
         struct timespec pause = {.tv_nsec = pauses[round] * 1000000};
         nanosleep(&pause, NULL);
-        for (size_t index = 0; index < letter->receiver_count; index++) {
-            const struct sockaddr_storage *receiver = &letter->receivers[index];
+        for (size_t index = 0; index < notice->receiver_count; index++) {
+            const struct sockaddr_storage *receiver = &notice->receivers[index];
             sendto(
-                sockets[receiver->ss_family == AF_INET6], letter->message, letter->byte_count, 0,
+                sockets[receiver->ss_family == AF_INET6], notice->message, notice->byte_count, 0,
                 (const struct sockaddr *)receiver, size_of(receiver));
         }
     }
@@ -129,10 +129,10 @@ static _Noreturn void watch(struct ember_witness *witness, int parent) {
     while (poll(&event, 1, -1) < 0 && errno == EINTR) {}
     int current = atomic_load(&witness->current);
     if (!(event.revents & POLLIN) || current < 0) _exit(0);
-    struct letter *letter = &witness->letters[current];
-    if (letter->checksum_position >= 0) write_offset(letter, atomic_load(&witness->offset));
-    if (letter->is_sealed) seal(letter);
-    send_letter(letter);
+    struct notice *notice = &witness->notices[current];
+    if (notice->checksum_position >= 0) write_offset(notice, atomic_load(&witness->offset));
+    if (notice->is_sealed) seal(notice);
+    send_notice(notice);
     _exit(0);
 }
 
@@ -179,17 +179,17 @@ void ember_witness_set_notice(
     if (byte_count + SEAL_BYTES > EMBER_WITNESS_MESSAGE) return;
     if (receiver_count > EMBER_WITNESS_RECEIVERS) receiver_count = EMBER_WITNESS_RECEIVERS;
     int next = atomic_load(&witness->current) == 0 ? 1 : 0;
-    struct letter *letter = &witness->letters[next];
-    letter->byte_count = byte_count;
-    letter->receiver_count = receiver_count;
-    letter->checksum_position = checksum_position;
-    letter->is_sealed = key != NULL;
-    if (letter->is_sealed) {
-        memcpy(letter->header, header, EMBER_WITNESS_HEADER);
-        memcpy(letter->key, key, EMBER_WITNESS_KEY);
+    struct notice *notice = &witness->notices[next];
+    notice->byte_count = byte_count;
+    notice->receiver_count = receiver_count;
+    notice->checksum_position = checksum_position;
+    notice->is_sealed = key != NULL;
+    if (notice->is_sealed) {
+        memcpy(notice->header, header, EMBER_WITNESS_HEADER);
+        memcpy(notice->key, key, EMBER_WITNESS_KEY);
     }
-    memcpy(letter->message, message, byte_count);
-    memcpy(letter->receivers, receivers, receiver_count * sizeof(*receivers));
+    memcpy(notice->message, message, byte_count);
+    memcpy(notice->receivers, receivers, receiver_count * sizeof(*receivers));
     atomic_store(&witness->current, next);
 }
 

@@ -40,7 +40,7 @@ package final class Witness: Sendable {
     ///   - checksumPosition: If set, the witness writes ``offset`` into the last eight bytes, and
     ///     here the CRC32C of all other bytes.
     ///   - seal: If set, the witness seals the message last. The header ends with the nonce.
-    package func keep(
+    package func setNotice(
         _ message: [UInt8], for receivers: [SocketAddress], checksumPosition: Int? = nil,
         seal: (header: [UInt8], key: [UInt8])? = nil
     ) {

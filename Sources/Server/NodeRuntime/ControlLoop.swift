@@ -32,10 +32,10 @@ final class ControlLoop: BusReceiver {
     private var strangers = (since: Instant.zero, last: Instant.zero, recurrence: Recurrence())
     private var otherVersions = Recurrence()
     private var skips = Recurrence()
-    private var disbelief = Recurrence()
+    private var secretFailures = Recurrence()
     /// Time of the last failed check of a peer's secret. Nil when all peers are accepted and this
     /// was reported.
-    private var disbelievedAt: Instant? = .zero
+    private var secretFailedAt: Instant? = .zero
     /// Called when this process may not go on as its node.
     private let mustEnd: () -> Void
     private let data: any DataSide
@@ -205,12 +205,12 @@ final class ControlLoop: BusReceiver {
     private func warn(_ error: any Error, about address: String) {
         counters.disbelieved.add()
         let now = NodeClock.now()
-        disbelievedAt = now
+        secretFailedAt = now
         published.report(
             HostCondition(
                 .secret, isWell: false, "\(address) and this node do not trust each other: \(error)"
             ))
-        guard let count = disbelief.happened(at: now) else { return }
+        guard let count = secretFailures.happened(at: now) else { return }
         log.warning(
             "bus peer not believed",
             metadata: ["peer": "\(address)", "error": "\(error)", "times": "\(count)"])
@@ -218,9 +218,9 @@ final class ControlLoop: BusReceiver {
 
     /// A rejected peer tries again within seconds. So a minute without an attempt means that the
     /// problem is over.
-    private func forgetDisbelief(at now: Instant) {
-        guard let last = disbelievedAt, last.advanced(by: .seconds(60)) <= now else { return }
-        disbelievedAt = nil
+    private func clearSecretFailure(at now: Instant) {
+        guard let last = secretFailedAt, last.advanced(by: .seconds(60)) <= now else { return }
+        secretFailedAt = nil
         published.report(
             HostCondition(.secret, isWell: true, "peers and this node believe each other"))
     }
@@ -228,8 +228,8 @@ final class ControlLoop: BusReceiver {
     /// The cluster's secrets have changed.
     func replaceRing(_ ring: KeyRing) {
         bus.replaceRing(ring)
-        disbelief.reset()
-        disbelievedAt = .zero
+        secretFailures.reset()
+        secretFailedAt = .zero
     }
 
     func call(
@@ -264,7 +264,7 @@ final class ControlLoop: BusReceiver {
     }
 
     private func tick() {
-        forgetDisbelief(at: NodeClock.now())
+        clearSecretFailure(at: NodeClock.now())
         input { engine, now in engine.tick(at: now, wallClock: NodeClock.wallMilliseconds()) }
     }
 
@@ -322,7 +322,7 @@ extension ControlLoop: NodePorts {
 
     func publish(_ view: ClusterView) {
         dispatcher.publish(view, through: self)
-        if let witness { bus.keep(engine.deathNotice, in: cluster, with: witness) }
+        if let witness { bus.setNotice(engine.deathNotice, in: cluster, with: witness) }
     }
 
     func quiesce(_ request: QuiesceRequest, as id: DataPauseID) {

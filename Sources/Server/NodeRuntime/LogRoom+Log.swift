@@ -6,7 +6,7 @@ import Logging
 
 extension LogWriter.Room {
     func report(of space: DiskSpace?, at path: String, to log: Logger) {
-        let message = Logger.Message(stringLiteral: words(space, at: path))
+        let message = Logger.Message(stringLiteral: text(space, at: path))
         switch self {
         case .enough: log.notice(message)
         case .scarce: log.warning(message)
@@ -15,10 +15,10 @@ extension LogWriter.Room {
     }
 
     func condition(_ space: DiskSpace?, at path: String) -> HostCondition {
-        HostCondition(.diskSpace, isWell: self == .enough, words(space, at: path))
+        HostCondition(.diskSpace, isWell: self == .enough, text(space, at: path))
     }
 
-    private func words(_ space: DiskSpace?, at path: String) -> String {
+    private func text(_ space: DiskSpace?, at path: String) -> String {
         let free = "\((space?.available ?? 0) >> 20) MiB are free at \(path)"
         let reserve = (space?.reserve ?? 0) >> 20
         return switch self {

@@ -26,7 +26,7 @@ final class Bus {
     }
 
     /// The message that the witness has, and its receivers.
-    private struct Letter: Equatable {
+    private struct Notice: Equatable {
         let packet: GossipPacket?
         let addresses: [SocketAddress]
         let cluster: ClusterID
@@ -42,7 +42,7 @@ final class Bus {
     private var streams: [StreamKey: PeerStream] = [:]
     private var dirtyStreams: [PeerStream] = []
     /// The last one that the witness was given.
-    private var lastLetter: Letter?
+    private var lastNotice: Notice?
     /// Called when a stream to the address broke or could not be opened.
     var unreachable: (NodeAddress, ReachFailure) -> Void = { _, _ in }
     /// Called when a peer does not prove that it has this cluster's secret.
@@ -183,19 +183,19 @@ final class Bus {
     /// Gives the witness what it sends if this process dies, when that has changed.
     ///
     /// - Parameter obituary: Nil: nothing.
-    func keep(_ deathNotice: DeathNotice?, in cluster: ClusterID, with witness: Witness) {
+    func setNotice(_ deathNotice: DeathNotice?, in cluster: ClusterID, with witness: Witness) {
         let addresses = (deathNotice?.receivers ?? []).prefix(Witness.receiverLimit).compactMap {
             names.known($0.host).first?.withPort(Int($0.busPort))
         }
-        let letter = Letter(packet: deathNotice?.packet, addresses: addresses, cluster: cluster)
-        guard letter != lastLetter else { return }
-        lastLetter = letter
-        guard let packet = letter.packet, let bytes = GossipDatagram.bytes(cluster: cluster, packet)
-        else { return witness.keep([], for: []) }
-        witness.keep(
+        let notice = Notice(packet: deathNotice?.packet, addresses: addresses, cluster: cluster)
+        guard notice != lastNotice else { return }
+        lastNotice = notice
+        guard let packet = notice.packet, let bytes = GossipDatagram.bytes(cluster: cluster, packet)
+        else { return witness.setNotice([], for: []) }
+        witness.setNotice(
             bytes, for: addresses,
             checksumPosition: packet.streamEnd == nil ? nil : GossipDatagram.checksumPosition,
-            seal: `guard`.sealOfLastWord())
+            seal: `guard`.sealOfNotice())
     }
 
     /// Gives everything that was sent since the last call to the kernel. Datagrams are already
@@ -268,7 +268,7 @@ final class Bus {
     func replaceRing(_ ring: KeyRing) {
         `guard`.replaceRing(ring)
         // The witness has a message that is sealed with the old secret.
-        lastLetter = nil
+        lastNotice = nil
         restartStreams()
     }
 

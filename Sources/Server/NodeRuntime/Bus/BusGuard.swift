@@ -55,7 +55,7 @@ final class BusGuard {
 
     /// The seal of a datagram that is sent later, or never; nil to speak in clear. It names another
     /// sender, because receivers refuse what is much older than the last datagram of the same one.
-    func sealOfLastWord() -> (header: [UInt8], key: [UInt8])? {
+    func sealOfNotice() -> (header: [UInt8], key: [UInt8])? {
         guard seals, let sealer else { return nil }
         var other = DatagramSealer(ring: sealer.ring)
         return other.nextSeal()

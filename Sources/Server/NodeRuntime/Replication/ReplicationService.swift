@@ -56,7 +56,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     private let claim: @Sendable (SlotSet) -> Void
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop: any EventLoop
-    private let core: NIOLoopBoundBox<DataLoop<Partitions>?>
+    private let dataLoop: NIOLoopBoundBox<DataLoop<Partitions>?>
     /// The keys of a former process; nil if the disk was not read.
     let store: NIOLoopBoundBox<ReplicatedStore<Partitions, GuardedBacklog>?>
     /// Nil when the keys are in memory only.
@@ -88,14 +88,14 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         self.log = log
         backlog = GuardedBacklog(byteLimit: backlogByteLimit, effects: effects, witness: witness)
         loop = group.next()
-        core = .makeEmptyBox(eventLoop: loop)
+        dataLoop = .makeEmptyBox(eventLoop: loop)
         store = .makeEmptyBox(eventLoop: loop)
     }
 
     /// The body gets nil before the start and after the stop.
     func onLoop(_ body: @escaping @Sendable (DataLoop<Partitions>?) -> Void) {
-        let isAccepted = isStopped.withLock { [core] isStopped in
-            if !isStopped { loop.execute { body(core.value) } }
+        let isAccepted = isStopped.withLock { [dataLoop] isStopped in
+            if !isStopped { loop.execute { body(dataLoop.value) } }
             return !isStopped
         }
         if !isAccepted { body(nil) }
@@ -107,8 +107,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         isLoadingEnded.store(true, ordering: .relaxed)
         // The keeper must write what the replication says last.
         await withCheckedContinuation { continuation in
-            onLoop { core in
-                core?.stop()
+            onLoop { dataLoop in
+                dataLoop?.stop()
                 continuation.resume()
             }
         }
@@ -134,7 +134,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
                 status: { [weak self] status in self?.published.withLock { $0 = status } },
                 migrations: { [weak self] metrics in self?.migrated.withLock { $0 = metrics } },
                 enqueue: { [weak self] in self?.send($0) })
-            core.value = DataLoop(
+            dataLoop.value = DataLoop(
                 Replicator(store, node: node, boot: boot), effects: effects, keyDisk: keyDisk,
                 on: loop, outputs: outputs, log: log)
         }
@@ -158,9 +158,9 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     }
 
     package func accept(_ stream: InboundDataStream) {
-        onLoop { core in
-            guard let core else { return closeSocket(stream.socket) }
-            core.accept(stream)
+        onLoop { dataLoop in
+            guard let dataLoop else { return closeSocket(stream.socket) }
+            dataLoop.accept(stream)
         }
     }
 
@@ -188,9 +188,9 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         let cancel: @Sendable () -> Void = { self.onLoop { $0?.driver.cancelWait(id) } }
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
-                onLoop { core in
-                    guard let core else { return continuation.resume(returning: 0) }
-                    core.driver.wait(
+                onLoop { dataLoop in
+                    guard let dataLoop else { return continuation.resume(returning: 0) }
+                    dataLoop.driver.wait(
                         id, for: count, through: offset, until: deadline, at: NodeClock.now()
                     ) { continuation.resume(returning: $0) }
                 }
@@ -204,9 +204,9 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
 
     package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome {
         await withCheckedContinuation { continuation in
-            onLoop { core in
-                guard let core else { return continuation.resume(returning: .stopped) }
-                core.driver.transfer(transfer, at: NodeClock.now()) {
+            onLoop { dataLoop in
+                guard let dataLoop else { return continuation.resume(returning: .stopped) }
+                dataLoop.driver.transfer(transfer, at: NodeClock.now()) {
                     continuation.resume(returning: $0)
                 }
             }
@@ -215,9 +215,9 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
 
     package func compare() async -> ReplicaComparison? {
         await withCheckedContinuation { continuation in
-            onLoop { core in
-                guard let core else { return continuation.resume(returning: nil) }
-                core.driver.compare(at: NodeClock.now()) {
+            onLoop { dataLoop in
+                guard let dataLoop else { return continuation.resume(returning: nil) }
+                dataLoop.driver.compare(at: NodeClock.now()) {
                     continuation.resume(returning: $0.map { ReplicaComparison($0) })
                 }
             }
