@@ -7,6 +7,7 @@ internal import Glibc
 package final class ByteBlock: @unchecked Sendable {
     // `@unchecked`: no lock is needed, the bytes are never written after `init`.
     package let count: Int
+    /// Valid for ``count`` bytes, as long as this object exists. Never null.
     package let start: UnsafeRawPointer
     private let isOwned: Bool
 
@@ -24,6 +25,7 @@ package final class ByteBlock: @unchecked Sendable {
         isOwned = false
     }
 
+    /// Copies the bytes.
     package init(_ bytes: some Collection<UInt8>) {
         let count = bytes.count
         // One byte at least: the address of an empty block must still be a real one.

@@ -20,6 +20,7 @@ package final class SocketOutput {
     /// Whether the channel may still have bytes. Later ones must not overtake them.
     package private(set) var isQueueing = true
 
+    /// Must be called on the event loop of the channel.
     package init(_ channel: any Channel) {
         self.channel = channel
         socket = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
@@ -37,6 +38,7 @@ package final class SocketOutput {
         enqueue(bytes)
     }
 
+    /// Never blocks. The channel queues what the kernel does not take.
     package func flush() {
         if var bytes = single.take() {
             bytes.moveReaderIndex(forwardBy: send(bytes))

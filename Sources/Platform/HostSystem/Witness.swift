@@ -3,8 +3,8 @@ import Glibc
 package import NIOCore
 import Synchronization
 
-/// A small process that tells others when this one has died (DESIGN D5). It knows that for sure, so
-/// nobody has to wait until a lease has run out.
+/// A small process that notifies others when this one has died (DESIGN D5). It knows that for sure,
+/// so nobody has to wait until a lease has run out.
 ///
 /// It sends the message that it was last given. It ends with the process that it watches.
 package final class Witness: Sendable {
@@ -17,6 +17,7 @@ package final class Witness: Sendable {
         package func set(_ value: UInt64) { ember_witness_set_offset(witness, value) }
     }
 
+    /// The end of the replication stream. Any thread may set it, without a lock.
     package let offset: Offset
     /// Guards the pointer. Nil after ``dismiss()``.
     private let process: Mutex<OpaquePointer?>
@@ -33,8 +34,8 @@ package final class Witness: Sendable {
         self.process = Mutex(offset.witness)
     }
 
-    /// The last message of this process, and who gets it. Receivers beyond ``receiverLimit`` and
-    /// messages that fit in no datagram are left out.
+    /// Sets the message that the witness sends if this process dies. Receivers beyond
+    /// ``receiverLimit`` and messages that fit in no datagram are left out.
     ///
     /// - Parameters:
     ///   - checksumPosition: If set, the witness writes ``offset`` into the last eight bytes, and
@@ -65,6 +66,7 @@ package final class Witness: Sendable {
         }
     }
 
+    /// The shared memory has a fixed size, with room for this many addresses.
     package static let receiverLimit = EMBER_WITNESS_RECEIVERS
 
     /// Whether the witness has ended although it was not dismissed. A stopped one is continued.
@@ -79,7 +81,7 @@ package final class Witness: Sendable {
         }
     }
 
-    /// Ends the witness. This process has said goodbye itself.
+    /// Ends the witness. This process has announced its own stop.
     package func dismiss() {
         process.withLock { process in
             if let process { ember_witness_dismiss(process) }

@@ -67,7 +67,7 @@ final class ControlLoop: BusReceiver {
         precondition(!isRunning, "the control loop runs already")
         self.writer = writer
         isRunning = true
-        // The leader may wait for this.
+        // The leader may wait until the I/O threads use a new topology, so that starts a turn.
         let bound = NIOLoopBound(self, eventLoop: loop)
         published.readers.whenCaughtUp { [loop] in
             loop.execute { bound.value.input { _, _ in } }
@@ -129,7 +129,7 @@ final class ControlLoop: BusReceiver {
     func received(_ message: BusMessage, from peer: PeerIdentity) {
         counters.messagesReceived.add()
         guard isRunning else { return }
-        // A request for the lease may follow, and must tell the present end of the stream.
+        // A request for the lease may follow, and must carry the present end of the stream.
         engine.streamCame(to: streamOffset)
         if engine.receive(message, from: peer, at: NodeClock.now()) { scheduleTurn() }
     }
@@ -200,8 +200,8 @@ final class ControlLoop: BusReceiver {
             metadata: ["peer": "\(address)", "times": "\(count)"])
     }
 
-    /// Somebody has another secret, or none: said once a minute, because it may be many, and for
-    /// long.
+    /// A peer has another secret, or none. This is logged once a minute, because many peers may
+    /// fail for a long time.
     private func warn(_ error: any Error, about address: String) {
         counters.disbelieved.add()
         let now = NodeClock.now()
@@ -244,7 +244,7 @@ final class ControlLoop: BusReceiver {
         input { engine, now in engine.call(id, call, in: cluster, at: now) }
     }
 
-    /// Says goodbye to the others; `then` is called when it is said, or was not needed.
+    /// Announces that this node leaves. `finished` is called when that is sent, or is not needed.
     func leave(then finished: @escaping () -> Void) {
         leaveFinished = finished
         input { engine, now in engine.leave(at: now) }
@@ -362,7 +362,7 @@ extension ControlLoop: NodePorts {
         EventLog(log: log) { state.nodes[$0]?.address }.write(event)
         switch event {
         case .cloneFound, .levelUnknown, .otherLeaderWasFirst:
-            // No witness is to report a death: the node may live on, in another process.
+            // The witness must not report a death: the node may still run in another process.
             witness?.dismiss()
             mustEnd()
         default: break

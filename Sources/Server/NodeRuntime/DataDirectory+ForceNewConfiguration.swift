@@ -13,7 +13,7 @@ extension DataDirectory {
     /// - Throws: ``DataDirectoryError`` when there is no node, it runs, or it is no member of a
     ///   group; `LogError` when the log is damaged. Then nothing was changed.
     package static func forceNewConfiguration(in path: String) throws -> [String] {
-        // Looking must not make the directory.
+        // This check must not create the directory.
         guard access(path + "/identity", F_OK) == 0 else {
             throw DataDirectoryError("there is no node in \(path)")
         }

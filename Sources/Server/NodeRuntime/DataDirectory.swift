@@ -15,7 +15,7 @@ import NodeDriver
 import RaftConsensus
 import WireCodec
 
-/// Why a node cannot start on its directory, in words for the operator.
+/// Why a node cannot start on its directory. The description is for the operator.
 package struct DataDirectoryError: Error, CustomStringConvertible, Sendable {
     package let description: String
     /// Another process has the directory. That process may be about to end.

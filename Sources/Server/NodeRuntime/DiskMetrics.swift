@@ -6,11 +6,12 @@ import Synchronization
 /// disk's thread writes them.
 package final class DiskMetrics: Sendable {
     package struct Metrics: Sendable {
-        /// Bytes; nil when the disk cannot tell.
+        /// Bytes; nil when the file system does not report it.
         package fileprivate(set) var space: (available: Int, total: Int, reserve: Int)?
         /// One element more than `bounds`. The last one counts writes that took longer than all
         /// bounds.
         package fileprivate(set) var counts = [UInt64](repeating: 0, count: bounds.count + 1)
+        /// The sum of all durations.
         package fileprivate(set) var seconds = 0.0
     }
 
@@ -36,5 +37,6 @@ package final class DiskMetrics: Sendable {
         }
     }
 
+    /// A consistent copy, for any thread.
     package var metrics: Metrics { state.withLock { $0 } }
 }

@@ -60,7 +60,7 @@ struct EventLog {
                 """)
         case .handingOver(let node):
             log.notice("handing leadership on", metadata: member(node))
-        case .leaveFinished: log.debug("farewell told")
+        case .leaveFinished: log.debug("leave announced")
         case .replayed: break
         case .applied(let command, let outcome, let index):
             log.info(
@@ -140,7 +140,7 @@ struct EventLog {
     private func report(_ node: NodeID, boot: Boot, known: Boot) {
         log.error(
             """
-            member speaks with a data directory older than its last life; it is not heard until \
+            member runs on a data directory older than its last boot; it is ignored until \
             it is readmitted
             """,
             metadata: member(node, ["boot": "\(boot)", "known": "\(known)"]))
@@ -159,7 +159,7 @@ struct EventLog {
         log.warning(
             """
             another process was started with this node's identity, on a copy of its data \
-            directory; it was told to stop
+            directory; it was ordered to stop
             """,
             metadata: ["boot": "\(boot)", "address": "\(address.respAuthority)"])
     }

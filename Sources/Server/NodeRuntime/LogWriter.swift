@@ -9,12 +9,13 @@ import NodeDriver
 import RaftConsensus
 import Synchronization
 
-/// The disk's own thread: writes are taken in order, everything that waits shares one flush, and
-/// the control thread never waits for a device.
+/// The thread that writes the Raft log, so that the control thread never waits for a device. It
+/// takes writes in order, and all that wait share one flush.
 ///
 /// `store` is owned by the thread pool's one thread; `queue` is guarded by its lock. A failed flush
-/// ends the process: the page cache may already lie, so going on could acknowledge what is not
-/// there. A full disk does not: what cannot be written waits, unacknowledged, until there is space.
+/// ends the process: the page cache may hold bytes that the disk lacks, and the node could
+/// acknowledge them. A full disk does not: what cannot be written waits, unacknowledged, until
+/// there is space.
 final class LogWriter: @unchecked Sendable {
     typealias Task = StoreTask
 
@@ -92,7 +93,7 @@ final class LogWriter: @unchecked Sendable {
     }
 
     /// Waits for what is queued, then ends the thread. What a full disk does not take is given up:
-    /// nobody was told that it is durable.
+    /// it was never reported as durable.
     func stop() {
         queue.withLock { $0.isStopping = true }
         // The pool would hand an unstarted run to another thread and not wait for its end.

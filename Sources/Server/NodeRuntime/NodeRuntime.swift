@@ -1,5 +1,5 @@
-// One node, running: opens its directory, binds its bus, drives the engine on a thread of its own.
-// RESP and HTTP are started by the executable, over the service that stands on this.
+// The control plane of a real node. It opens the directory, binds the bus, and drives the engine on
+// its own thread. The executable starts RESP and HTTP, with a `ClusterService` on top of this.
 
 package import BusSecurity
 package import ClusterEngine
@@ -17,12 +17,13 @@ import RaftConsensus
 import Synchronization
 import WireCodec
 
-/// Where a node listens, and what it tells others.
+/// Where a node listens, and the address that it announces.
 package struct NodeListening: Sendable {
     /// Bind address of the bus.
     package var host: String
-    /// 0 takes any.
+    /// 0 takes any free port.
     package var busPort: Int
+    /// The host and ports that others use. Behind a port mapping they are not the bound ones.
     package var announcedHost: String
     package var announcedRESPPort: UInt16
     package var announcedHTTPPort: UInt16
@@ -50,10 +51,11 @@ package struct NodeListening: Sendable {
     }
 }
 
-/// In two steps, because the addresses of all listeners must be known before the engine can
-/// announce them: ``open(_:log:)`` recovers the node, ``start(listening:settings:)`` sets it going.
+/// A node starts in two steps, because the addresses of all listeners must be known before the
+/// engine can announce them: ``open(_:log:)`` recovers the node, and `start` runs it.
 package final class NodeRuntime: ControlPlane {
     package let directory: DataDirectory
+    /// The latest view and lease. Any thread may read it, also before the start.
     package let published: PublishedState
     package let busCounters = BusCounters()
     package let diskMetrics = DiskMetrics()
@@ -118,15 +120,16 @@ package final class NodeRuntime: ControlPlane {
     /// - Parameters:
     ///   - protection: Nil when the cluster has no secret.
     ///   - data: Follows the shard's primary, or leads its replicas.
-    ///   - witness: Tells the others if this process dies; nil: they have to find out.
+    ///   - witness: Notifies the others if this process dies; nil: they detect that by timeouts.
     ///   - mustEnd: Called when another process has this node's identity, or when this version does
-    ///     not know the cluster's feature level. This process serves nothing any more.
+    ///     not know the cluster's feature level. This process serves nothing any more. The default,
+    ///     `EX_CONFIG`, shows a supervisor that a restart does not help.
     /// - Returns: Where others reach this node, with the bus port in use.
     /// - Throws: A bind error, or `WireError` for a snapshot of another version.
     package func start(
         listening: NodeListening, settings: EngineSettings = EngineSettings(),
         protection: BusProtection? = nil, data: any DataSide, witness: Witness? = nil,
-        mustEnd: @escaping @Sendable () -> Void = { _exit(NodeRuntime.uselessStatus) }
+        mustEnd: @escaping @Sendable () -> Void = { _exit(EX_CONFIG) }
     ) async throws -> NodeAddress {
         let (loop, published, log, counters) = (loop, published, log, busCounters)
         let (stored, recovered, place) = (stored, recovered, directory.place)
@@ -173,10 +176,6 @@ package final class NodeRuntime: ControlPlane {
         return started.address
     }
 
-    /// Exit status of a process that may not go on as its node. `EX_CONFIG` tells a supervisor that
-    /// a restart does not help.
-    package static let uselessStatus: Int32 = 78
-
     private struct Started: Sendable {
         let control: NIOLoopBound<ControlLoop>
         let address: NodeAddress
@@ -190,7 +189,7 @@ package final class NodeRuntime: ControlPlane {
             fail: { message in
                 log.critical("\(message)")
                 // Nothing that waits for this write may ever be acknowledged.
-                _exit(70)
+                _exit(EX_SOFTWARE)
             },
             metrics: diskMetrics,
             changed: { room, space in
@@ -222,7 +221,7 @@ package final class NodeRuntime: ControlPlane {
             now: NodeClock.now(), wallClock: NodeClock.wallMilliseconds())
     }
 
-    /// The cluster's secrets have changed: takes effect at once, and streams begin again.
+    /// Uses the cluster's new secrets at once. All streams restart.
     package func replaceRing(_ ring: KeyRing) {
         guard let control = running.withLock({ $0?.control }) else { return }
         loop.execute { control.value.replaceRing(ring) }
@@ -255,18 +254,9 @@ package final class NodeRuntime: ControlPlane {
 
     package func wallMilliseconds() -> Int64 { NodeClock.wallMilliseconds() }
 
-    // MARK: Liveness
-
-    /// Calls back from the control thread: whether it still turns.
-    package func ping() async {
-        await withCheckedContinuation { continuation in
-            loop.execute { continuation.resume() }
-        }
-    }
-
     // MARK: Stopping
 
-    /// Tells the others, finishes what is queued for the disk, and closes everything.
+    /// Notifies the other nodes, finishes what is queued for the disk, and closes everything.
     package func stop() async {
         guard let running = running.withLock({ $0.take() }) else { return }
         let (control, loop) = (running.control, loop)
@@ -282,12 +272,7 @@ package final class NodeRuntime: ControlPlane {
                 loop.scheduleTask(in: .milliseconds(1_500)) { bound.value() }
             }
         }
-        await withCheckedContinuation { (continuation: CheckedContinuation<Void, Never>) in
-            loop.execute {
-                control.value.stop()
-                continuation.resume()
-            }
-        }
+        try? await loop.submit { control.value.stop() }.get()
         running.writer.stop()
         directory.release()
         try? await group.shutdownGracefully()
@@ -323,7 +308,7 @@ private final class BusRelay: BusReceiver {
 }
 
 extension ClusterView {
-    /// Before the engine runs: nothing is known but who this node is.
+    /// Before the engine runs: only this node's identity is known.
     fileprivate static func starting(
         _ identity: NodeIdentity, boot: Boot
     ) -> ClusterView {

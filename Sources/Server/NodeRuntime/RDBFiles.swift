@@ -13,6 +13,7 @@ import NIOPosix
 import Synchronization
 
 extension DataDirectory {
+    /// The writer of RDB files for `SAVE`, `BGSAVE` and `SYNC`.
     package func keyFiles(
         of keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>, log: Logger
     ) throws(DiskError) -> any KeyFiles {
@@ -20,8 +21,8 @@ extension DataDirectory {
     }
 }
 
-/// Writes the keyspace slot by slot, while clients go on. So each slot is of one moment, and the
-/// file as a whole is not.
+/// Writes the keyspace slot by slot, while clients go on. So each slot is a snapshot of one moment,
+/// but the file as a whole is not.
 final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sendable>: KeyFiles {
     /// Each reader's file takes as much of the disk as all keys.
     private static var copyLimit: Int { 4 }
@@ -140,7 +141,7 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
 
 /// Counts the copies that readers have, and names them.
 private final class CopyCount: Sendable {
-    /// One copy. It counts until it is let go.
+    /// One copy. It counts until it is released.
     final class Place: Sendable {
         let number: Int
         private let count: CopyCount

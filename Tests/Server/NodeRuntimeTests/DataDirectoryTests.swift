@@ -25,7 +25,7 @@ import Testing
         #expect(try DataDirectory(directory("b")).start().identity != first.identity)
     }
 
-    @Test func `parents are made, and a second process is refused in words`() throws {
+    @Test func `parents are made, and a second process is refused with a reason`() throws {
         let path = directory("some/parents/data")
         var holder: DataDirectory? = try DataDirectory(path)
         #expect(holder?.path == path)
@@ -42,7 +42,7 @@ import Testing
         _ = try DataDirectory(path)
     }
 
-    @Test func `a path that cannot be a directory is refused in words`() throws {
+    @Test func `a path that cannot be a directory is refused with a reason`() throws {
         try directory.write([1], to: "file")
         do {
             _ = try DataDirectory(directory("file/data"))

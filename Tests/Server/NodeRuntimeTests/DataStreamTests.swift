@@ -12,7 +12,7 @@ import SlotMigration
 import Testing
 import WireCodec
 
-/// Replication over real sockets. The tests give the duties, in place of the log.
+/// Replication over real sockets. The tests give the assignments, in place of the log.
 @Suite struct DataStreamTests {
     private struct Side: DataSide {
         let service: ReplicationService<LockedPartitions>

@@ -6,7 +6,7 @@ import Testing
 
 @testable import NodeRuntime
 
-/// Look-ups are played; the event loop is real.
+/// Look-ups are faked; the event loop is real.
 @Suite struct HostNamesTests {
     /// What the name server says, and how often it was asked.
     private final class NameServer: Sendable {

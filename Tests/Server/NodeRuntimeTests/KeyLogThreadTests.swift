@@ -109,7 +109,7 @@ import WireCodec
         try await Self.wait("replies need no lease") { store.progress.handedOverOffset > 0 }
         #expect(reports.withLock { $0.isEmpty })
         store.progress.noteWaiting(-1)
-        try await Self.wait("it tells how far it goes") { reports.withLock { !$0.isEmpty } }
+        try await Self.wait("it reports its offset") { reports.withLock { !$0.isEmpty } }
         let offset = reports.withLock { $0.first?.position?.offset }
         #expect(offset == store.progress.writtenOffset)
         store.replication.send(.resume)

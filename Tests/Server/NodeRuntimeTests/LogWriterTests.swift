@@ -58,7 +58,7 @@ import Testing
             let target = Mutex<LogWriter?>(nil)
             let writer = try writer(data) { tasks in
                 reports.add(tasks)
-                // On the disk's thread, which has not looked at its queue again yet.
+                // On the disk's thread, which has not checked its queue again yet.
                 guard reports.all.count == 1 else { return }
                 target.withLock { $0 }?.enqueue(writes.dropFirst().map { .write($0) })
             }

@@ -49,7 +49,7 @@ import WireCodec
         await #expect(throws: ClusterError.self) { try await node.service.bumpEpochHere() }
     }
 
-    @Test func `clients wait for the data side, which hears of each duty once`() async throws {
+    @Test func `clients wait for the data side, which gets each assignment once`() async throws {
         let data = EmptyDataSide(isReady: false)
         let node = try await TestNode.start(directory("a"), data: data)
         let published = node.runtime.published
@@ -109,7 +109,7 @@ import WireCodec
         #expect(view.boot.epoch == before.boot.epoch + 1)
         #expect(view.state.nodes[back.id]?.raftID == before.selfNode?.raftID)
         let id = back.id
-        await leader.sees("it is seen alive, in its new life") {
+        await leader.sees("it is seen alive, in its new boot") {
             $0.health(of: id) == .alive && $0.members[id]?.boot.epoch == before.boot.epoch + 1
         }
         try await back.addSlots(slots(100, 199))
@@ -175,7 +175,7 @@ import WireCodec
         for node in nodes { await node.stop() }
     }
 
-    @Test func `a node that was removed while it was away is told when it is back`() async throws {
+    @Test func `a node that was removed while it was away learns it on its return`() async throws {
         let one = try await TestNode.start(directory("a"), respPort: 7_001)
         let other = try await TestNode.start(directory("b"), respPort: 7_002)
         await one.isReady()

@@ -31,7 +31,7 @@ import WireCodec
 
     private func expectRefused(_ count: UInt64, by node: TestNode) async {
         let counters = node.runtime.busCounters
-        // Views are published several times a second, so the counter is looked at as often.
+        // Views are published several times a second, so the counter is read as often.
         await node.sees("\(count) refusals, seed \(Self.seed)") { _ in
             counters.refused.value >= count
         }

@@ -182,7 +182,7 @@ final class Bus {
 
     /// Gives the witness what it sends if this process dies, when that has changed.
     ///
-    /// - Parameter obituary: Nil: nothing.
+    /// - Parameter deathNotice: Nil if the witness must send nothing.
     func setNotice(_ deathNotice: DeathNotice?, in cluster: ClusterID, with witness: Witness) {
         let addresses = (deathNotice?.receivers ?? []).prefix(Witness.receiverLimit).compactMap {
             names.known($0.host).first?.withPort(Int($0.busPort))

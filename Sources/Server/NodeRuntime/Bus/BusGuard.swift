@@ -4,14 +4,15 @@ package import BusSecurity
 package struct BusProtection: Equatable, Sendable {
     /// A running cluster is given a secret in three steps, each on all nodes before the next.
     package enum Phase: String, CaseIterable, Sendable {
-        /// Speaks in clear, and takes both.
+        /// Sends in clear, and accepts clear and sealed messages.
         case accepting
-        /// Seals, and takes both.
+        /// Seals, and accepts both.
         case sending
-        /// Seals, and takes nothing else.
+        /// Seals, and accepts only sealed messages.
         case required
     }
 
+    /// The first secret seals, and each one opens.
     package var ring: KeyRing
     package var phase: Phase
 
@@ -21,8 +22,7 @@ package struct BusProtection: Equatable, Sendable {
     }
 }
 
-/// The security of every way in and out of the bus. No message passes in clear that should be
-/// sealed.
+/// Seals and opens all traffic of the bus. No message passes in clear that should be sealed.
 ///
 /// Confined to the control event loop.
 final class BusGuard {
@@ -53,7 +53,7 @@ final class BusGuard {
         seals ? sealer?.seal(datagram) ?? datagram : datagram
     }
 
-    /// The seal of a datagram that is sent later, or never; nil to speak in clear. It names another
+    /// The seal of a datagram that is sent later, or never; nil to send in clear. It names another
     /// sender, because receivers refuse what is much older than the last datagram of the same one.
     func sealOfNotice() -> (header: [UInt8], key: [UInt8])? {
         guard seals, let sealer else { return nil }
@@ -77,7 +77,7 @@ final class BusGuard {
 
     // MARK: Streams
 
-    /// For a new stream out; nil to speak in clear.
+    /// For a new stream out; nil to send in clear.
     func makeStreamSealer() -> StreamSealer? {
         seals ? sealer.map { StreamSealer(ring: $0.ring) } : nil
     }
@@ -135,8 +135,8 @@ struct StreamInput: Sendable {
         if case .undecided(let opener, _) = mode { opener.greeting } else { nil }
     }
 
-    /// - Parameter isTrusted: Whether the sender's secret is still one of the cluster's. By
-    ///   default a stream lives on when the secrets change.
+    /// - Parameter isTrusted: Whether the sender's secret is still one of the cluster's. By default
+    ///   a stream stays open when the secrets change.
     mutating func receive(
         _ bytes: some Collection<UInt8>, isTrusted: (StreamOpener) -> Bool = { _ in true }
     ) throws(BusSecurityError) -> [UInt8] {

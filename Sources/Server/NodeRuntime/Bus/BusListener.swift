@@ -8,7 +8,7 @@ import WireCodec
 ///
 /// Confined to the control event loop, as everything that handles it.
 protocol BusReceiver: AnyObject {
-    /// Ours, at this moment.
+    /// This node's cluster. It changes with a join or a removal.
     var cluster: ClusterID { get }
     /// Number of the highest feature level that this node knows.
     var level: Int { get }
@@ -18,7 +18,7 @@ protocol BusReceiver: AnyObject {
     func received(_ message: BusMessage, from peer: PeerIdentity)
     /// A stream carries data from here on.
     func opened(_ stream: InboundDataStream)
-    /// Something that could not be read, or not be believed, came from an address.
+    /// A message from this address could not be decoded or authenticated.
     func refused(_ error: any Error, from address: String)
     /// A message has a kind that only a later version knows.
     func skipped(_ error: WireError, from address: String)

@@ -6,7 +6,7 @@ import NIOCore
 import NIOPosix
 import WireCodec
 
-/// One outgoing bus stream: opened when there is something to say, reopened after a pause when it
+/// One outgoing bus stream: it opens with its first message, and reopens after a pause when it
 /// breaks. What was queued for a broken stream is lost; every protocol above repeats what matters.
 ///
 /// Confined to the control event loop.
@@ -17,7 +17,7 @@ final class PeerStream {
         /// Connected, and waiting to be greeted before anything can be sealed.
         case greeting(any Channel)
         case open(any Channel, since: NIODeadline)
-        /// Not before the deadline.
+        /// The stream does not reopen before the deadline.
         case resting(until: NIODeadline)
     }
 
@@ -193,9 +193,9 @@ final class PeerStream {
         }
     }
 
-    /// Only a receiver that has a secret speaks.
+    /// Only a receiver that has a secret sends anything.
     private func received(_ bytes: ByteBuffer, on channel: any Channel, hello: [UInt8]) {
-        // The greeting may be here before the word that the connection is.
+        // The greeting may arrive before NIO reports the connection.
         connected(channel, hello: hello)
         isGreeted = true
         guard case .greeting(channel) = state else { return }
@@ -267,7 +267,7 @@ extension NIOBSDSocket.Option {
     static let keepAliveInterval = NIOBSDSocket.Option(rawValue: TCP_KEEPINTVL)
 }
 
-/// Hands on what the receiver of a stream says: its greeting, and nothing else.
+/// Passes on the greeting of the receiver, which sends nothing else.
 private final class GreetingHandler: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 

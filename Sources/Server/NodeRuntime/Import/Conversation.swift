@@ -134,7 +134,7 @@ struct Conversation: Sendable {
     }
 }
 
-/// In a few words, for the operator.
+/// A short text for the operator.
 func importReason(of error: any Error) -> String {
     if let error = error as? ImportError { return "\(error)" }
     if case ChannelError.eof = error { return "the connection was closed" }

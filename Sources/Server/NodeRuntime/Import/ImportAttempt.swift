@@ -23,7 +23,7 @@ struct ImportAttempt {
     /// The nodes of the source that may hold them back.
     private var held: [ImportAddress] = []
 
-    /// The number of keys is told to the log so often. Each time is an entry.
+    /// The number of keys is written to the log at this interval. Each report is an entry.
     private static let countInterval = Duration.seconds(5)
     /// A node writes keys only for so long after the log has shown that it runs the job. The job
     /// may have ended since, or gone to another node.
@@ -39,7 +39,7 @@ struct ImportAttempt {
     private static let cutOverLimit = Duration.seconds(60)
     /// The source lets them go by itself after this, if it cannot be reached then.
     private static let pauseTime = Duration.seconds(120)
-    /// The primaries have so long to take the last keys.
+    /// The targets have this long to take the last keys.
     private static let lastKeyLimit = Duration.seconds(3)
     /// Clients need some time to go to the cluster. The log has half of it to take the end.
     private static let pauseAfterImport = Duration.seconds(600)
@@ -138,7 +138,7 @@ struct ImportAttempt {
         return true
     }
 
-    /// Sends no more keys, and waits a little for the last ones. A slow primary may execute them
+    /// Sends no more keys, and waits a little for the last ones. A slow target may execute them
     /// later, until a ``TargetFence``.
     private func stopCopy() async {
         let end = NodeClock.now().advanced(by: Self.lastKeyLimit)

@@ -4,7 +4,7 @@ import KeyImport
 import NIOCore
 import Synchronization
 
-/// Carries out what an ``ImportSession`` wants, on one thread.
+/// Carries out the actions of an ``ImportSession``, on one thread.
 final class ImportLoop {
     /// The progress and the end, for other threads.
     final class Window: Sendable {
@@ -115,7 +115,7 @@ final class ImportLoop {
         }
     }
 
-    /// Whether a primary may still execute what it was sent.
+    /// Whether a target may still execute what it was sent.
     var isWriting: Bool { !connections.isEmpty }
 
     func stop() {
@@ -124,8 +124,8 @@ final class ImportLoop {
         connections = [:]
     }
 
-    /// A connection may report something while it is being written to. What follows from that comes
-    /// behind the effects that are under way.
+    /// A connection may report something while it is being written to. The actions that follow from
+    /// that wait behind those that are under way.
     private func carryOut(_ actions: [ImportAction]) {
         waiting += actions
         guard !isCarryingOut else { return }

@@ -22,7 +22,7 @@ struct ImportRun: Sendable {
 
     /// Copies that break one after the other, before the job gives up.
     private static let attemptLimit = 5
-    /// A source that has stopped to answer may be restarting.
+    /// A source that no longer answers may be restarting.
     private static let timeout = Duration.seconds(600)
     /// Attempts to empty the cluster, at least a second apart.
     private static let emptyingLimit = 60
@@ -175,7 +175,7 @@ struct ImportRun: Sendable {
         return try await empty(targets(on: loop), for: primaries)
     }
 
-    /// Removes the keys of the last copy. Waits for primaries that are restarting.
+    /// Removes the keys of the last copy. Waits for targets that are restarting.
     ///
     /// - Returns: Whether the job goes on. If it has ended, clients may write to the cluster.
     /// - Throws: ``ImportError/emptied`` if the cluster has keys that the source has lost.
@@ -243,7 +243,7 @@ struct ImportRun: Sendable {
         return false
     }
 
-    /// Tells other nodes.
+    /// Reports the progress to the other nodes, through the log.
     ///
     /// - Returns: Whether the log has answered.
     @discardableResult

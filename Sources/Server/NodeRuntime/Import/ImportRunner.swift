@@ -5,6 +5,7 @@ package import Logging
 import Synchronization
 
 extension DataDirectory {
+    /// The runner of imports. It reads RDB files only from this directory.
     package func imports(log: Logger) -> any KeyImports { ImportRunner(root, log: log) }
 }
 

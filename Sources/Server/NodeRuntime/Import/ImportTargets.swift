@@ -4,7 +4,7 @@ import EmberCluster
 import KeyImport
 import NIOCore
 
-/// The primaries of this cluster, for requests that concern all keys.
+/// The targets of an import: the primaries of this cluster. Sends requests that concern all keys.
 struct ImportTargets: Sendable {
     let loop: any EventLoop
     let routes: @Sendable () -> ImportRoutes
@@ -24,7 +24,7 @@ struct ImportTargets: Sendable {
         return targets
     }
 
-    /// The log is asked before each primary: if the import has ended, clients may write by now.
+    /// The log is asked before each target: if the import has ended, clients may write by now.
     ///
     /// - Returns: Whether the job goes on.
     func empty(for run: ImportRun) async throws(ImportError) -> Bool {
@@ -49,8 +49,8 @@ struct ImportTargets: Sendable {
         return true
     }
 
-    /// Returns when the primaries execute no more requests of any import. It does not wait long
-    /// for one that is silent.
+    /// Returns when the targets execute no more requests of any import. It does not wait long for
+    /// one that is silent.
     func fence() async {
         await withTaskGroup { group in
             for address in routes().addresses {

@@ -3,7 +3,7 @@ import KeyImport
 import NIOCore
 import Synchronization
 
-/// Asks the nodes of a source for what is needed beside the copy.
+/// Sends the source every request that is not part of the copy: reports, checks and write pauses.
 final class SourceClient: Sendable {
     typealias Round = [(address: ImportAddress, result: Result<SourceReport, ImportError>)]
 

@@ -15,7 +15,7 @@ import Synchronization
 protocol KeyDisk: KeyPersistence, StoreDisk, KeyDiskPort {
     /// When the write or flush began that clients wait for; nil if there is none.
     var writingSince: Instant? { get }
-    /// Returns when everything is on the disk that it takes.
+    /// Returns when the disk has everything that fits.
     ///
     /// - Returns: Bytes of effects that it did not take.
     func stop() async -> UInt64
@@ -51,7 +51,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     private let recovery: (byteCount: Int, time: Duration)
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     private let loop: any EventLoop
-    /// Of ``KeyDiskState``, for threads that must not wait for the lock.
+    /// Copies of ``KeyDiskState``, for threads that must not wait for the lock.
     private let writtenByteCount = Atomic<UInt64>(0)
     private let flushedByteCount = Atomic<UInt64>(0)
     private let isRewriteAllowed = Atomic<Bool>(false)

@@ -11,7 +11,7 @@ extension ReplicatedStore where Partitions: Sendable {
     /// returns.
     ///
     /// - Parameters:
-    ///   - writer: This process, as the next one will judge it.
+    ///   - writer: Describes this process in the files, for the next recovery.
     ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
     ///   - isEnded: Whether nobody needs the keys any more.
     /// - Throws: ``KeyLogError``. If an effect cannot be executed, it names the file, and an offset

@@ -16,9 +16,9 @@ extension ReplicationService {
     /// Begins to read the keys from the data directory, and keeps them there from then on. To be
     /// called before ``start(as:boot:control:)``.
     ///
-    /// The node may start meanwhile. It answers for no key, and stands for no shard, until the keys
-    /// are there. The process ends if they cannot be read; the log names file and offset then, and
-    /// says what to do.
+    /// The node may start meanwhile. It serves no key, and is no candidate for primary, until the
+    /// keys are loaded. The process ends if they cannot be read; the log names file and offset
+    /// then, and says what to do.
     ///
     /// - Parameter acceptsLoss: Whether the operator wants what is left of damaged files to be
     ///   served.
@@ -31,7 +31,8 @@ extension ReplicationService {
         return keep(on: disk, at: place, flushing, settings, acceptsLoss: acceptsLoss)
     }
 
-    /// - Parameter place: Of this process. It tells whether a former one can have lost anything.
+    /// - Parameter place: Where this process runs. It shows whether a former one can have lost
+    ///   writes.
     func keep(
         on disk: some Disk & Sendable, at place: BootPlace,
         _ flushing: PersistenceStatus.Flushing, _ settings: KeyLogSettings,
@@ -135,7 +136,7 @@ private final class KeysOnDisk: KeyPersistence {
     }
 
     private let flushing: PersistenceStatus.Flushing
-    /// Every flush of a client's connection looks at this, so there is no lock.
+    /// Every flush of a client's connection reads this, so there is no lock.
     private let loaded = AtomicLazyReference<Loaded>()
 
     init(_ flushing: PersistenceStatus.Flushing) { self.flushing = flushing }

@@ -5,7 +5,7 @@ import NIOCore
 import NIOPosix
 import NodeDriver
 
-/// The owner of data connections. It hears of their events.
+/// Receives the events of the data connections that it owns.
 protocol DataConnectionOwner: AnyObject {
     func received(_ bytes: [UInt8], on link: DataLink)
     /// The connection takes more.
@@ -124,14 +124,15 @@ final class DataConnection: ChannelInboundHandler {
 
     func channelActive(context: ChannelHandlerContext) {
         guard owner != nil else { return context.close(promise: nil) }
-        // With a secret, the receiver of a stream speaks first.
+        // With a secret, the receiver of a stream sends first.
         if greeting == nil || !output.needsGreeting { begin(context) }
     }
 
     private func begin(_ context: ChannelHandlerContext) {
         guard let bytes = beginning else { return }
         beginning = nil
-        // The preface of an accepted stream is in clear, as is what an unsealed one says first.
+        // The preface of an accepted stream is in clear, and so are the first bytes of an unsealed
+        // one.
         let first = greeting == nil ? bytes : output.seal(bytes)
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: first)), promise: nil)
         owner?.becameWritable(link)
@@ -150,7 +151,7 @@ final class DataConnection: ChannelInboundHandler {
         }
     }
 
-    /// A peer with a secret greets, also when this side speaks in clear.
+    /// A peer with a secret greets, also when this side sends in clear.
     ///
     /// - Returns: What follows the greeting.
     private func receiveGreeting(

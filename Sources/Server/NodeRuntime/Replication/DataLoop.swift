@@ -34,7 +34,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     private var timer: NIOScheduledCallback?
     private var migrations = MigrationMetrics()
 
-    /// - Parameter keeper: Nil when the keys are in memory only.
+    /// - Parameter keyDisk: Nil when the keys are in memory only.
     init(
         _ replicator: Replicator<Partitions, GuardedBacklog>, effects: EffectProgress,
         keyDisk: (any KeyDisk)?, on loop: any EventLoop, outputs: Outputs, log: Logger

@@ -4,8 +4,8 @@ package import Keyspace
 package import ShardReplication
 import Synchronization
 
-/// The backlog of a node. Threads of clients write to it while they hold the lock of a partition,
-/// so nothing is done here that takes long.
+/// The backlog of a node. I/O threads write to it while they hold the lock of a partition, so
+/// nothing is done here that takes long.
 package final class GuardedBacklog: BacklogAccess {
     /// A `Mutex` of a closure itself would wrap it anew at each access, and calls would take longer
     /// and longer.
@@ -29,6 +29,7 @@ package final class GuardedBacklog: BacklogAccess {
     /// Calls `wake` when there are bytes that a link waits for.
     func onBytes(_ wake: @escaping @Sendable () -> Void) { waker.withLock { $0.wake = wake } }
 
+    /// The end of the replication stream, in bytes.
     package var offset: UInt64 { backlog.withLock { $0.end } }
 
     package func append(_ unit: EffectUnit) {

@@ -3,8 +3,10 @@ import SlotMigration
 
 /// Counters of the migrations from this node, since its start. The metrics show them.
 package struct MigrationMetrics: Equatable, Sendable {
+    /// Slots that this node has handed over, and their keys.
     package var slotCount = 0
     package var keyCount = 0
+    /// Bytes sent to targets, also in attempts that failed.
     package var byteCount = 0
     /// Bytes that wait for the present target now.
     package var backlogByteCount: UInt64 = 0

@@ -15,7 +15,7 @@ package import WireCodec
 package protocol DataSide: Sendable {
     /// The node is running.
     func start(as node: NodeID, boot: Boot, control: DataControl)
-    /// Answers when the keys of a former process are there. Before that no client may be served.
+    /// Answers when the keys of a former process are loaded. Before that no client may be served.
     func whenLoaded(_ answer: @escaping @Sendable () -> Void)
     /// Puts a task into the queue of the data thread. A node that stops drops it.
     func send(_ task: DataTask)
@@ -37,9 +37,11 @@ package struct DataControl: Sendable {
     package typealias Proposer =
         @Sendable (ClusterCommand, @escaping @Sendable (_ isDecided: Bool) -> Void) -> Void
 
-    /// Asks what it takes to open a stream to a node.
+    /// Asks for the address and the first bytes of a stream to a node.
     package var plan: Planner
+    /// Proposes an entry of the Raft log.
     package var propose: Proposer
+    /// Passes a report of the data thread to the engine.
     package var report: @Sendable (DataReport) -> Void
 }
 
@@ -69,14 +71,15 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     private let found = Mutex<FoundKeys?>(nil)
     /// The keys of a former process are not needed any more.
     let isLoadingEnded = Atomic<Bool>(false)
-    /// The control side and clients may still ask for something then.
+    /// The control side and clients may still send tasks after the stop. The loop must not get
+    /// them.
     private let isStopped = Mutex(false)
 
     /// - Parameters:
-    ///   - backlogByteLimit: Of the stream, kept for replicas that are behind.
-    ///   - effects: Where the threads of clients read which replies may leave.
-    ///   - witness: Tells the end of the stream if this process dies.
-    ///   - claim: Tells the threads of clients which slots this node asks the log for.
+    ///   - backlogByteLimit: Bytes of the stream that are kept for replicas that are behind.
+    ///   - effects: Where the I/O threads read which replies may leave.
+    ///   - witness: Reports the end of the stream if this process dies.
+    ///   - claim: Publishes to the I/O threads the slots that this node asks the log for.
     package init(
         _ keyspace: EmbeddedKeyspace<Partitions>, backlogByteLimit: Int,
         effects: EffectProgress = EffectProgress(), witness: Witness? = nil,
@@ -105,7 +108,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     @discardableResult
     package func stop() async -> UInt64 {
         isLoadingEnded.store(true, ordering: .relaxed)
-        // The keeper must write what the replication says last.
+        // The data thread stops first, so that the key disk gets its last writes.
         await withCheckedContinuation { continuation in
             onLoop { dataLoop in
                 dataLoop?.stop()

@@ -4,7 +4,7 @@ import Keyspace
 import ShardReplication
 
 extension Replicator {
-    /// Without the backlog. Nil until the log has given this node a duty.
+    /// Without the backlog. Nil until the log has given this node an assignment.
     func status(at now: Instant) -> ReplicationStatus? {
         guard let assignment else { return nil }
         var status = ReplicationStatus(shard: assignment.shard, offset: store.offset)
@@ -38,7 +38,7 @@ extension Replicator {
             switch primary?.phase {
             case nil, .asking: .connecting
             case .copying: .synchronizing
-            // Scripts take "connected" for a replica that could take over.
+            // Scripts assume that a "connected" replica could take over.
             case .following: primary?.current == nil ? .connecting : .connected
             }
         let offset = max(primary?.primaryOffset ?? 0, store.offset)

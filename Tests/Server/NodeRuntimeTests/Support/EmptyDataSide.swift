@@ -6,7 +6,7 @@ import WireCodec
 
 @testable import NodeRuntime
 
-/// A data side without keys. It remembers its duties.
+/// A data side without keys. It remembers its assignments.
 final class EmptyDataSide: DataSide {
     private struct State {
         var control: DataControl?
