@@ -13,14 +13,14 @@ extension ClusterEngine {
         guard !batch.isEmpty else { return false }
         if let write = batch.write {
             disk.began(write.token, at: now)
-            actions.append(.persist(write))
+            outbox.add(.persist(write))
         }
         for envelope in batch.messages { post(envelope, at: now) }
         if let snapshot = batch.installedSnapshot { install(snapshot, at: now) }
         let revision = state.revision
-        for entry in batch.committed where !isAdopting { apply(entry, at: now) }
-        if isAdopting { return false }
-        if !batch.committed.isEmpty, applied == raft.commitIndex { remembered = nil }
+        for entry in batch.committed where !local.isAdopting { apply(entry, at: now) }
+        if local.isAdopting { return false }
+        if !batch.committed.isEmpty, applied == raft.commitIndex { recovery.caughtUp() }
         if state.revision != revision { shareMembership(at: now) }
         handleEarlyRequests(at: now)
         for read in batch.reads { readEnded(read, at: now) }
@@ -30,7 +30,7 @@ extension ClusterEngine {
         // Housekeeping publishes the rest, at most 300 ms later: contact times, and the last index.
         if !batch.committed.isEmpty || !batch.roleChanges.isEmpty || batch.installedSnapshot != nil
         {
-            isViewStale = true
+            outbox.invalidateView()
         }
         return true
     }
@@ -38,12 +38,12 @@ extension ClusterEngine {
     /// A message that Raft has released: sent now, or dropped when nobody knows where the member
     /// is.
     mutating func post(_ envelope: RaftEnvelope<ClusterCommand>, at now: Instant) {
-        precondition(!isAdopting, "a message of the old cluster for \(envelope.to)")
-        guard readmission == nil,
-            maySendRaft(to: addresses.node(of: envelope.to), at: now),
-            let address = address(of: envelope.to)
+        precondition(!local.isAdopting, "a message of the old cluster for \(envelope.to)")
+        let member = envelope.to
+        guard !readmission.isPending, maySendRaft(to: addresses.node(of: member), at: now)
         else { return }
-        emit(.raft(from: identity.raftID, to: envelope.to, envelope.message), to: address)
+        outbox.send(
+            .raft(from: local.raftID, to: member, envelope.message), to: address(of: member))
     }
 
     /// A round of heartbeats has confirmed leadership for a read or for lease requests, or this
@@ -70,14 +70,14 @@ extension ClusterEngine {
         switch entry.payload {
         case .noOp:
             // A new leader knows the whole log now. Shards without a primary wait for it.
-            if raft.isLeader { nextHousekeeping = now }
+            if raft.isLeader { clock.wake(at: now) }
         case .configuration(let configuration):
-            if !history.contains(entry.index) { note(event(for: configuration)) }
+            if !recovery.isReplayed(entry.index) { outbox.log(event(for: configuration)) }
         case .command(let command):
             apply(command, of: entry, at: now)
         }
-        if isAdopting { return }
-        followLevel()
+        if local.isAdopting { return }
+        recordLevel()
         resolveDisputeIfDue(at: now)
         saveSnapshotIfDue()
     }
@@ -86,10 +86,13 @@ extension ClusterEngine {
         _ command: ClusterCommand, of entry: RaftEntry<ClusterCommand>, at now: Instant
     ) {
         // A node that was removed and is back replays its former membership, which is not its own.
-        let wasMember = state.nodes[identity.node]?.raftID == identity.raftID.rawValue
+        let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         let (paused, open) = (state.pausedSlots, state.openSlots)
         let outcome = state.apply(command, at: entry.index.rawValue)
-        if !history.contains(entry.index) { noteClosings(among: open, at: now) }
+        let isReplayed = recovery.isReplayed(entry.index)
+        for slot in open where !isReplayed && state.openSlots[slot.id] == nil {
+            evidence.closed(slot, by: applied.rawValue, at: now)
+        }
         if raft.isLeader {
             informOfEnds(of: paused, at: now)
             informOfChanges(to: open, at: now)
@@ -98,8 +101,8 @@ extension ClusterEngine {
         let maker =
             command.stamp.flatMap { state.proposals.record(of: $0)?.index } ?? entry.index.rawValue
         if outcome != .unchanged, maker == entry.index.rawValue {
-            let event = history.contains(entry.index) ? EngineEvent.replayed : EngineEvent.applied
-            note(event(command.change, outcome, entry.index))
+            let event = isReplayed ? EngineEvent.replayed : EngineEvent.applied
+            outbox.log(event(command.change, outcome, entry.index))
         }
         if case .admitNode(let admission) = command.action, outcome == .changed {
             noteMixedHosts(admission)
@@ -111,10 +114,10 @@ extension ClusterEngine {
         for answer in calls.applied(position, command.stamp, outcome, madeAt: LogIndex(maker)) {
             deliver(answer)
         }
-        if wasMember, state.nodes[identity.node] == nil { leaveForGood() }
+        if wasMember, state.nodes[local.id] == nil { leaveForGood() }
         if case .admitProcess(let process, _) = command.action { processAdmitted(process, at: now) }
         adoptMembership(wasMember: wasMember)
-        if !wasMember, leaseKey != nil { expectLease(at: now) }
+        if !wasMember, leaseKey != nil { participant.expectLease(at: now) }
     }
 
     /// The members by their node ids. Members that the state does not list yet are left out.
@@ -137,8 +140,8 @@ extension ClusterEngine {
         gossip.setTopologyHint(topologyHint, at: now)
         addresses.list(state.nodes)
         endDecidedPause(at: now)
-        isViewStale = true
-        nextHousekeeping = now
+        outbox.invalidateView()
+        clock.wake(at: now)
     }
 
     // MARK: Leadership
@@ -146,17 +149,17 @@ extension ClusterEngine {
     private mutating func observe(_ change: RoleChange, at now: Instant) {
         switch change {
         case .becameLeader(let term):
-            history.metLeader()
+            recovery.metLeader()
             controllers = LeaderControllers(settings: settings)
-            levels.knownSince = nil
+            levels.restartDelay()
             beganToGrant(at: now)
-            note(.becameLeader(term: term.rawValue))
+            outbox.log(.becameLeader(term: term.rawValue))
             foundIfNew(at: now)
         case .lostLeadership(let term):
-            note(.lostLeadership(term: term.rawValue))
+            outbox.log(.lostLeadership(term: term.rawValue))
             for answer in calls.lostLeadership(of: term) { deliver(answer) }
         case .leaderKnown(let leader, let term):
-            note(
+            outbox.log(
                 .leaderChanged(
                     leader.flatMap { addresses.node(of: $0) }, term: term.rawValue))
             leaderChanged(at: now)
@@ -166,18 +169,20 @@ extension ClusterEngine {
     /// The founder's first act is to write itself into its log.
     private mutating func foundIfNew(at now: Instant) {
         // After a restart the entry may be on disk and not applied yet.
-        guard identity.isFounder, state.nodes.isEmpty, !addresses.hasMembersOnDisk else { return }
+        guard local.identity.isFounder, state.nodes.isEmpty, !addresses.hasMembersOnDisk else {
+            return
+        }
         let level = settings.highestLevel
         proposeInternally(
             level > .first
-                ? .found(founder: identity.node, address: address, at: level)
-                : .form(founder: identity.node, address: address), at: now)
+                ? .found(founder: local.id, address: local.address, at: level)
+                : .form(founder: local.id, address: local.address), at: now)
     }
 
     // MARK: Snapshots
 
     private mutating func install(_ snapshot: SnapshotToInstall, at now: Instant) {
-        let wasMember = state.nodes[identity.node]?.raftID == identity.raftID.rawValue
+        let wasMember = state.nodes[local.id]?.raftID == local.raftID.rawValue
         do {
             state = try ClusterState(wireBytes: snapshot.bytes)
         } catch {
@@ -188,7 +193,7 @@ extension ClusterEngine {
         granter.applied(through: applied)
         shareMembership(at: now)
         // Removed while it was away: the entry that did it is behind the snapshot.
-        if state.nodes[identity.node] == nil, let tombstone = state.tombstones[identity.node] {
+        if state.nodes[local.id] == nil, let tombstone = state.tombstones[local.id] {
             removalHeard(at: tombstone.revision)
         }
         adoptMembership(wasMember: wasMember)
@@ -204,10 +209,10 @@ extension ClusterEngine {
         guard case .snapshot(let chunk) = message.body,
             let bytes = raft.snapshot(completedBy: chunk)
         else { return true }
-        if let whole = try? ClusterState(wireBytes: bytes), whole.id == identity.cluster {
+        if let whole = try? ClusterState(wireBytes: bytes), whole.id == local.cluster {
             return true
         }
-        note(.snapshotRefused(from: peer.node))
+        outbox.log(.snapshotRefused(from: peer.node))
         return false
     }
 
@@ -225,7 +230,7 @@ extension ClusterEngine {
         snapshots.beginSaving()
         let distance = applied.rawValue - raft.snapshotPoint.index.rawValue
         let dropThrough = LogIndex(applied.rawValue - min(settings.snapshotTail, distance))
-        actions.append(
+        outbox.add(
             .saveSnapshot(
                 SnapshotToInstall(point: point, bytes: state.wireBytes), dropThrough: dropThrough))
     }
@@ -234,11 +239,11 @@ extension ClusterEngine {
     package mutating func snapshotSaved(
         _ point: SnapshotPoint, dropThrough: LogIndex, at now: Instant
     ) {
-        guard !isAdopting else { return }
+        guard !local.isAdopting else { return }
         snapshots.saved()
         raft.compacted(to: point, dropThrough: dropThrough)
         if snapshots.isWrong { saveSnapshot() }
-        markDirty(at: now)
+        clock.markDirty(at: now)
     }
 
     /// A peer whose entries are compacted gets the state as it is when the sending begins. Peers

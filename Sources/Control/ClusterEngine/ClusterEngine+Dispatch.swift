@@ -7,17 +7,17 @@ import WireCodec
 
 extension ClusterEngine {
     mutating func dispatch(_ message: BusMessage, from peer: PeerIdentity, at now: Instant) {
-        guard peer.cluster == identity.cluster else {
+        guard peer.cluster == local.cluster else {
             return dispatchForeign(message, from: peer, at: now)
         }
         if let tombstone = state.tombstones[peer.node], state.nodes[peer.node] == nil,
             !message.isOfMember(laterThan: tombstone.revision), !Mutant.tombstoneIgnored.isPlanted
         {
             if Mutant.tombstoneNotSent.isPlanted { return }
-            return emit(.removed(tombstone.revision), to: peer.address)
+            return outbox.send(.removed(tombstone.revision), to: peer.address)
         }
         // The sender of `findClone` may run on a copied disk, so its address is not recorded.
-        if isSilent || peer.node == identity.node || message.seeksClone {
+        if isSilent || peer.node == local.id || message.seeksClone {
             return dispatchOfClones(message, from: peer, at: now)
         }
         followAddress(of: peer, at: now)
@@ -27,11 +27,11 @@ extension ClusterEngine {
         case .hello: break
         case .raft(let from, let to, let body):
             addresses.heard(from, at: peer.address)
-            guard to == identity.raftID, readmission == nil, isReadable(body, from: peer)
+            guard to == local.raftID, !readmission.isPending, isReadable(body, from: peer)
             else { return }
             if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
             if case .append(let request) = body.body {
-                history.noteCommitted(through: request.commit)
+                recovery.noteCommitted(through: request.commit)
             }
             raft.receive(body, from: from, at: now)
         case .gossipSync(let sync):
@@ -50,11 +50,11 @@ extension ClusterEngine {
             cloneAnswered(answer, to: id, from: peer, at: now)
         case .reply(let id, .quiesced(let member)):
             memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
-        case .reply(let id, .queried(let answer)): primaryAnswered(answer, peer.node, for: id)
+        case .reply(let id, .queried(let answer)): primaryAnswered(id, by: peer.node, with: answer)
         case .reply(_, .superseded(let later)):
-            if boot.isOutdated(by: later) { superseded(by: later, at: now) }
+            if local.boot.isOutdated(by: later) { superseded(by: later, at: now) }
         case .reply(let id, let reply): answered(id, with: reply, at: now)
-        case .streamPing(let sequence): emit(.streamPong(sequence), to: peer.address)
+        case .streamPing(let sequence): outbox.send(.streamPong(sequence), to: peer.address)
         case .streamPong(let sequence):
             gossip.streamPingAnswered(by: peer.node, sequence: sequence, at: now)
         case .removed(let revision): removalHeard(at: revision)

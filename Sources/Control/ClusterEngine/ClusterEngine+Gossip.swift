@@ -15,31 +15,29 @@ extension ClusterEngine {
         switch action {
         case .send(let packet, let node):
             if let address = state.nodes[node]?.address, address != .none {
-                actions.append(.datagram(packet, to: address))
+                outbox.add(.datagram(packet, to: address))
             }
         case .sync(let sync, let node):
-            if let address = state.nodes[node]?.address { emit(.gossipSync(sync), to: address) }
+            outbox.send(.gossipSync(sync), to: state.nodes[node]?.address)
         case .streamPing(let node, let sequence):
-            if let address = state.nodes[node]?.address {
-                emit(.streamPing(sequence), to: address)
-            }
+            outbox.send(.streamPing(sequence), to: state.nodes[node]?.address)
         case .healthChanged(let event):
-            isViewStale = true
-            note(.memberHealth(event.id, from: event.old, to: event.new))
+            outbox.invalidateView()
+            outbox.log(.memberHealth(event.id, from: event.old, to: event.new))
             if event.old == .dead || event.new == .dead,
                 let address = state.nodes[event.id]?.address
             {
-                actions.append(.renewStreams(to: address))
+                outbox.add(.renewStreams(to: address))
             }
             if hasEnded(event.id) { processEnded(event.id, at: now) }
         case .restarted(let node, let boot, _, _):
-            isViewStale = true
-            note(.memberRestarted(node, boot: boot))
+            outbox.invalidateView()
+            outbox.log(.memberRestarted(node, boot: boot))
         case .addressDiffers(let node, let listed, let heard):
-            note(.addressDiffers(node, listed: listed, heard: heard))
+            outbox.log(.addressDiffers(node, listed: listed, heard: heard))
         case .datagramsLost(let node):
             if let address = state.nodes[node]?.address {
-                note(.datagramsLost(node, at: address))
+                outbox.log(.datagramsLost(node, at: address))
             }
         case .topologyHeard(let hint, let node):
             if hint.revision == state.revision {
@@ -49,7 +47,7 @@ extension ClusterEngine {
             }
         case .bootSuperseded(let later): superseded(by: later, at: now)
         case .leaveFinished:
-            note(.leaveFinished)
+            outbox.log(.leaveFinished)
         }
     }
 }

@@ -14,8 +14,11 @@ extension ClusterEngine {
         holder.checkInvariants()
         granter.checkInvariants(applied: applied)
         controllers.failovers.checkInvariants()
-        checkAnswers()
-        guard !isAdopting else { return }
+        queries.checkInvariants()
+        outbox.checkInvariants(
+            waiting: calls.servicedCalls.count + transfers.servicedCallers.count
+                + meetings.servicedCount + levels.callers.count + queries.count)
+        guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
         checkState()
         checkLease()
@@ -28,34 +31,21 @@ extension ClusterEngine {
         precondition(
             state.revision <= applied.rawValue, "revision \(state.revision) at \(applied)")
         precondition(
-            state.id == identity.cluster, "the state is of \(state.id), not \(identity.cluster)")
-        precondition(calls.client == proposalClient, "changes are stamped for another member")
-    }
-
-    /// Every call of the service layer gets one answer.
-    private func checkAnswers() {
-        let open =
-            calls.servicedCalls.count + transfers.servicedCallers.count + meetings.servicedCount
-            + (levels.survey?.callers.count ?? 0) + queries.count
-        precondition(
-            tally.begun == tally.answered + open,
-            "\(tally.begun) calls, \(tally.answered) answers, \(open) under way")
-        for query in queries {
-            precondition(!query.awaited.isEmpty, "inquiry \(query.request) waits for nobody")
-        }
+            state.id == local.cluster, "the state is of \(state.id), not \(local.cluster)")
+        precondition(calls.client == local.proposalClient, "changes are stamped for another member")
     }
 
     /// Only the primary of a shard can serve, and only while nothing is wrong with it.
     private func checkLease() {
         guard leaseDeadline != .zero else { return }
-        precondition(dataPause == nil, "a node serves while its data stands still")
-        precondition(state.processes[identity.node]?.boot == boot, "the log does not name \(boot)")
-        precondition(readmission == nil, "a node serves although it waits to be readmitted")
+        precondition(!participant.isPaused, "a node serves while its data is paused")
+        precondition(state.processes[local.id]?.boot == local.boot, "the process is not named")
+        precondition(!readmission.isPending, "a node serves although it waits to be readmitted")
         precondition(follower.dispute == nil, "a node serves from a wrong topology")
-        let own = state.nodes[identity.node]
+        let own = state.nodes[local.id]
         precondition(
-            own.flatMap { state.shards[$0.shard] }?.primary == identity.node,
-            "node \(identity.node) serves and is no primary")
+            own.flatMap { state.shards[$0.shard] }?.primary == local.id,
+            "node \(local.id) serves and is no primary")
     }
 }
 

@@ -60,17 +60,17 @@ import Testing
     @Test func `a process that was stopped does not blame its disk`() {
         var disk = DiskWatch()
         var now = Instant(nanoseconds: 1_000_000_000)
-        #expect(disk.age(at: now) == .zero)
-        disk.began(WriteToken(1), at: now)
-        now = now.advanced(by: .seconds(60))
-        #expect(disk.age(at: now) == .zero)
-        for _ in 0..<10 {
-            now = now.advanced(by: .milliseconds(200))
-            _ = disk.age(at: now)
+        func check(after time: Duration) -> EngineEvent? {
+            now = now.advanced(by: time)
+            return disk.check(timeout: .seconds(2), at: now)
         }
-        #expect(disk.age(at: now) == .seconds(2))
+        #expect(check(after: .zero) == nil)
+        disk.began(WriteToken(1), at: now)
+        #expect(check(after: .seconds(60)) == nil)
+        for _ in 0..<9 { #expect(check(after: .milliseconds(200)) == nil) }
+        #expect(check(after: .milliseconds(200)) == .diskHangs(for: .seconds(62)))
         disk.finished(through: WriteToken(1))
-        #expect(disk.age(at: now) == .zero)
+        #expect(check(after: .zero) == .diskWritesAgain(after: .seconds(62)))
     }
 
     @Test func `leadership does not go to a member whose disk hangs too`() throws {

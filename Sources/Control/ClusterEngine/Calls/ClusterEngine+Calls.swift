@@ -8,7 +8,6 @@ import WireCodec
 extension ClusterEngine {
     /// Takes up a call of the service layer.
     mutating func begin(_ call: EngineCall, for caller: CallID, at now: Instant) {
-        tally.begun += 1
         switch call {
         case .propose(let command): request(.change(command), for: .service(caller), at: now)
         case .readIndex: request(.read, for: .service(caller), at: now)
@@ -16,7 +15,7 @@ extension ClusterEngine {
             meet(target, intent, for: .service(caller), at: now)
         case .transferLeadership(let node): transfer(to: node, for: .service(caller), at: now)
         case .withdrawJoin: withdrawJoin(for: caller, at: now)
-        case .surveyLevels: surveyLevels(for: caller, at: now)
+        case .surveyLevels: if levels.add(caller) { beginSurvey(at: now) }
         case .shareImport(let access): shareImport(access, for: caller)
         case .findImport(let job): findImport(job, for: caller)
         case .query(let question, let shards):
@@ -38,10 +37,10 @@ extension ClusterEngine {
             return deliver(
                 CallBook.Answer(origin: origin, request: request, result: .failure(error)))
         }
-        let id = nextRequestNumber()
+        let id = local.nextRequestID()
         calls.begin(request, as: id, for: origin, at: now)
         attempt(id, at: now)
-        scheduleTick(by: now.advanced(by: .milliseconds(50)))
+        clock.wake(by: now.advanced(by: EngineClock.busyInterval))
     }
 
     /// Whether the leader and the disks can read a change back. One of another node was just read.
@@ -60,15 +59,10 @@ extension ClusterEngine {
 
     /// Asks once how far the log was after this process began. Until then the state may lack
     /// entries that a former process of this node has followed.
-    mutating func readPast(at now: Instant) {
-        guard past == .unknown, leader != nil, state.nodes[identity.node] != nil else { return }
-        past = .asked
+    mutating func completeRecovery(at now: Instant) {
+        guard recovery.needsRead, leader != nil, state.nodes[local.id] != nil else { return }
+        recovery.readBegan()
         request(.read, for: .engine, at: now)
-    }
-
-    private mutating func pastRead(_ result: Result<EngineAnswer, ClusterError>) {
-        if case .success = result { past = .known } else { past = .unknown }
-        isViewStale = true
     }
 
     var hasRoomForCalls: Bool {
@@ -114,7 +108,7 @@ extension ClusterEngine {
         case nil: break
         case .propose(let command): propose(command, for: id, at: now)
         case .confirmLeadership:
-            let token = nextReadToken()
+            let token = local.nextReadToken()
             do {
                 try raft.readIndex(token)
                 calls.reading(id, with: token)
@@ -122,7 +116,7 @@ extension ClusterEngine {
                 calls.postpone(id, at: now)
             }
         case .forward(let request, let leader):
-            if let address = address(of: leader) { emit(.request(id: id, request), to: address) }
+            outbox.ask(request, as: id, to: address(of: leader))
         case .giveUp(let answer): deliver(answer)
         }
     }
@@ -135,7 +129,7 @@ extension ClusterEngine {
         let refusal = ClusterError.needs(level)
         // The level may have risen in entries that are not applied here yet.
         let isBehind =
-            remembered != nil || state.nodes.isEmpty
+            recovery.remembered != nil || state.nodes.isEmpty
             || raft.isLeader && !raft.leadsWithFullKnowledge
         guard isBehind else { return deliver(calls.end(id, .failure(refusal))) }
         calls.postpone(id, by: .milliseconds(50), because: refusal, at: now)
@@ -214,18 +208,14 @@ extension ClusterEngine {
     mutating func deliver(_ answer: CallBook.Answer?) {
         guard let answer else { return }
         switch answer.origin {
-        case .service(let caller): respond(to: caller, answer.result)
-        case .engine: if answer.request == .read { pastRead(answer.result) }
+        case .service(let caller): outbox.answer(caller, answer.result)
+        case .engine:
+            guard answer.request == .read else { return }
+            recovery.readEnded(answer.result)
+            outbox.invalidateView()
         case .peer(let request, let peer):
-            let reply = reply(to: answer.request, answer.result)
-            emit(.reply(id: request, reply), to: peer.address)
+            outbox.reply(reply(to: answer.request, answer.result), as: request, to: peer)
         }
-    }
-
-    /// The only place where a call of the service layer gets its answer.
-    mutating func respond(to caller: CallID, _ result: Result<EngineAnswer, ClusterError>) {
-        tally.answered += 1
-        actions.append(.answer(caller, result))
     }
 
     private func reply(

@@ -14,16 +14,6 @@ package enum QueryOrigin: Hashable, Sendable {
     case peer(request: UInt64, NodeAddress)
 }
 
-/// A call that waits for the answers of the primaries.
-struct Query: Sendable {
-    /// Number of the question.
-    let request: UInt64
-    let caller: CallID
-    let until: Instant
-    var awaited: Set<NodeID>
-    var answer: PrimaryAnswer
-}
-
 extension PrimaryQuestion {
     /// How long the primaries may take. People look at moves again and again.
     fileprivate var timeout: Duration {
@@ -40,36 +30,36 @@ extension ClusterEngine {
         _ question: PrimaryQuestion, of shards: Set<ShardID>?, for caller: CallID, at now: Instant
     ) {
         guard state.featureLevel >= .second else {
-            return respond(to: caller, .failure(.needs(.second)))
+            return outbox.answer(caller, .failure(.needs(.second)))
         }
-        guard hasRoomForCalls else { return respond(to: caller, .failure(.overloaded)) }
-        let request = nextRequestNumber()
+        guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
+        let request = local.nextRequestID()
         let chosen = state.shards.filter {
             shards?.contains($0.id) ?? !state.slots.slots(of: $0.id).isEmpty
         }
         let primaries = chosen.map(\.primary)
-            .filter { $0 == identity.node || gossip.health(of: $0)?.isPresent != false }
+            .filter { $0 == local.id || gossip.health(of: $0)?.isPresent != false }
         let until = now.advanced(by: question.timeout)
-        queries.append(
-            Query(
-                request: request, caller: caller, until: until, awaited: Set(primaries),
+        queries.add(
+            QueryBook.Query(
+                id: request, caller: caller, deadline: until, awaited: Set(primaries),
                 answer: PrimaryAnswer(to: question)))
         for primary in primaries {
-            if primary == identity.node {
+            if primary == local.id {
                 askOwnData(question, for: .own(request: request))
-            } else if let address = state.nodes[primary]?.address {
-                emit(.request(id: request, .query(question)), to: address)
+            } else {
+                outbox.ask(.query(question), as: request, to: state.nodes[primary]?.address)
             }
         }
-        scheduleTick(by: until)
-        endQueries { $0.awaited.isEmpty }
+        clock.wake(by: until)
+        endQueries()
     }
 
     /// Passes the question to the data side of this node.
     mutating func askOwnData(_ question: PrimaryQuestion, for origin: QueryOrigin) {
-        let shard = state.shards.first { $0.primary == identity.node }
+        let shard = state.shards.first { $0.primary == local.id }
         let slots = shard.map { state.slots.slots(of: $0.id) } ?? SlotSet()
-        actions.append(.query(question, of: slots, for: origin))
+        outbox.add(.query(question, of: slots, for: origin))
     }
 
     /// The answer to ``EngineAction/inquire(_:of:for:)``.
@@ -77,29 +67,23 @@ extension ClusterEngine {
         _ answer: PrimaryAnswer, for origin: QueryOrigin, at now: Instant
     ) {
         switch origin {
-        case .own(let request): primaryAnswered(answer, identity.node, for: request)
+        case .own(let request): primaryAnswered(request, by: local.id, with: answer)
         case .peer(let request, let address):
-            emit(.reply(id: request, .queried(answer)), to: address)
+            outbox.send(.reply(id: request, .queried(answer)), to: address)
         }
-        markDirty(at: now)
+        clock.markDirty(at: now)
     }
 
-    mutating func primaryAnswered(_ answer: PrimaryAnswer, _ node: NodeID, for request: UInt64) {
-        guard let position = queries.firstIndex(where: { $0.request == request }),
-            queries[position].awaited.remove(node) != nil
-        else { return }
-        queries[position].answer.merge(answer)
-        endQueries { $0.awaited.isEmpty }
+    mutating func primaryAnswered(_ request: UInt64, by node: NodeID, with answer: PrimaryAnswer) {
+        queries.answered(request, by: node, with: answer)
+        endQueries()
     }
 
-    /// Members that do not answer must not hold up a call for ever.
-    mutating func endLateQueries(at now: Instant) { endQueries { $0.until <= now } }
-
-    /// Answers with what has come.
-    mutating func endQueries(where isOver: (Query) -> Bool) {
-        let ended = queries.filter(isOver)
-        guard !ended.isEmpty else { return }
-        queries.removeAll(where: isOver)
-        for query in ended { respond(to: query.caller, .success(.primaries(query.answer))) }
+    /// Answers the complete queries. Late ones get what has come: members that do not answer must
+    /// not hold up a call for ever.
+    mutating func endQueries(lateAt time: Instant? = nil) {
+        for query in queries.takeEnded(lateAt: time) {
+            outbox.answer(query.caller, .success(.primaries(query.answer)))
+        }
     }
 }

@@ -17,7 +17,7 @@ extension ClusterEngine {
             _ = try? raft.proposeConfiguration(voters: next.voters, learners: next.learners)
         case .handOver(let heir):
             guard raft.transferTarget == nil else { return }
-            if let node = addresses.node(of: heir) { note(.handingOver(to: node)) }
+            if let node = addresses.node(of: heir) { outbox.log(.handingOver(to: node)) }
             try? raft.transferLeadership(to: heir, at: now)
         case nil: break
         }
@@ -26,7 +26,7 @@ extension ClusterEngine {
     private func makePlan(at now: Instant) -> VoterPlan {
         VoterPlan(
             current: raft.configuration, candidates: state.nodes.map { candidate($0, at: now) },
-            leader: identity.raftID, settings: settings.autopilot)
+            leader: local.raftID, settings: settings.autopilot)
     }
 
     private func candidate(_ node: ClusterNode, at now: Instant) -> VoterPlan.Candidate {
@@ -35,7 +35,7 @@ extension ClusterEngine {
             id: id, zone: node.zone, shard: node.shard,
             isReplica: state.role(of: node.id) == .replica, preference: node.voting,
             isLeaving: controllers.autopilot.isLeaving(node.id))
-        if node.id == identity.node {
+        if node.id == local.id {
             candidate.isCaughtUp = true
             candidate.isInContact = true
             candidate.aliveFor = settings.autopilot.stabilizationTime

@@ -9,7 +9,8 @@ import WireCodec
 
 extension ClusterEngine {
     mutating func runControllers(at now: Instant) {
-        guard raft.isLeader, state.seal == nil, !state.nodes.isEmpty, secondLeader == nil else {
+        guard raft.isLeader, state.seal == nil, !state.nodes.isEmpty, splitBrain.secondLeader == nil
+        else {
             controllers.failovers.stop()
             return controllers.jobs.stop()
         }

@@ -10,13 +10,13 @@ extension ClusterEngine {
     /// leader takes the job over, or ends it.
     mutating func watchImport(_ job: Job, _ order: ImportOrder, at now: Instant) {
         guard let reason = endOfProcess(of: order) else { return }
-        let time = wallMilliseconds(at: now)
+        let time = clock.wallTime(at: now)
         if job.phase == ImportOrder.cancelPhase {
             return proposeInternally(.endJob(job.id, .cancelled, at: time), at: now)
         }
         // A new process empties the cluster first, and has none of the former one's files.
         if case .server = order.source, !order.merges, job.hasBegun, state.featureLevel >= .third {
-            let step = ImportStep.move(to: identity.node, boot)
+            let step = ImportStep.move(to: local.id, local.boot)
             return proposeInternally(
                 .steerImport(job.id, runner: order.node, order.boot, step), at: now)
         }
@@ -32,9 +32,9 @@ extension ClusterEngine {
     /// Nil while the process may be there.
     private func endOfProcess(of order: ImportOrder) -> String? {
         guard state.nodes[order.node] != nil else { return "has left the cluster" }
-        let newest = order.node == identity.node ? boot : newestBoot(of: order.node) ?? order.boot
+        let newest = order.node == local.id ? local.boot : newestBoot(of: order.node) ?? order.boot
         if newest != order.boot, newest.epoch >= order.boot.epoch { return "has restarted" }
-        let health = order.node == identity.node ? .alive : gossip.health(of: order.node)
+        let health = order.node == local.id ? .alive : gossip.health(of: order.node)
         return health?.isPresent == false ? "has died" : nil
     }
 }
@@ -45,9 +45,9 @@ extension ClusterEngine {
     mutating func shareImport(_ access: ImportAccess, for caller: CallID) {
         keep(access)
         for address in accessHolders(Self.accessHolderCount) {
-            emit(.request(id: nextRequestNumber(), .shareImport(access)), to: address)
+            outbox.ask(.shareImport(access), as: local.nextRequestID(), to: address)
         }
-        respond(to: caller, .success(.importAccess(access)))
+        outbox.answer(caller, .success(.importAccess(access)))
     }
 
     /// Answers at once. If this node has no access yet, a later call may find it.
@@ -55,9 +55,9 @@ extension ClusterEngine {
         let access = importAccess?.job == job ? importAccess : nil
         // The former process did not count itself.
         for address in access == nil ? accessHolders(Self.accessHolderCount + 1) : [] {
-            emit(.request(id: nextRequestNumber(), .findImport(job)), to: address)
+            outbox.ask(.findImport(job), as: local.nextRequestID(), to: address)
         }
-        respond(to: caller, .success(.importAccess(access)))
+        outbox.answer(caller, .success(.importAccess(access)))
     }
 
     /// Only the process that runs the job gets its password.
@@ -66,22 +66,18 @@ extension ClusterEngine {
             case .keyImport(let order)? = state.jobs[job]?.kind, order.node == peer.node,
             order.boot == peer.boot, state.nodes[peer.node]?.address == peer.address
         else { return }
-        emit(.request(id: nextRequestNumber(), .shareImport(access)), to: peer.address)
+        outbox.ask(.shareImport(access), as: local.nextRequestID(), to: peer.address)
     }
 
     mutating func keep(_ access: ImportAccess) {
         if state.jobs[access.job]?.status == .running { importAccess = access }
     }
 
-    mutating func forgetEndedImport() {
-        if let job = importAccess?.job, state.jobs[job]?.status != .running { importAccess = nil }
-    }
-
     /// The first other members that are there. None while members may not know the messages.
     private func accessHolders(_ count: Int) -> [NodeAddress] {
         guard state.featureLevel >= .third else { return [] }
         let others = state.nodes.filter {
-            $0.id != identity.node && gossip.health(of: $0.id)?.isPresent != false
+            $0.id != local.id && gossip.health(of: $0.id)?.isPresent != false
         }
         return others.prefix(count).map(\.address)
     }

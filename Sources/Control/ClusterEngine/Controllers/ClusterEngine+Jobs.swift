@@ -62,7 +62,7 @@ extension ClusterEngine {
             meet(target, .invite, for: .job(job.id, target: position), at: now)
         case .assign(let assignments): proposeInternally(.assignSlots(assignments), at: now)
         case .end(let status):
-            proposeInternally(.endJob(job.id, status, at: wallMilliseconds(at: now)), at: now)
+            proposeInternally(.endJob(job.id, status, at: clock.wallTime(at: now)), at: now)
         }
     }
 }

@@ -28,9 +28,9 @@ extension ClusterEngine {
         let since = controllers.migrationsDoneSince ?? now
         controllers.migrationsDoneSince = since
         let end = since.advanced(by: Self.endDelay)
-        if end > now, done.allSatisfy({ $0.plan.slots.count == 1 }) { return scheduleTick(by: end) }
+        if end > now, done.allSatisfy({ $0.plan.slots.count == 1 }) { return clock.wake(by: end) }
         controllers.migrationsDoneSince = nil
-        let time = wallMilliseconds(at: now)
+        let time = clock.wallTime(at: now)
         for (job, plan) in done {
             proposeInternally(.endJob(job.id, outcome(of: plan), at: time), at: now)
         }
@@ -57,7 +57,7 @@ extension ClusterEngine {
     /// that has come.
     private mutating func watchMigration(_ job: Job, _ plan: MigrationPlan, at now: Instant) {
         let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
-        let time = wallMilliseconds(at: now)
+        let time = clock.wallTime(at: now)
         if let move = open.first(where: { state.shards[$0.target] == nil }) {
             let status = Job.Status.failed(.unknownShard(move.target))
             return proposeInternally(.endJob(job.id, status, at: time), at: now)
@@ -83,14 +83,6 @@ extension ClusterEngine {
             + openSlots.filter { state.openSlots[$0.id] == nil }
         for shard in changed.flatMap({ [$0.source, $0.target] }) {
             if let primary = state.shards[shard]?.primary { inform(primary, at: now) }
-        }
-    }
-
-    /// - Parameter openSlots: Those before the last entry.
-    mutating func noteClosings(among openSlots: OrderedTable<OpenSlot>, at now: Instant) {
-        for open in openSlots where state.openSlots[open.id] == nil {
-            let closing = CatchUpRule.Closing(index: applied.rawValue, appliedAt: now)
-            (closings[open.source], closings[open.target]) = (closing, closing)
         }
     }
 

@@ -17,7 +17,7 @@ extension ClusterEngine {
             guard let kind else { continue }
             let outage = Outage(
                 of: shard.id, primarySince: shard.primarySince, kind,
-                noticedAt: wallMilliseconds(at: now))
+                noticedAt: clock.wallTime(at: now))
             outages.append(known.flatMap { $0.kind == kind ? $0 : nil } ?? outage)
         }
         guard !outages.elementsEqual(state.outages) else { return false }

@@ -8,7 +8,7 @@ extension ClusterEngine {
     mutating func migrateReplica(at now: Instant) -> Bool {
         let barrier = state.settings.replicaMigrationBarrier
         guard controllers.replicas.isCheckDue(at: now), state.settings.migratesReplicas,
-            state.pause(of: .failover, at: wallMilliseconds(at: now)) == nil,
+            state.pause(of: .failover, at: clock.wallTime(at: now)) == nil,
             state.shards.contains(where: { $0.replicas.count > barrier })
         else { return false }
         let serving = Set(state.slots.runs.map(\.shard))
@@ -22,7 +22,7 @@ extension ClusterEngine {
             let move = controllers.replicas.nextMove(
                 among: views, keeping: barrier, of: state.nodes, at: now)
         else { return false }
-        note(.replicaMigrates(move.node, to: move.target))
+        outbox.log(.replicaMigrates(move.node, to: move.target))
         proposeInternally(.replicate(move.node, move.target, expecting: move.epoch), at: now)
         return true
     }
@@ -35,7 +35,7 @@ extension ClusterEngine {
 
     /// A suspected node may well be there.
     private func isLost(_ node: NodeID) -> Bool {
-        if node == identity.node { return false }
+        if node == local.id { return false }
         switch gossip.report(of: node)?.health {
         case .alive, .suspect: return false
         case .dead, .left, nil: return true

@@ -14,10 +14,10 @@ extension ClusterEngine {
             return deliver(
                 LeadershipTransfers.Answer(origin: origin, result: .failure(.overloaded)))
         }
-        let id = nextRequestNumber()
+        let id = local.nextRequestID()
         transfers.begin(to: node, as: id, for: origin, at: now)
         attemptTransfer(id, at: now)
-        scheduleTick(by: now.advanced(by: .milliseconds(50)))
+        clock.wake(by: now.advanced(by: EngineClock.busyInterval))
     }
 
     mutating func attemptTransfer(_ id: UInt64, at now: Instant) {
@@ -28,9 +28,7 @@ extension ClusterEngine {
         case .elsewhere where transfer.origin.isPeer, .unknown where transfer.origin.isPeer:
             endTransfer(id, .failure(.noLeader))
         case .elsewhere(let leader):
-            if let address = address(of: leader) {
-                emit(.request(id: id, .transfer(to: transfer.node)), to: address)
-            }
+            outbox.ask(.transfer(to: transfer.node), as: id, to: address(of: leader))
             transfers.forwarded(id, to: leader, at: now)
         case .unknown: transfers.postpone(id, at: now)
         }
@@ -55,14 +53,14 @@ extension ClusterEngine {
         }
         do {
             // If this node itself is the target, it has led since the previous term ended.
-            let isHere = target == identity.raftID
+            let isHere = target == local.raftID
             let term = isHere ? Term(raft.term.rawValue - 1) : raft.term
             try raft.transferLeadership(to: target, at: now)
             transfers.handingOver(transfer.id, to: target, from: term)
             if case .peer(let request, let peer) = transfer.origin {
                 // The asking node sees the result for itself. This node may be too busy stepping
                 // down.
-                emit(.reply(id: request, .handingOver(to: target, from: term)), to: peer.address)
+                outbox.reply(.handingOver(to: target, from: term), as: request, to: peer)
                 _ = transfers.end(transfer.id, .failure(.noLeader))
             }
         } catch {
@@ -72,11 +70,11 @@ extension ClusterEngine {
 
     private func successor(_ node: NodeID?) -> Result<RaftID, ClusterError> {
         guard let node else {
-            guard raft.configuration.voters.contains(where: { $0 != identity.raftID }) else {
+            guard raft.configuration.voters.contains(where: { $0 != local.raftID }) else {
                 return .failure(
                     .blocked([
                         Blocker(
-                            code: .lastNode, subject: "node:\(identity.node)",
+                            code: .lastNode, subject: "node:\(local.id)",
                             message: "no other node has a vote")
                     ]))
             }
@@ -99,14 +97,14 @@ extension ClusterEngine {
     }
 
     func isAlive(_ node: NodeID) -> Bool {
-        node == identity.node || gossip.health(of: node) == .alive
+        node == local.id || gossip.health(of: node) == .alive
     }
 
     /// Ends the request if the member leads now, or if the transfer has failed.
     private mutating func checkTransfer(_ id: UInt64, to member: RaftID, from term: Term) {
         guard let leader else { return }
         if leader == member, leaderTerm > term {
-            let node = addresses.node(of: member) ?? identity.node
+            let node = addresses.node(of: member) ?? local.id
             endTransfer(id, .success(.leads(node, term: leaderTerm)))
         } else if leaderTerm > term {
             endTransfer(id, .failure(.notReady("another node was elected")))
@@ -124,10 +122,10 @@ extension ClusterEngine {
     mutating func deliver(_ answer: LeadershipTransfers.Answer?) {
         guard let answer else { return }
         switch (answer.origin, answer.result) {
-        case (.service(let caller), let result): respond(to: caller, result)
+        case (.service(let caller), let result): outbox.answer(caller, result)
         case (.engine, _): preconditionFailure("the engine transfers leadership without a request")
         case (.peer(let request, let peer), .failure(let error)):
-            emit(.reply(id: request, .refused(error)), to: peer.address)
+            outbox.reply(.refused(error), as: request, to: peer)
         case (.peer(let request, let peer), .success):
             // A peer's request ends when the transfer begins.
             preconditionFailure("request \(request) of \(peer.node) was still under way")

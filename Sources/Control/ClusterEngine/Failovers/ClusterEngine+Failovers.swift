@@ -1,33 +1,11 @@
 // How a shard gets another primary (DESIGN D5, D6). The leader decides with ``FailoverController``.
-// Every member tells it how far its data goes, and keeps the data still until the log has decided.
+// Every member reports how far its data goes, and pauses until the log has decided: that is the work
+// of ``FailoverParticipant``.
 
 package import EmberCluster
 import GossipProtocol
 import RaftConsensus
 package import WireCodec
-
-/// Names one standstill of this process. A report that comes after its end says nothing about the
-/// next one, because the data has gone on between them.
-package struct DataPauseID: Hashable, Sendable {
-    fileprivate let rawValue: UInt64
-
-    package init(rawValue: UInt64) { self.rawValue = rawValue }
-}
-
-/// A member's data stands still, because the leader chooses the next primary of its shard.
-struct DataPause: Sendable {
-    let id: DataPauseID
-    let request: QuiesceRequest
-    /// The last node that asked; nil for this node.
-    var asker: PeerIdentity?
-    var requestID: UInt64
-    /// Nil until the data stands still.
-    var report: StreamReport?
-    /// The leader may be gone, so the member goes on by itself then.
-    let until: Instant
-
-    static let length = Duration.seconds(2)
-}
 
 extension ClusterEngine {
     // MARK: Leader
@@ -44,12 +22,12 @@ extension ClusterEngine {
     private mutating func decideFailover(of shard: Shard, at now: Instant) {
         guard !shard.replicas.isEmpty else { return }
         let leaseEnd = granter.latestEnd(of: shard.id)
-        if leaseEnd > now { scheduleTick(by: leaseEnd.advanced(by: .milliseconds(1))) }
+        if leaseEnd > now { clock.wake(by: leaseEnd.advanced(by: .milliseconds(1))) }
         var view = FailoverController.View(
             shard: shard, leaseEnd: leaseEnd, hasEnded: hasEnded(shard.primary),
             job: openFailover(of: shard.id), ready: readySuccessors(of: shard),
             isAppended: calls.isFailingOver(shard.id), isSynchronous: isSynchronous(shard),
-            fork: state.failovers[shard.primarySince]?.fork, wallClock: wallMilliseconds(at: now))
+            fork: state.failovers[shard.primarySince]?.fork, wallClock: clock.wallTime(at: now))
         view.restraint = state.restraint(on: shard.id, at: view.wallClock)
         view.isSyncOrdered = state.settings.durability == .sync
         view.nodes = state.nodes
@@ -58,10 +36,8 @@ extension ClusterEngine {
             view.state = state
         }
         view.missingSince = missingSince(of: shard)
-        view.closing = closings[shard.id]
-        view.streamEnd = streamEnds[shard.id].flatMap {
-            $0.history == shard.primarySince ? $0 : nil
-        }
+        view.closing = evidence.closings[shard.id]
+        view.streamEnd = evidence.streamEnd(of: shard)
         if let trail = trail(of: shard) {
             // In `sync` the in-sync set alone decides.
             if !isSynchronous(shard) {
@@ -141,7 +117,7 @@ extension ClusterEngine {
 
     /// Nil while the node is not alive.
     func process(of node: NodeID) -> Boot? {
-        if node == identity.node { return boot }
+        if node == local.id { return local.boot }
         return gossip.report(of: node).flatMap { $0.health == .alive ? $0.boot : nil }
     }
 
@@ -173,25 +149,25 @@ extension ClusterEngine {
     private mutating func take(_ step: FailoverStep, at now: Instant) {
         switch step {
         case .quiesce(let node, let request):
-            let id = nextRequestNumber()
+            let id = local.nextRequestID()
             controllers.failovers.asked(request.shard, under: id)
-            if node == identity.node {
+            if node == local.id {
                 quiesceRequested(request, as: id, by: nil, at: now)
-            } else if let address = state.nodes[node]?.address {
-                emit(.request(id: id, .quiesce(request)), to: address)
+            } else {
+                outbox.ask(.quiesce(request), as: id, to: state.nodes[node]?.address)
             }
         case .resume(let node, let shard):
-            if node == identity.node {
+            if node == local.id {
                 resumeAsked(shard, at: now)
             } else if let address = state.nodes[node]?.address {
-                emit(.request(id: nextRequestNumber(), .resume(shard)), to: address)
+                outbox.ask(.resume(shard), as: local.nextRequestID(), to: address)
             }
         case .inform(let node): inform(node, at: now)
         case .append(let failover): proposeInternally(.failOver(failover), at: now)
         case .end(let job, let status):
             let isProposed = calls.isEnding(job)
             if !isProposed {
-                proposeInternally(.endJob(job, status, at: wallMilliseconds(at: now)), at: now)
+                proposeInternally(.endJob(job, status, at: clock.wallTime(at: now)), at: now)
             }
         }
     }
@@ -199,8 +175,8 @@ extension ClusterEngine {
     /// Tells a node how far the log is. Only members of the Raft group hear at once what is
     /// committed.
     mutating func inform(_ node: NodeID, at now: Instant) {
-        guard node != identity.node, let address = state.nodes[node]?.address else { return }
-        emit(.reply(id: nextRequestNumber(), .standing(standing(at: now))), to: address)
+        guard node != local.id, let address = state.nodes[node]?.address else { return }
+        outbox.send(.reply(id: local.nextRequestID(), .standing(standing(at: now))), to: address)
     }
 
     /// A member's data stands still.
@@ -226,85 +202,53 @@ extension ClusterEngine {
         _ request: QuiesceRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {
         // Until this node has applied the same entries, it does not know its role.
-        guard let shard = state.nodes[identity.node].flatMap({ state.shards[$0.shard] }),
+        guard let shard = state.nodes[local.id].flatMap({ state.shards[$0.shard] }),
             shard.id == request.shard, shard.primarySince == request.primarySince
         else { return }
-        if var current = dataPause, current.request == request {
-            (current.asker, current.requestID) = (peer, id)
-            dataPause = current
-            return answerQuiesced(at: now)
-        }
-        let dataPause = DataPause(
-            id: DataPauseID(rawValue: nextRequestNumber()), request: request, asker: peer,
-            requestID: id, until: now.advanced(by: DataPause.length))
-        // The leader may ask again with another target.
-        if self.dataPause == nil { clientDeadline.attemptBegan(at: now) }
-        self.dataPause = dataPause
-        actions.append(.quiesce(request, as: dataPause.id))
-        scheduleTick(by: now.advanced(by: DataPause.length))
+        let question = FailoverParticipant.Question(request: request, id: id, asker: peer)
+        if participant.repeated(question) { return answerQuiesced(at: now) }
+        let pause = DataPauseID(rawValue: local.nextRequestID())
+        participant.beginPause(for: question, as: pause, at: now)
+        outbox.add(.quiesce(request, as: pause))
+        clock.wake(by: participant.deadline)
     }
 
-    /// The data of this node stands still, as the effect ``EngineAction/settle(_:as:)`` has asked.
-    package mutating func quiesced(
-        _ id: DataPauseID, _ report: StreamReport, at now: Instant
-    ) {
-        guard dataPause?.id == id, !isAdopting else { return }
-        dataPause?.report = report
+    /// The data of this node is paused, as ``EngineAction/quiesce(_:as:)`` has asked.
+    package mutating func quiesced(_ id: DataPauseID, _ report: StreamReport, at now: Instant) {
+        guard !local.isAdopting, participant.quiesced(id, report) else { return }
         // No thread executes anything for clients now, so the lease can be given back.
         if leaseKey != nil, report.isComplete { holder.release() }
         answerQuiesced(at: now)
-        markDirty(at: now)
+        clock.markDirty(at: now)
     }
 
     private mutating func answerQuiesced(at now: Instant) {
-        guard let dataPause, let report = dataPause.report else { return }
-        let quiesced = QuiescedMember(request: dataPause.request, place: place, report: report)
-        if let asker = dataPause.asker {
-            emit(.reply(id: dataPause.requestID, .quiesced(quiesced)), to: asker.address)
+        guard let (report, question) = participant.answer else { return }
+        let quiesced = QuiescedMember(request: question.request, place: local.place, report: report)
+        if let asker = question.asker {
+            outbox.reply(.quiesced(quiesced), as: question.id, to: asker)
         } else {
-            memberQuiesced(
-                quiesced, to: dataPause.requestID, of: identity.node, boot, at: now)
+            memberQuiesced(quiesced, to: question.id, of: local.id, local.boot, at: now)
         }
     }
 
     mutating func resumeAsked(_ shard: ShardID, at now: Instant) {
-        if dataPause?.request.shard == shard { resumeData(at: now) }
+        if participant.isPaused(for: shard) { resumeData(at: now) }
     }
 
-    /// The log has decided who leads the shard.
+    /// Resumes if the log has decided who leads the shard.
     mutating func endDecidedPause(at now: Instant) {
-        guard let request = dataPause?.request,
-            state.shards[request.shard]?.primarySince != request.primarySince
-        else { return }
+        guard participant.isDecided(in: state.shards) else { return }
         resumeData(at: now)
-        clientDeadline.primaryFound(at: now)
+        participant.primaryFound(at: now)
     }
 
-    /// A primary without a lease gets one with the next round of heartbeats. Clients wait for it no
-    /// longer than this.
-    private static let newLeaseTime = Duration.seconds(1)
-
-    /// This node has just become a primary, or will be one when it gets slots.
-    mutating func expectLease(at now: Instant) {
-        expectsLeaseUntil = now.advanced(by: Self.newLeaseTime)
-        clientDeadline.primaryFound(at: now)
-    }
-
-    mutating func endLatePause(at now: Instant) {
-        if let until = dataPause?.until, until <= now { resumeData(at: now) }
-    }
-
-    /// Clients and replication go on, in whatever role this node has now. A new primary has no
-    /// lease yet, and one whose handover was given up has none any more.
+    /// Clients and replication go on, in whatever role this node has now.
     mutating func resumeData(at now: Instant) {
-        guard dataPause != nil else { return }
-        dataPause = nil
-        clientDeadline.attemptEnded(at: now)
+        participant.resume(isPrimary: leaseKey != nil, at: now)
         holder.forgetOldLease(at: now)
-        if leaseKey != nil { expectsLeaseUntil = now.advanced(by: Self.newLeaseTime) }
-        actions.append(.resume)
-        holder.askSoon()
-        nextHousekeeping = now
+        outbox.add(.resume)
+        renewLeaseSoon(at: now)
     }
 }
 

@@ -11,9 +11,8 @@ extension ClusterEngine {
     /// Another node has another topology at this node's revision. The leader knows which one is
     /// right.
     mutating func topologyDiffers(from node: NodeID, _ hint: TopologyHint) {
-        note(.topologyDiffers(node, hint))
-        guard !raft.isLeader, let leader, let address = address(of: leader) else { return }
-        emit(.request(id: 0, .standing), to: address)
+        outbox.log(.topologyDiffers(node, hint))
+        if !raft.isLeader { outbox.ask(.standing, as: 0, to: leaderAddress) }
     }
 
     /// The leader says which topology it has.
@@ -23,9 +22,9 @@ extension ClusterEngine {
         guard !raft.isLeader, hint.revision == topologyHint.revision,
             hint.hash != topologyHint.hash, follower.dispute == nil
         else { return }
-        note(.topologyDiffers(peer.node, hint))
+        outbox.log(.topologyDiffers(peer.node, hint))
         follower.beginDispute(at: now)
-        nextHousekeeping = now
+        clock.wake(at: now)
     }
 
     /// Takes over the leader's state at an index, with the entries that were applied since then. If
@@ -46,7 +45,7 @@ extension ClusterEngine {
     /// The state is the leader's.
     mutating func disputeResolved() {
         follower.endDispute()
-        note(.topologyRepaired(revision: state.revision))
+        outbox.log(.topologyRepaired(revision: state.revision))
     }
 
     /// The state after all applied entries; nil when some of them are compacted.

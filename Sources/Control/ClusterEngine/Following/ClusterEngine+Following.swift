@@ -18,37 +18,31 @@ extension ClusterEngine {
         let isPlanned = follower.want(
             index, from: source, isUrgent: isUrgent, isFed: isFed(at: now),
             committed: raft.commitIndex, at: now, using: &random)
-        if isPlanned { scheduleTick(by: follower.notBefore) }
+        if isPlanned { clock.wake(by: follower.notBefore) }
     }
 
     /// Somebody waits here for what the leader has decided at `index`.
     mutating func catchUp(to index: LogIndex, at now: Instant) {
-        want(index, from: leader.flatMap { address(of: $0) }, isUrgent: true, at: now)
+        want(index, from: leaderAddress, isUrgent: true, at: now)
     }
 
-    /// When the follower must be looked at again; far in the future when there is nothing to wait
-    /// for.
-    func followerDeadline(at now: Instant) -> Instant {
-        isPulling && !isFed(at: now) ? follower.deadline : .distantFuture
-    }
-
-    private var isPulling: Bool { follower.isPulling(committed: raft.commitIndex) }
+    var isPulling: Bool { follower.isPulling(committed: raft.commitIndex) }
 
     mutating func pullTopology(at now: Instant) {
-        if state.nodes[identity.node] == nil, !identity.isFounder || readmission != nil {
+        if state.nodes[local.id] == nil, !local.identity.isFounder || readmission.isPending {
             // Its own admission is the least that a member must know.
-            want(LogIndex(identity.raftID.rawValue), from: identity.contact, at: now)
+            want(LogIndex(local.raftID.rawValue), from: local.identity.contact, at: now)
         }
         guard isPulling, !isForcedSoleVoter, follower.dispute != nil || !isFed(at: now),
             follower.isRequestDue(at: now)
         else { return }
         // That there is nobody to ask may change, but not before the next look.
         guard let address = pullSource() else { return follower.failed(at: now) }
-        let id = nextRequestNumber()
+        let id = local.nextRequestID()
         let request = TopologyRequest(
             committed: raft.commitIndex, last: raft.lastPosition,
             state: follower.ask(address, as: id, applied: applied, at: now))
-        emit(.request(id: id, .topology(request)), to: address)
+        outbox.ask(.topology(request), as: id, to: address)
     }
 
     /// In a dispute only the leader's state counts. For ordinary catch-up other nodes are
@@ -56,14 +50,14 @@ extension ClusterEngine {
     private mutating func pullSource() -> NodeAddress? {
         if follower.dispute != nil { return leader.flatMap { address(of: $0) } }
         if let source = follower.source { return source }
-        let members = raft.configuration.members.filter { $0 != identity.raftID && $0 != leader }
+        let members = raft.configuration.members.filter { $0 != local.raftID && $0 != leader }
         if follower.failureCount < 3, let member = members.randomElement(using: &random),
             let address = address(of: member)
         {
             return address
         }
         return follower.failureCount % 2 == 0
-            ? leader.flatMap { address(of: $0) } ?? anybody() : anybody()
+            ? leaderAddress ?? anybody() : anybody()
     }
 
     /// Nobody is at the address that was asked.
@@ -71,7 +65,7 @@ extension ClusterEngine {
         follower.unreachable(address, at: now)
         if let word = guide.word, self.address(of: word.leader) == address {
             guide.doubt()
-            nextHousekeeping = now
+            clock.wake(at: now)
         }
     }
 
@@ -101,7 +95,7 @@ extension ClusterEngine {
         let limit = settings.raft.snapshotByteLimit
         // It comes from one node and not from the group: what cannot be read is not taken.
         guard let snapshot = follower.gather(chunk, byteLimit: limit),
-            let whole = try? ClusterState(wireBytes: snapshot.bytes), whole.id == identity.cluster
+            let whole = try? ClusterState(wireBytes: snapshot.bytes), whole.id == local.cluster
         else { return }
         // While this node asks for states, it gets no entries. So it would never reach that index.
         let isLater = chunk.point.index > applied && !isFed(at: now)
@@ -129,7 +123,7 @@ extension ClusterEngine {
             content = .state(chunk)
         }
         let reply = TopologyReply(standing: standing(at: now), content: content)
-        emit(.reply(id: id, .topology(reply)), to: peer.address)
+        outbox.reply(.topology(reply), as: id, to: peer)
     }
 
     private func entries(
@@ -152,7 +146,7 @@ extension ClusterEngine {
     ) -> SnapshotChunk? {
         snapshots.asked(at: now)
         let request = SnapshotRequest(
-            peer: identity.raftID, index: position.index == .zero ? nil : position.index,
+            peer: local.raftID, index: position.index == .zero ? nil : position.index,
             offset: position.offset, byteLimit: settings.raft.snapshotChunkByteLimit)
         return outgoingState(for: request)?.chunk(for: request)
     }

@@ -12,7 +12,7 @@ import WireCodec
 extension ClusterEngine {
     /// Whether the leader itself keeps this node up to date.
     func isFed(at now: Instant) -> Bool {
-        guard readmission == nil else { return false }
+        guard !readmission.isPending else { return false }
         if raft.isLeader { return true }
         guard let heard = raft.lastHeardLeader else { return false }
         return heard.advanced(by: settings.raft.electionTimeout) > now
@@ -23,6 +23,8 @@ extension ClusterEngine {
         if let own = raft.leader, raft.term >= guide.word?.term ?? .zero { return own }
         return guide.word?.leader
     }
+
+    var leaderAddress: NodeAddress? { leader.flatMap { address(of: $0) } }
 
     /// The term in which ``leader`` leads.
     var leaderTerm: Term {
@@ -35,13 +37,9 @@ extension ClusterEngine {
     /// Whether nothing has been heard of a leader for so long that a lease would have run out.
     func isLost(at now: Instant) -> Bool {
         if isFed(at: now) { return false }
-        if raft.configuration.isVoter(identity.raftID), raft.leader != nil { return false }
+        if raft.configuration.isVoter(local.raftID), raft.leader != nil { return false }
         let confirmed = guide.word?.confirmedAt ?? .zero
         return confirmed.advanced(by: settings.leaseLength) <= now
-    }
-
-    mutating func forgetGuide(at now: Instant) {
-        guide.forget(isFed: isFed(at: now), after: settings.leaseLength, at: now)
     }
 
     // MARK: Standing
@@ -51,18 +49,15 @@ extension ClusterEngine {
         if Mutant.oldHashReported.isPlanted { hint.revision = state.revision }
         let leader = isFed(at: now) ? raft.leader : nil
         return NodeStanding(
-            leader: isForcedSoleVoter ? identity.raftID : leader, term: raft.term,
+            leader: isForcedSoleVoter ? local.raftID : leader, term: raft.term,
             applied: shown ?? applied, hint: hint)
     }
 
-    /// A forced node names itself only to its rivals once it knows one: others would follow it.
     mutating func standingAsked(as id: UInt64, by peer: PeerIdentity, at now: Instant) {
-        guard secondLeaders.isEmpty || secondLeaders.contains(where: { $0.process == peer }) else {
-            return
-        }
+        guard splitBrain.mayAnswer(peer) else { return }
         // The other node would want entries up to the index. It gets none.
         let shown = maySendRaft(to: peer.node, at: now) ? applied : .zero
-        emit(.reply(id: id, .standing(standing(applied: shown, at: now))), to: peer.address)
+        outbox.reply(.standing(standing(applied: shown, at: now)), as: id, to: peer)
     }
 
     /// Another node says whom it follows, and how far it has come.
@@ -73,12 +68,12 @@ extension ClusterEngine {
         let isLeader = speaker != nil && speaker == standing.leader?.rawValue
         // This node has the only vote, so another leader has another log.
         if isForcedSoleVoter {
-            let namesOther = standing.leader != nil && standing.leader != identity.raftID
-            poll.answered(by: peer.node, namingOtherLeader: namesOther, at: now)
+            let namesOther = standing.leader != nil && standing.leader != local.raftID
+            splitBrain.answered(by: peer.node, namingOtherLeader: namesOther, at: now)
             if isLeader { secondLeaderFound(peer, at: now) }
             return
         }
-        history.noteCommitted(through: standing.applied)
+        recovery.noteCommitted(through: standing.applied)
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
         guard !isFed(at: now) else { return }
         if let leader = standing.leader { follow(leader, in: standing.term, at: now) }
@@ -91,14 +86,14 @@ extension ClusterEngine {
     /// Whether clients of this node wait until the log has decided who the primary of its shard is,
     /// or whose some slots are.
     private var areClientsWaiting: Bool {
-        dataPause != nil || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
+        participant.isPaused || state.pausedSlots.contains { $0.move.source == leaseKey?.shard }
             || state.openSlots.contains { $0.involves(leaseKey?.shard) }
     }
 
     private mutating func follow(_ leader: RaftID, in term: Term, at now: Instant) {
         guard guide.named(leader, in: term, at: now) else { return }
-        note(.leaderChanged(addresses.node(of: leader), term: term.rawValue))
-        isViewStale = true
+        outbox.log(.leaderChanged(addresses.node(of: leader), term: term.rawValue))
+        outbox.invalidateView()
         leaderChanged(at: now)
     }
 
@@ -107,8 +102,7 @@ extension ClusterEngine {
         calls.leaderChanged()
         transfers.leaderChanged()
         // A lease can be had now, which should not wait for the next round.
-        holder.askSoon()
-        nextHousekeeping = now
+        renewLeaseSoon(at: now)
     }
 
     // MARK: Seeking
@@ -118,12 +112,12 @@ extension ClusterEngine {
     /// was away is told so.
     mutating func seekLeader(at now: Instant) {
         guard isSeeking(at: now) || isForcedSoleVoter else { return }
-        let isVoter = raft.configuration.isVoter(identity.raftID)
+        let isVoter = raft.configuration.isVoter(local.raftID)
         let interval = isVoter ? settings.retryInterval : settings.retryInterval / 3
         guard guide.isSearchDue(every: interval, at: now) else { return }
         let members = knownMembers()
         guide.seek(at: members, at: now)
-        for address in members { emit(.request(id: 0, .standing), to: address) }
+        for address in members { outbox.ask(.standing, as: 0, to: address) }
     }
 
     func isSeeking(at now: Instant) -> Bool {
@@ -138,10 +132,10 @@ extension ClusterEngine {
     /// The voters, and one other node, in case this node has been away so long that no voter is
     /// left.
     private mutating func knownMembers() -> [NodeAddress] {
-        if isForcedSoleVoter { return state.nodes.filter { $0.id != identity.node }.map(\.address) }
+        if isForcedSoleVoter { return state.nodes.filter { $0.id != local.id }.map(\.address) }
         let configuration = raft.configuration
         var members = configuration.members
-            .filter { $0 != identity.raftID && configuration.isVoter($0) }
+            .filter { $0 != local.raftID && configuration.isVoter($0) }
             .compactMap { address(of: $0) }
         if let other = anybody() { members.append(other) }
         return members
@@ -149,13 +143,13 @@ extension ClusterEngine {
 
     /// Some other node that this one has heard of.
     mutating func anybody() -> NodeAddress? {
-        let others = state.nodes.count - (state.nodes[identity.node] == nil ? 0 : 1)
+        let others = state.nodes.count - (state.nodes[local.id] == nil ? 0 : 1)
         if others > 0 {
             let start = Int.random(in: 0..<state.nodes.count, using: &random)
             let pick = state.nodes[start]
-            return pick.id == identity.node
+            return pick.id == local.id
                 ? state.nodes[(start + 1) % state.nodes.count].address : pick.address
         }
-        return addresses.acquaintances.randomElement(using: &random) ?? identity.contact
+        return addresses.acquaintances.randomElement(using: &random) ?? local.identity.contact
     }
 }

@@ -18,6 +18,8 @@ struct LeaderGuide: Sendable {
     /// Time since when no leader is known; nil while one is known.
     private var missingSince: Instant?
     private var isMissingReported = false
+    /// Whether no leader has been heard of for a lease length, as of the last check.
+    private(set) var isLeaderMissing = true
 
     /// Another node names the leader.
     ///
@@ -58,6 +60,7 @@ struct LeaderGuide: Sendable {
     /// - Returns: True once for each absence, when it has lasted for this long. Shorter gaps are
     ///   normal at each start.
     mutating func watch(isMissing: Bool, for timeout: Duration, at now: Instant) -> Bool {
+        isLeaderMissing = isMissing
         guard isMissing else {
             missingSince = nil
             isMissingReported = false

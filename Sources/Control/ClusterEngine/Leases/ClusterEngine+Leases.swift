@@ -11,13 +11,11 @@ extension ClusterEngine {
     package var leaseDeadline: Instant {
         let isSealed = state.seal != nil && !Mutant.sealedServesOn.isPlanted
         let isFit =
-            readmission == nil && follower.dispute == nil || Mutant.unfitServesOn.isPlanted
+            !readmission.isPending && follower.dispute == nil || Mutant.unfitServesOn.isPlanted
         // Until the applied state names this process, it may lack older entries, too. So some slots
         // may be of other shards by now.
-        let isNamed = state.processes[identity.node]?.boot == boot
-        guard !isSealed, !isAdopting, !isSilent, !hasLeft, isFit, isNamed, dataPause == nil else {
-            return .zero
-        }
+        let isNamed = state.processes[local.id]?.boot == local.boot
+        guard !isSealed, isRunning, isFit, isNamed, !participant.isPaused else { return .zero }
         return holder.deadline(for: leaseKey)
     }
 
@@ -25,46 +23,54 @@ extension ClusterEngine {
     /// primary is being decided, or this node is the primary and will soon have a lease. Both take
     /// milliseconds.
     package var waitDeadline: Instant {
-        guard state.seal == nil, !isAdopting, !isSilent, !hasLeft else { return .zero }
-        if let dataPause { return clientDeadline.deadline(dataPause.until) }
-        return leaseKey != nil && holder.deadline(for: leaseKey) == .zero
-            ? clientDeadline.deadline(expectsLeaseUntil) : .zero
+        guard state.seal == nil, isRunning else { return .zero }
+        return participant.clientDeadline(
+            awaitsLease: leaseKey.map { holder.deadline(for: $0) == .zero } ?? false)
     }
 
+    /// Whether this process acts for its node: it has begun to, and has not ceased.
+    private var isRunning: Bool { !isSilent && !local.isAdopting && !local.hasLeft }
+
     /// The lease that this process can hold; nil if this node is no primary.
-    var leaseKey: LeaseKey? { state.leaseKey(of: identity.node, boot: boot) }
+    var leaseKey: LeaseKey? { state.leaseKey(of: local.id, boot: local.boot) }
 
     // MARK: Holder
 
     /// The keys of this node are not there yet. It asks for no lease until ``endLoading(at:)``:
     /// otherwise the leader would wait for what this node has, and after a while take somebody with
     /// less (DESIGN D6).
-    package mutating func beginLoading() { isLoading = true }
+    package mutating func beginLoading() { dataPath.keys(areLoading: true) }
 
+    /// The keys are read, or given up.
     package mutating func endLoading(at now: Instant) {
-        isLoading = false
+        dataPath.keys(areLoading: false)
+        renewLeaseSoon(at: now)
+    }
+
+    /// The next request for a lease does not wait for its turn.
+    mutating func renewLeaseSoon(at now: Instant) {
         holder.askSoon()
-        nextHousekeeping = now
+        clock.wake(at: now)
     }
 
     mutating func renewLease(at now: Instant) {
-        guard !isLoading, readmission == nil, dataPause == nil, let key = leaseKey,
-            holder.isRequestDue(for: key, at: now),
+        guard !dataPath.isLoading, !readmission.isPending, !participant.isPaused,
+            let key = leaseKey, holder.isRequestDue(for: key, at: now),
             let leader, let shard = state.shards[key.shard]
         else { return }
         // A replica answers clients sooner than the disk.
         if disk.holdsClients, shard.hasOtherInSync { return }
-        if mustYieldToReplica(in: shard) { return }
-        let id = nextRequestNumber()
-        holder.requested(key, as: id, at: now, wallClock: wallMilliseconds(at: now))
+        if dataPath.mustYieldToReplica(in: shard) { return }
+        let id = local.nextRequestID()
+        holder.requested(key, as: id, at: now, wallClock: clock.wallTime(at: now))
         let request = LeaseRequest(
-            shard: key.shard, epoch: shard.epoch, place: place, applied: applied.rawValue,
-            seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : streamOffset,
+            shard: key.shard, epoch: shard.epoch, place: local.place, applied: applied.rawValue,
+            seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : dataPath.streamOffset,
             isDiskFull: disk.isFullForKeys && state.hasInSyncSets)
         if raft.isLeader {
             leaseAsked(request, as: id, by: nil, at: now)
-        } else if let address = address(of: leader) {
-            emit(.request(id: id, .lease(request)), to: address)
+        } else {
+            outbox.ask(.lease(request), as: id, to: address(of: leader))
         }
     }
 
@@ -77,10 +83,10 @@ extension ClusterEngine {
             // The end of the former lease may not have been reported yet.
             watchLease(until: .zero, at: now)
             holder.beganToServe(at: now)
-            clientDeadline.primaryFound(at: now)
-            note(.leaseGained)
+            participant.primaryFound(at: now)
+            outbox.log(.leaseGained)
         }
-        scheduleTick(by: max(holder.nextRequest, now))
+        clock.wake(by: max(holder.nextRequest, now))
     }
 
     // MARK: Leader
@@ -93,8 +99,8 @@ extension ClusterEngine {
     ) {
         // The answer says whom to ask instead.
         guard raft.isLeader else { return reportStanding(to: peer, answering: id, at: now) }
-        let node = peer?.node ?? identity.node
-        guard let key = state.leaseKey(of: node, boot: peer?.boot ?? boot),
+        let node = peer?.node ?? local.id
+        guard let key = state.leaseKey(of: node, boot: peer?.boot ?? local.boot),
             key.shard == lease.shard, state.shards[key.shard]?.epoch == lease.epoch
         else { return keepIfEarly(lease, as: id, by: peer) }
         let request = LeaseGranter.Request(id: id, key: key, lease: lease, peer: peer)
@@ -139,11 +145,11 @@ extension ClusterEngine {
         to peer: PeerIdentity?, answering id: UInt64, at now: Instant
     ) {
         guard let peer else { return }
-        emit(.reply(id: id, .standing(standing(at: now))), to: peer.address)
+        outbox.reply(.standing(standing(at: now)), as: id, to: peer)
     }
 
     private mutating func beginLeaseRound() {
-        let token = nextReadToken()
+        let token = local.nextReadToken()
         do {
             try raft.readIndex(token, canWait: granter.canWait)
             granter.began(token)
@@ -161,7 +167,7 @@ extension ClusterEngine {
 
     /// Whether the log still gives the shard to the process that asks, and will go on to do so.
     private func isCurrent(_ request: LeaseGranter.Request) -> Bool {
-        let node = request.peer?.node ?? identity.node
+        let node = request.peer?.node ?? local.id
         return state.leaseKey(of: node, boot: request.key.boot) == request.key
             && isNamed(request) && !granter.isEnding(request.key)
             && !controllers.failovers.isDeciding(request.key.shard, since: request.key.primarySince)
@@ -185,8 +191,7 @@ extension ClusterEngine {
         if let peer = request.peer {
             return reportStanding(to: peer, answering: request.id, at: now)
         }
-        holder.askSoon()
-        nextHousekeeping = now
+        renewLeaseSoon(at: now)
     }
 
     /// This node leads now. Its log may hold entries of earlier leaders that end leases.
@@ -205,6 +210,6 @@ extension ClusterEngine {
     private mutating func grant(_ request: LeaseGranter.Request, at now: Instant) {
         granter.granted(request.key)
         guard let peer = request.peer else { return leaseGranted(request: request.id, at: now) }
-        emit(.reply(id: request.id, .leased(standing(at: now))), to: peer.address)
+        outbox.reply(.leased(standing(at: now)), as: request.id, to: peer)
     }
 }

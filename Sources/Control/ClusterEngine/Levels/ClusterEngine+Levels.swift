@@ -11,103 +11,52 @@ import WireCodec
 extension ClusterEngine {
     /// Records the level when it has risen. To be called after each entry, and now and then for
     /// snapshots.
-    mutating func followLevel() {
-        if state.featureLevel > settings.highestLevel, !hasLeft {
+    mutating func recordLevel() {
+        if state.featureLevel > settings.highestLevel, !local.hasLeft {
             // This node may not understand what follows in the log.
-            hasLeft = true
-            return note(.levelUnknown(state.featureLevel))
+            local.leave()
+            return outbox.log(.levelUnknown(state.featureLevel))
         }
         guard state.featureLevel > levels.recorded else { return }
-        levels.recorded = state.featureLevel
-        actions.append(
-            .record(
-                StoredIdentity(
-                    identity: identity, boot: boot, place: place, level: state.featureLevel)))
+        levels.record(state.featureLevel)
+        outbox.add(.record(local.stored(at: levels.recorded)))
     }
 
     // MARK: Surveys
 
-    /// Callers that ask at the same time share the answers.
-    mutating func surveyLevels(for caller: CallID, at now: Instant) {
-        askLevels(at: now) { $0.callers.append(caller) }
+    /// The leader asks now and then, as long as its binary knows a higher level.
+    mutating func watchLevels(at now: Instant) {
+        guard state.featureLevel < settings.highestLevel else { return }
+        if levels.isSurveyDue(delay: settings.levelDelay, at: now) { beginSurvey(at: now) }
     }
 
-    /// Asks all members, unless they are being asked.
-    private mutating func askLevels(
-        at now: Instant, _ enlist: (inout LevelWatch.Survey) -> Void
-    ) {
-        if var survey = levels.survey {
-            enlist(&survey)
-            levels.survey = survey
-            return
+    mutating func beginSurvey(at now: Instant) {
+        let id = local.nextRequestID()
+        levels.begin(as: id, seen: applied.rawValue, at: now)
+        for node in state.nodes where node.id != local.id {
+            outbox.ask(.standing, as: id, to: node.address)
         }
-        var survey = LevelWatch.Survey(
-            request: nextRequestNumber(), since: now, seen: applied.rawValue)
-        survey.answers[identity.node] = settings.highestLevel.number
-        enlist(&survey)
-        levels.survey = survey
-        for node in state.nodes where node.id != identity.node {
-            emit(.request(id: survey.request, .standing), to: node.address)
-        }
-        scheduleTick(by: now.advanced(by: LevelWatch.timeout))
-        endCompleteSurvey(at: now)
+        clock.wake(by: levels.deadline)
+        surveyAnswered(id, by: peerIdentity, at: now)
     }
 
     /// A member has answered a question about its standing, perhaps that of the survey.
-    mutating func surveyAnswered(_ request: UInt64, by peer: PeerIdentity, at now: Instant) {
-        guard levels.survey?.request == request else { return }
-        levels.survey?.answers[peer.node] = peer.level
-        endCompleteSurvey(at: now)
+    mutating func surveyAnswered(_ id: UInt64, by peer: PeerIdentity, at now: Instant) {
+        if levels.answered(id, by: peer, among: state.nodes) { endSurvey(at: now) }
     }
 
-    private mutating func endCompleteSurvey(at now: Instant) {
-        guard let answers = levels.survey?.answers,
-            state.nodes.allSatisfy({ answers[$0.id] != nil })
-        else { return }
-        endSurvey(at: now)
-    }
-
-    /// Ends a survey whose time is up. It does not wait for the remaining answers.
-    mutating func endLateSurvey(at now: Instant) {
-        guard let survey = levels.survey,
-            survey.since.advanced(by: LevelWatch.timeout) <= now
-        else { return }
-        endSurvey(at: now)
-    }
-
-    mutating func endSurvey(at now: Instant) {
-        guard let ended = levels.survey else { return }
-        levels.survey = nil
-        let result = LevelSurvey(
-            members: state.nodes.map { .init(node: $0.id, level: ended.answers[$0.id]) },
-            levels: settings.featureLevels, seen: ended.seen)
-        for caller in ended.callers { respond(to: caller, .success(.levels(result))) }
-        if ended.isEngineChange { considerLevel(result, at: now) }
-    }
-
-    // MARK: Rising
-
-    /// The leader asks now and then, as long as its binary knows a higher level.
-    mutating func watchLevels(at now: Instant) {
-        guard state.featureLevel < settings.highestLevel, levels.nextSurvey <= now,
-            levels.survey == nil
-        else { return }
-        let interval = min(LevelWatch.interval, settings.levelDelay / 4)
-        levels.nextSurvey = now.advanced(by: interval)
-        askLevels(at: now) { $0.isEngineChange = true }
-    }
-
-    private mutating func considerLevel(_ survey: LevelSurvey, at now: Instant) {
-        guard raft.isLeader, let level = survey.common,
-            level > state.featureLevel
-        else {
-            levels.knownSince = nil
+    /// Answers the callers. After a survey of its own, the leader may raise the level.
+    mutating func endSurvey(mayRaise: Bool = true, at now: Instant) {
+        guard let ended = levels.end(among: state.nodes, known: settings.featureLevels) else {
             return
         }
-        let since = levels.knownSince ?? now
-        levels.knownSince = since
-        guard since.advanced(by: settings.levelDelay) <= now else { return }
-        proposeInternally(.raiseLevel(level, seen: survey.seen), at: now)
+        for caller in ended.callers { outbox.answer(caller, .success(.levels(ended.result))) }
+        guard ended.isPeriodic, mayRaise else { return }
+        guard raft.isLeader, let level = ended.result.common, level > state.featureLevel else {
+            return levels.restartDelay()
+        }
+        guard levels.higherLevelFound(delay: settings.levelDelay, at: now) else { return }
+        proposeInternally(.raiseLevel(level, seen: ended.result.seen), at: now)
     }
 
     // MARK: Joining

@@ -35,34 +35,3 @@ package struct LevelSurvey: Equatable, Sendable {
     /// The highest level that every member knows; nil when some member did not answer.
     package var common: FeatureLevel? { levels.last { membersBelow($0).isEmpty } }
 }
-
-/// A node's knowledge about feature levels, beside the applied state.
-struct LevelWatch: Sendable {
-    struct Survey: Sendable {
-        /// Of the question to every member.
-        let request: UInt64
-        let since: Instant
-        let seen: Revision
-        /// Calls that wait for the result.
-        var callers: [CallID] = []
-        /// The leader asks for itself.
-        var isEngineChange = false
-        var answers: [NodeID: Int] = [:]
-    }
-
-    /// The level in the identity file.
-    var recorded: FeatureLevel
-    /// Under way.
-    var survey: Survey?
-    /// When the leader asks next.
-    var nextSurvey = Instant.zero
-    /// Since when, by the leader's surveys, every member has known a higher level.
-    var knownSince: Instant?
-
-    /// How long members may take to answer.
-    static let timeout = Duration.seconds(1)
-    /// Pause between the leader's surveys.
-    static let interval = Duration.seconds(60)
-
-    init(recorded: FeatureLevel) { self.recorded = recorded }
-}

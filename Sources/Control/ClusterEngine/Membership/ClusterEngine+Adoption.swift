@@ -10,87 +10,70 @@ extension ClusterEngine {
     mutating func joinAccepted(
         _ acceptance: JoinAcceptance, from peer: PeerIdentity, at now: Instant
     ) {
-        guard acceptance.node == identity.node, acceptance.cluster != identity.cluster else {
+        guard acceptance.node == local.id, acceptance.cluster != local.cluster else {
             return
         }
         // After a restart, the seal may be in the log but not applied yet.
-        guard state.nodes[identity.node] != nil,
+        guard state.nodes[local.id] != nil,
             state.nodes.count > 1 || raft.leadsWithFullKnowledge
         else { return }
         guard let seal = state.seal, seal.target == acceptance.cluster,
             seal.nonce == acceptance.nonce
         else {
-            return emit(.reply(id: 0, .withdrawn(nonce: acceptance.nonce)), to: peer.address)
+            return outbox.reply(.withdrawn(nonce: acceptance.nonce), as: 0, to: peer)
         }
         adopt(
             NodeIdentity(
-                node: identity.node, cluster: acceptance.cluster, raftID: acceptance.raftID,
-                generation: identity.generation + 1, contact: peer.address))
+                node: local.id, cluster: acceptance.cluster, raftID: acceptance.raftID,
+                generation: local.identity.generation + 1, contact: peer.address))
     }
 
     /// - Parameter boot: The new boot of this process; nil keeps the present one.
     mutating func adopt(_ identity: NodeIdentity, as boot: Boot? = nil) {
-        isAdopting = true
-        isViewStale = true
-        let stored = StoredIdentity(identity: identity, boot: boot ?? self.boot, place: place)
-        actions.append(.adopt(stored))
+        outbox.invalidateView()
+        outbox.add(.adopt(local.beginAdoption(of: identity, as: boot)))
     }
 
     /// The new identity is on disk, with an empty log.
     package mutating func adopted(_ stored: StoredIdentity, at now: Instant) {
-        levels.survey?.isEngineChange = false
-        endSurvey(at: now)
-        endQueries { _ in true }
+        endSurvey(mayRaise: false, at: now)
+        endQueries(lateAt: .distantFuture)
         levels = LevelWatch(recorded: stored.level)
-        let identity = stored.identity
-        let former = self.identity.cluster
-        if identity.isFounder {
-            note(.removed(from: former))
-        } else {
-            note(.joined(identity.cluster))
-        }
-        self.identity = identity
-        boot = stored.boot
-        isAdopting = false
-        past = .unknown
+        let new = stored.identity
+        outbox.log(new.isFounder ? .removed(from: local.cluster) : .joined(new.cluster))
+        local.adopted(stored)
         restartMachines(at: now)
         shareMembership(at: now)
-        if !identity.isFounder {
-            want(
-                LogIndex(identity.raftID.rawValue), from: identity.contact, isUrgent: true, at: now)
+        if !new.isFounder {
+            want(LogIndex(new.raftID.rawValue), from: new.contact, isUrgent: true, at: now)
         }
-        nextHousekeeping = now
-        markDirty(at: now)
+        clock.wake(at: now)
+        clock.markDirty(at: now)
     }
 
     /// Nothing that the machines know of the old cluster is true in the new one.
     private mutating func restartMachines(at now: Instant) {
-        state = ClusterState(id: identity.cluster)
+        state = ClusterState(id: local.cluster)
         applied = .zero
-        history = LogHistory()
-        remembered = nil
+        recovery = LogRecovery()
         snapshots = SnapshotShelf()
         addresses = AddressBook()
         follower = LogFollower()
         guide = LeaderGuide()
-        readmission = nil
-        isForced = false
-        secondLeaders = []
-        poll = LeaderPoll()
+        readmission = Readmission()
+        splitBrain = SplitBrainGuard(isForced: false)
         clones.endSearch()
-        foundProcesses = OrderedTable()
-        isWithoutLeader = true
         joiner = Joiner()
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)
-        streamEnds = [:]
+        evidence.forgetStreamEnds()
         disk.restart()
         raft = RaftCore(
-            id: identity.raftID, recovered: RecoveredState(snapshot: identity.origin),
+            id: local.raftID, recovered: RecoveredState(snapshot: local.identity.origin),
             settings: settings.raft, at: now, using: &random)
         gossip = GossipCore(
-            selfID: identity.node, boot: boot, address: address,
+            selfID: local.id, boot: local.boot, address: local.address,
             settings: settings.gossip, counters: gossip.counters, using: &random)
         endCalls()
     }
@@ -100,18 +83,18 @@ extension ClusterEngine {
     /// member of another cluster now.
     private mutating func endCalls() {
         let error: ClusterError =
-            identity.isFounder
+            local.identity.isFounder
             ? .notReady("it has just been removed from its cluster")
-            : .joining(target: identity.cluster)
+            : .joining(target: local.cluster)
         for call in calls.servicedCalls {
             // The caller may have asked for this removal.
             let isDone =
-                identity.isFounder && call.request.command?.action == .removeNode(identity.node)
+                local.identity.isFounder && call.request.command?.action == .removeNode(local.id)
             let answer = EngineAnswer.applied(.changed, revision: 0)
             deliver(calls.end(call.id, isDone ? .success(answer) : .failure(error)))
         }
-        for caller in transfers.servicedCallers { respond(to: caller, .failure(error)) }
-        calls = CallBook(client: proposalClient, settings: settings)
+        for caller in transfers.servicedCallers { outbox.answer(caller, .failure(error)) }
+        calls = CallBook(client: local.proposalClient, settings: settings)
         transfers = LeadershipTransfers(settings: settings)
         meetings.clusterChanged()
     }
@@ -120,15 +103,15 @@ extension ClusterEngine {
 
     /// Another member says that this node was removed from the cluster.
     mutating func removalHeard(at revision: Revision) {
-        guard revision > identity.raftID.rawValue else { return }
+        guard revision > local.raftID.rawValue else { return }
         leaveForGood()
     }
 
     /// This node was removed. It continues as a cluster of one node without slots.
     mutating func leaveForGood() {
-        guard !isAdopting else { return }
+        guard !local.isAdopting else { return }
         adopt(
             .founder(
-                identity.node, generation: identity.generation + 1, using: &random))
+                local.id, generation: local.identity.generation + 1, using: &random))
     }
 }

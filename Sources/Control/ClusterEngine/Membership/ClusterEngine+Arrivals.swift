@@ -11,27 +11,26 @@ extension ClusterEngine {
         _ admission: NodeAdmission, into cluster: ClusterID, request id: UInt64,
         from peer: PeerIdentity, at now: Instant
     ) {
-        guard state.nodes[identity.node] != nil else {
-            return emit(
-                .reply(id: id, .refused(.notReady("the node is starting"))), to: peer.address)
+        guard state.nodes[local.id] != nil else {
+            return outbox.reply(.refused(.notReady("the node is starting")), as: id, to: peer)
         }
-        guard cluster == identity.cluster else {
+        guard cluster == local.cluster else {
             // The node is sealed for a cluster that this node has left. The answer names the
             // present cluster.
             let own = introduction(.confirm, at: now)
-            return emit(.reply(id: id, .introduced(own)), to: peer.address)
+            return outbox.reply(.introduced(own), as: id, to: peer)
         }
         if let seal = state.seal {
             // Both clusters are sealed for each other. The one with the smaller id removes its
             // seal.
-            if seal.target == peer.cluster, identity.cluster < peer.cluster {
-                takeBack(seal, .joinRefused(.sealed(target: identity.cluster)), at: now)
+            if seal.target == peer.cluster, local.cluster < peer.cluster {
+                takeBack(seal, .joinRefused(.sealed(target: local.cluster)), at: now)
             }
             let refusal = ClusterError.joining(target: seal.target)
-            return emit(.reply(id: id, .refused(refusal)), to: peer.address)
+            return outbox.reply(.refused(refusal), as: id, to: peer)
         }
         if let refusal = levelRefusal(of: peer) {
-            return emit(.reply(id: id, .refused(.joinRefused(refusal))), to: peer.address)
+            return outbox.reply(.refused(.joinRefused(refusal)), as: id, to: peer)
         }
         self.request(
             .admission(admission.by(peer, at: state)), for: .peer(request: id, peer), at: now)
@@ -47,15 +46,17 @@ extension ClusterEngine {
 
     private func acceptance(of node: ClusterNode) -> JoinAcceptance {
         JoinAcceptance(
-            node: node.id, cluster: identity.cluster, raftID: RaftID(node.raftID),
+            node: node.id, cluster: local.cluster, raftID: RaftID(node.raftID),
             revision: node.revision, nonce: node.joinNonce)
     }
 
     /// Reports a mix of loopback and other addresses. Nodes on one machine reach each other at both
     /// kinds, but clients on other machines do not.
     mutating func noteMixedHosts(_ admission: NodeAdmission) {
-        guard raft.isLeader, admission.address.isLoopback != address.isLoopback else { return }
-        note(.hostsMixed(admission.id, admission.address))
+        guard raft.isLeader, admission.address.isLoopback != local.address.isLoopback else {
+            return
+        }
+        outbox.log(.hostsMixed(admission.id, admission.address))
     }
 
     // MARK: Duties
@@ -64,7 +65,7 @@ extension ClusterEngine {
     mutating func attendArrivals(at now: Instant) {
         for id in controllers.arrivals.due(for: state.arrivals, at: now) {
             guard let node = state.nodes[id] else { continue }
-            emit(.reply(id: 0, .joined(acceptance(of: node))), to: node.address)
+            outbox.send(.reply(id: 0, .joined(acceptance(of: node))), to: node.address)
         }
     }
 

@@ -51,10 +51,10 @@ extension ClusterEngine {
 
     /// Other members of this cluster; voters first, because they know most.
     private var someOthers: [NodeAddress] {
-        let voters = raft.configuration.voters.filter { $0 != identity.raftID }
+        let voters = raft.configuration.voters.filter { $0 != local.raftID }
             .compactMap { address(of: $0) }
         let others = state.nodes.lazy.filter {
-            $0.id != identity.node && $0.address != .none && !voters.contains($0.address)
+            $0.id != local.id && $0.address != .none && !voters.contains($0.address)
         }
         let limit = Introduction.otherLimit
         return Array((voters + others.map(\.address).prefix(limit)).prefix(limit))
@@ -68,10 +68,10 @@ extension ClusterEngine {
     ) {
         let introduction = introduction.withLevel(by: peer)
         if let error = objection(to: introduction, at: now) {
-            return emit(.reply(id: id, .refused(error)), to: peer.address)
+            return outbox.reply(.refused(error), as: id, to: peer)
         }
         let own = self.introduction(introduction.intent, at: now)
-        emit(.reply(id: id, .introduced(own)), to: peer.address)
+        outbox.reply(.introduced(own), as: id, to: peer)
         if JoinRule.verdict(left: introduction, right: own) == .rightJoins {
             confirm(with: introduction.identity, at: now)
         }
@@ -79,9 +79,9 @@ extension ClusterEngine {
 
     /// Why this node refuses to introduce itself; nil when it does not refuse.
     private func objection(to introduction: Introduction, at now: Instant) -> ClusterError? {
-        if introduction.identity.cluster == identity.cluster { return nil }
+        if introduction.identity.cluster == local.cluster { return nil }
         // During a change of cluster, or before its first entry, a node cannot describe itself.
-        guard state.nodes[identity.node] != nil else { return .notReady("the node is starting") }
+        guard state.nodes[local.id] != nil else { return .notReady("the node is starting") }
         guard introduction.nodeCount > 0 else {
             return .notReady("the node that asks does not know its own cluster yet")
         }
@@ -123,10 +123,10 @@ extension ClusterEngine {
 
     mutating func confirm(with peer: PeerIdentity, at now: Instant) {
         guard state.seal == nil, !calls.isSealing else { return }
-        let request = nextRequestNumber()
+        let request = local.nextRequestID()
         joiner.confirm(peer.cluster, request: request)
         let question = BusRequest.introduce(introduction(.confirm, at: now))
-        emit(.request(id: request, question), to: peer.address)
+        outbox.ask(question, as: request, to: peer.address)
     }
 
     /// The other side has received our introduction, and we have received its answer.
@@ -154,23 +154,23 @@ extension ClusterEngine {
             target: target.cluster, contact: target.address, nonce: random.next())
         proposeInternally(.seal(seal), at: now)
         // The seal is applied in moments, and the request for admission should follow at once.
-        scheduleTick(by: now.advanced(by: .milliseconds(10)))
+        clock.wake(by: now.advanced(by: .milliseconds(10)))
     }
 
     // MARK: 4) Asking
 
     mutating func continueJoin(at now: Instant) {
-        guard let seal = state.seal, let node = state.nodes[identity.node] else { return }
+        guard let seal = state.seal, let node = state.nodes[local.id] else { return }
         switch joiner.nextStep(for: seal, settings: settings, at: now) {
         case nil: break
         case .giveUp: takeBack(seal, .unreachable(address: seal.contact.resp), at: now)
         case .ask(let contact):
-            let request = nextRequestNumber()
+            let request = local.nextRequestID()
             joiner.asked(as: request, at: now)
             let admission = NodeAdmission(
-                id: node.id, address: address, slots: state.slots(servedBy: node.id),
+                id: node.id, address: local.address, slots: state.slots(servedBy: node.id),
                 nonce: seal.nonce)
-            emit(.request(id: request, .join(admission, into: seal.target)), to: contact)
+            outbox.ask(.join(admission, into: seal.target), as: request, to: contact)
         }
     }
 
@@ -197,7 +197,7 @@ extension ClusterEngine {
         _ seal: ClusterSeal, _ error: ClusterError, at now: Instant
     ) {
         let duration = joiner.blocked(at: now)
-        guard identity.cluster < seal.target, duration >= settings.retryInterval else { return }
+        guard local.cluster < seal.target, duration >= settings.retryInterval else { return }
         takeBack(seal, error, at: now)
     }
 
@@ -223,16 +223,16 @@ extension ClusterEngine {
     /// Cancels the join. This node stays in its own cluster.
     mutating func takeBack(_ seal: ClusterSeal, _ reason: ClusterError, at now: Instant) {
         guard !calls.isSealing else { return }
-        note(.joinTakenBack(seal.target, reason))
+        outbox.log(.joinTakenBack(seal.target, reason))
         proposeInternally(.unseal(nonce: seal.nonce), at: now)
     }
 
     /// The operator cancels this node's join.
     mutating func withdrawJoin(for caller: CallID, at now: Instant) {
-        guard let seal = state.seal else { return respond(to: caller, .failure(.notJoining)) }
+        guard let seal = state.seal else { return outbox.answer(caller, .failure(.notJoining)) }
         joiner.decline(seal.target, until: now.advanced(by: settings.jobTimeout))
         endAllMeetings(.joinRefused(.withdrawn))
-        note(.joinTakenBack(seal.target, .joinRefused(.withdrawn)))
+        outbox.log(.joinTakenBack(seal.target, .joinRefused(.withdrawn)))
         request(.change(.unseal(nonce: seal.nonce)), for: .service(caller), at: now)
     }
 }

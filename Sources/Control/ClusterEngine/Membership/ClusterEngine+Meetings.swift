@@ -9,14 +9,14 @@ extension ClusterEngine {
     mutating func meet(
         _ target: JoinTarget, _ intent: JoinIntent, for origin: Meeting.Origin, at now: Instant
     ) {
-        let id = nextRequestNumber()
+        let id = local.nextRequestID()
         let meeting = Meeting(
             id: id, origin: origin, target: target, intent: intent,
             deadline: now.advanced(by: settings.joinTimeout), begunAt: applied.rawValue)
         guard hasRoomForCalls else { return conclude(meeting, .failure(.overloaded)) }
         meetings.add(meeting)
         introduceSelf(in: meeting, at: now)
-        scheduleTick(by: now.advanced(by: .milliseconds(50)))
+        clock.wake(by: now.advanced(by: EngineClock.busyInterval))
     }
 
     mutating func retryMeetings(at now: Instant) {
@@ -24,7 +24,7 @@ extension ClusterEngine {
             if meeting.deadline <= now {
                 // A connection that fails leaves a refusal.
                 let missing = ClusterError.notReached(bus: meeting.target.bus, .unanswered)
-                let error = meeting.lastRefusal ?? (isWithoutLeader ? .noLeader : missing)
+                let error = meeting.lastRefusal ?? (guide.isLeaderMissing ? .noLeader : missing)
                 endMeeting(meeting.id, .failure(error))
             } else if meeting.askedAt.advanced(by: settings.retryInterval) <= now {
                 introduceSelf(in: meeting, at: now)
@@ -34,15 +34,15 @@ extension ClusterEngine {
 
     private mutating func introduceSelf(in meeting: Meeting, at now: Instant) {
         // A new founder first writes itself into its log. This takes a few milliseconds.
-        guard state.nodes[identity.node] != nil || addresses.hasMembersOnDisk else {
-            return scheduleTick(by: now.advanced(by: .milliseconds(5)))
+        guard state.nodes[local.id] != nil || addresses.hasMembersOnDisk else {
+            return clock.wake(by: now.advanced(by: .milliseconds(5)))
         }
         meetings.update(meeting.id) { $0.askedAt = now }
         let target = meeting.target
         let address = NodeAddress(
             host: target.host, respPort: target.respPort, httpPort: 0, busPort: target.busPort)
         let introduction = introduction(meeting.intent, at: now)
-        emit(.request(id: meeting.id, .introduce(introduction)), to: address)
+        outbox.ask(.introduce(introduction), as: meeting.id, to: address)
     }
 
     /// The node at the address of a meeting has introduced itself.
@@ -136,7 +136,7 @@ extension ClusterEngine {
 
     private mutating func conclude(_ meeting: Meeting, _ result: Result<NodeID, ClusterError>) {
         switch meeting.origin {
-        case .service(let caller): respond(to: caller, result.map { .met($0) })
+        case .service(let caller): outbox.answer(caller, result.map { .met($0) })
         case .job(let job, let target):
             controllers.jobs.meetingEnded(of: job, target: target, result)
         }

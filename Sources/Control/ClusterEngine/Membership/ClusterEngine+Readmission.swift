@@ -14,32 +14,20 @@ import GossipProtocol
 import RaftConsensus
 import WireCodec
 
-/// Under way while this node is not what its disk says.
-struct Readmission: Sendable {
-    /// Recognises the entry that readmits this node.
-    let nonce: UInt64
-    /// The latest life that others have seen.
-    var lastBoot: Boot
-    /// The process that the log named during the last search; nil if there was no search.
-    var searchedBoot: Boot?
-}
-
 extension ClusterEngine {
     /// Others have seen a later life of this node than its disk remembers.
     mutating func superseded(by later: Boot, at now: Instant) {
-        if readmission == nil {
-            note(.bootSuperseded(by: later))
-            actions.append(.distrustLog)
+        if !readmission.isPending {
+            outbox.log(.bootSuperseded(by: later))
+            outbox.add(.distrustLog)
             // The other process may be the right one. Search for it first, so that the two do not
             // replace each other for ever.
             clones.begin(isSilent: false, at: now)
         }
-        var readmission = self.readmission ?? Readmission(nonce: random.next(), lastBoot: later)
-        readmission.lastBoot = max(readmission.lastBoot, later)
-        self.readmission = readmission
+        readmission.begin(after: later, using: &random)
         raft.abstain(at: now)
-        isViewStale = true
-        nextHousekeeping = now
+        outbox.invalidateView()
+        clock.wake(at: now)
     }
 
     /// The identity says that this node has joined a cluster, and there is no trace of a log.
@@ -47,20 +35,20 @@ extension ClusterEngine {
     /// and vouched for entries. A fresh member of the group is right in both cases. A founder whose
     /// log is lost is no founder any more: its followers have what is left of the cluster.
     mutating func missingLog(at now: Instant) {
-        note(.logMissing)
+        outbox.log(.logMissing)
         if Mutant.lostLogTrusted.isPlanted { return }
-        actions.append(.distrustLog)
+        outbox.add(.distrustLog)
         raft.abstain(at: now)
-        readmission = Readmission(nonce: random.next(), lastBoot: boot)
+        readmission.begin(after: local.boot, using: &random)
     }
 
     /// A founder without its log knows nobody. It can ask the first node that speaks to it.
     mutating func acquaint(with peer: PeerIdentity, at now: Instant) {
-        guard readmission != nil, state.nodes.isEmpty, addresses.acquaintances.isEmpty else {
+        guard readmission.isPending, state.nodes.isEmpty, addresses.acquaintances.isEmpty else {
             return
         }
         addresses.acquaint(with: peer.address)
-        nextHousekeeping = now
+        clock.wake(at: now)
     }
 
     /// Whether the process that speaks is, or has the disk of, an earlier life; it is told so.
@@ -68,10 +56,9 @@ extension ClusterEngine {
         guard let known = newestBoot(of: peer.node), peer.boot.isOutdated(by: known) else {
             return false
         }
-        emit(.reply(id: 0, .superseded(by: known)), to: peer.address)
-        if lastOutdated?.node != peer.node || lastOutdated?.boot != peer.boot {
-            lastOutdated = peer
-            note(.outdatedPeer(peer.node, boot: peer.boot, known: known))
+        outbox.reply(.superseded(by: known), as: 0, to: peer)
+        if clones.refuse(outdated: peer) {
+            outbox.log(.outdatedPeer(peer.node, boot: peer.boot, known: known))
         }
         return true
     }
@@ -82,27 +69,19 @@ extension ClusterEngine {
         guard let node = addresses.node(of: member), let address = address(of: member)
         else { return }
         let latest = max(newestBoot(of: node) ?? .none, addresses.newestBoot(of: member))
-        emit(.reply(id: 0, .superseded(by: latest.next(nonce: 0))), to: address)
+        outbox.send(.reply(id: 0, .superseded(by: latest.next(nonce: 0))), to: address)
     }
 
-    /// Another process of this node says that it is alive only when the log names it. So the search
-    /// is repeated when the log has admitted one since.
-    private mutating func repeatSearchIfDue(at now: Instant) {
-        guard readmission != nil else { return }
-        let named = state.processes[identity.node]?.boot
-        if clones.search != nil {
-            readmission?.searchedBoot = named
-        } else if let searched = readmission?.searchedBoot, searched != named {
+    /// A search for clones comes first, so that two processes do not replace each other for ever.
+    mutating func requestReadmission(at now: Instant) {
+        guard let nonce = readmission.nonce else { return }
+        let named = state.processes[local.id]?.boot
+        if readmission.mustSearchAgain(named: named, isSearching: clones.search != nil) {
             clones.begin(isSilent: false, at: now)
         }
-    }
-
-    mutating func requestReadmission(at now: Instant) {
-        repeatSearchIfDue(at: now)
-        guard let readmission, clones.search == nil, state.nodes[identity.node] != nil,
-            !calls.hasEngineChange
+        guard clones.search == nil, state.nodes[local.id] != nil, !calls.hasEngineChange
         else { return }
-        proposeInternally(.readmitNode(identity.node, nonce: readmission.nonce), at: now)
+        proposeInternally(.readmitNode(local.id, nonce: nonce), at: now)
     }
 
     /// Adopts the Raft id that the log has given to this node. The node has asked to be readmitted,
@@ -110,15 +89,14 @@ extension ClusterEngine {
     ///
     /// - Parameter wasMember: Whether the node had its present Raft id before the last entry.
     mutating func adoptMembership(wasMember: Bool) {
-        guard let node = state.nodes[identity.node], node.raftID != identity.raftID.rawValue,
-            readmission.map({ $0.nonce == node.joinNonce }) ?? wasMember
+        guard let node = state.nodes[local.id], node.raftID != local.raftID.rawValue,
+            readmission.nonce.map({ $0 == node.joinNonce }) ?? wasMember
         else { return }
         adopt(
             NodeIdentity(
-                node: identity.node, cluster: identity.cluster, raftID: RaftID(node.raftID),
-                generation: identity.generation + 1,
-                contact: leader.flatMap { address(of: $0) } ?? anybody()),
-            // This boot is later than any that other members know.
-            as: readmission?.lastBoot.next(nonce: boot.nonce))
+                node: local.id, cluster: local.cluster, raftID: RaftID(node.raftID),
+                generation: local.identity.generation + 1,
+                contact: leaderAddress ?? anybody()),
+            as: readmission.nextBoot(of: local.boot))
     }
 }

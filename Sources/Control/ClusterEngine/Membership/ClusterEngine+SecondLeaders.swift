@@ -22,58 +22,35 @@ extension ClusterEngine {
 
     /// Whether this node is the only voter because an operator has said so.
     var isForcedSoleVoter: Bool {
-        isForced && readmission == nil && !raft.configuration.isJoint
-            && raft.configuration.voters == [identity.raftID]
+        splitBrain.isForced && !readmission.isPending && !raft.configuration.isJoint
+            && raft.configuration.voters == [local.raftID]
     }
-
-    /// The other leader that was found last.
-    var secondLeader: NodeID? { secondLeaders.last?.process.node }
 
     /// A forced node looks for another leader before it leads for the first time.
     mutating func delayElection(at now: Instant) {
-        guard isForcedSoleVoter, (remembered ?? state).nodes.count > 1 else { return }
+        guard isForcedSoleVoter, (recovery.remembered ?? state).nodes.count > 1 else { return }
         raft.putOffElection(until: now.advanced(by: LeaderPoll.timeout))
     }
 
     mutating func secondLeaderFound(_ peer: PeerIdentity, at now: Instant) {
-        if let known = secondLeaders.firstIndex(where: { $0.process == peer }) {
-            secondLeaders[known].seenAt = now
-            return
-        }
-        secondLeaders.append(SecondLeader(process: peer, seenAt: now))
-        isViewStale = true
-        note(past == .known ? .secondLeaderFound(peer.node) : .otherLeaderWasFirst(peer.node))
+        guard splitBrain.found(peer, at: now) else { return }
+        outbox.invalidateView()
+        outbox.log(
+            recovery.isComplete ? .secondLeaderFound(peer.node) : .otherLeaderWasFirst(peer.node))
     }
 
-    /// A rival counts for a while after its end, in which its followers elect another leader.
     mutating func watchSecondLeaders(at now: Instant) {
-        // Once there are other voters, a majority decides again.
-        isForced = isForcedSoleVoter
-        for index in secondLeaders.indices {
-            let process = secondLeaders[index].process
-            if let report = gossip.report(of: process.node), report.boot == process.boot,
-                report.health.isPresent
-            {
-                secondLeaders[index].seenAt = now
-            }
+        splitBrain.refresh(isSoleVoter: isForcedSoleVoter, at: now) { leader in
+            guard let report = gossip.report(of: leader.node) else { return false }
+            return report.boot == leader.boot && report.health.isPresent
         }
-        secondLeaders.removeAll { $0.seenAt.advanced(by: LeaderPoll.timeout) <= now }
     }
 
     /// Whether the other node may get messages and entries of this node's Raft log. Those of a
     /// forced node could replace what a majority has decided behind a cut.
     func maySendRaft(to node: NodeID?, at now: Instant) -> Bool {
-        guard isForcedSoleVoter else { return true }
-        guard secondLeaders.isEmpty, let node else { return false }
-        return poll.isFree(node, at: now)
+        !isForcedSoleVoter || node.map { splitBrain.isFree($0, at: now) } ?? false
     }
-}
-
-/// Another process that leads the cluster of this forced node.
-struct SecondLeader: Sendable {
-    let process: PeerIdentity
-    /// When it was last known to live.
-    var seenAt: Instant
 }
 
 extension RaftMessage {

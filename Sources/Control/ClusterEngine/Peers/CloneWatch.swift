@@ -49,6 +49,8 @@ struct CloneWatch: Sendable {
     private var questions: [Question] = []
     /// The last process that this node refused as a second process with its identity.
     private var refused: Boot?
+    /// The last process that this node refused because a later one of its node is known.
+    private var outdated: (node: NodeID, boot: Boot)?
 
     init(settings: EngineSettings) { leaseLength = settings.granterLease }
 
@@ -121,6 +123,14 @@ struct CloneWatch: Sendable {
     mutating func refuse(_ boot: Boot) -> Bool {
         defer { refused = boot }
         return refused != boot
+    }
+
+    /// A process of another node speaks, although a later one is known.
+    ///
+    /// - Returns: Whether it is another one than the last time.
+    mutating func refuse(outdated peer: PeerIdentity) -> Bool {
+        defer { outdated = (peer.node, peer.boot) }
+        return outdated?.node != peer.node || outdated?.boot != peer.boot
     }
 
     mutating func forwarded(_ question: Question) {

@@ -10,15 +10,15 @@ extension ClusterEngine {
     /// A leader that came back elsewhere, or a member that has found its leader, speaks for itself;
     /// and every node says in which zone it stands.
     mutating func reportSelf(at now: Instant) {
-        guard let node = state.nodes[identity.node], state.seal == nil,
+        guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
         else { return }
-        if let arrival = state.arrivals[node.id], node.raftID == identity.raftID.rawValue {
+        if let arrival = state.arrivals[node.id], node.raftID == local.raftID.rawValue {
             proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
-        } else if node.address != address, !isTaken(address, from: node.id) {
-            proposeInternally(.updateNode(identity.node, address), at: now)
+        } else if node.address != local.address, !isTaken(local.address, from: node.id) {
+            proposeInternally(.updateNode(local.id, local.address), at: now)
         } else if !node.hasFixedZone, node.zone != settings.zone {
-            proposeInternally(.labelNode(identity.node, zone: settings.zone), at: now)
+            proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
         }
     }
 
@@ -30,7 +30,7 @@ extension ClusterEngine {
     }
 
     private func isTaken(_ address: NodeAddress, by holder: ClusterNode) -> Bool {
-        if holder.id == identity.node { return self.address == address }
+        if holder.id == local.id { return local.address == address }
         guard let report = gossip.report(of: holder.id), report.health == .alive else {
             return false
         }
@@ -41,7 +41,7 @@ extension ClusterEngine {
     /// same time, they do not find each other, but the gossip about the member's return arrives. A
     /// member whose address another node has taken over must report its new address itself.
     mutating func followRumors(at now: Instant) -> Bool {
-        for node in state.nodes where node.id != identity.node && node.address != .none {
+        for node in state.nodes where node.id != local.id && node.address != .none {
             guard let report = gossip.report(of: node.id), report.health == .alive,
                 let heard = report.heardAddress, heard != node.address,
                 report.boot >= addresses.newestBoot(of: RaftID(node.raftID)),
@@ -57,7 +57,7 @@ extension ClusterEngine {
     /// taken over. The one that is gone loses the address; it reports a new one when it returns.
     mutating func separateAddresses(at now: Instant) -> Bool {
         var gone: [NodeAddress: NodeID] = [:]
-        for node in state.nodes where node.address != .none && node.id != identity.node {
+        for node in state.nodes where node.address != .none && node.id != local.id {
             if gossip.report(of: node.id)?.health == .dead { gone[node.address] = node.id }
         }
         guard !gone.isEmpty else { return false }
@@ -71,15 +71,11 @@ extension ClusterEngine {
 
     /// A restarted voter must find the others before it knows what is committed: whatever the log
     /// says of their addresses is good enough to knock at, and its end is newer than the snapshot.
-    mutating func learnAddresses(from entries: [RaftEntry<ClusterCommand>]) {
+    mutating func previewLog(_ entries: [RaftEntry<ClusterCommand>]) {
         var preview = state
-        for entry in entries where entry.index > applied {
-            guard case .command(let command) = entry.payload else { continue }
-            _ = preview.apply(command, at: entry.index.rawValue)
-        }
-        if applied < raft.lastIndex { remembered = preview }
-        foundProcesses = preview.processes
-        addresses.learn(preview.nodes, applied: state.nodes, own: identity.node)
+        preview.apply(entries.filter { $0.index > applied })
+        recovery.found(preview, through: raft.lastIndex, applied: applied)
+        addresses.learn(preview.nodes, applied: state.nodes, own: local.id)
     }
 
     func address(of member: RaftID) -> NodeAddress? {
@@ -90,7 +86,7 @@ extension ClusterEngine {
     /// the log say so too.
     mutating func followAddress(of peer: PeerIdentity, at now: Instant) {
         guard let node = state.nodes[peer.node] else {
-            if addresses.followMemberOnDisk(peer) { nextHousekeeping = now }
+            if addresses.followMemberOnDisk(peer) { clock.wake(at: now) }
             return
         }
         let rumored = gossip.report(of: peer.node)?.boot ?? .none

@@ -26,33 +26,28 @@ extension ClusterEngine {
 
     mutating func seekClone(at now: Instant) {
         guard let search = clones.search, search.nextRound <= now else { return }
-        let members = raft.configuration.members.filter { $0 != identity.raftID }
+        let members = raft.configuration.members.filter { $0 != local.raftID }
         // The address that the log lists for this node, if it is another one.
-        let listed = self.address(of: identity.raftID).flatMap { $0 == address ? nil : $0 }
+        let listed = address(of: local.raftID).flatMap { $0 == local.address ? nil : $0 }
         if members.isEmpty && listed == nil || isCloneSearchOver(at: now) {
             return endCloneSearch(at: now)
         }
         clones.beganRound(at: now)
-        for place in members.compactMap({ self.address(of: $0) }) + [listed].compactMap({ $0 }) {
-            emit(.request(id: nextRequestNumber(), .findClone(of: identity.node, boot)), to: place)
+        for place in members.compactMap({ address(of: $0) }) + [listed].compactMap({ $0 }) {
+            outbox.ask(.findClone(of: local.id, local.boot), as: local.nextRequestID(), to: place)
         }
     }
 
     private func isCloneSearchOver(at now: Instant) -> Bool {
         let voters = raft.configuration.voters
-        let needed = voters.count / 2 + (voters.contains(identity.raftID) ? 0 : 1)
+        let needed = voters.count / 2 + (voters.contains(local.raftID) ? 0 : 1)
         return clones.isOver(needed: needed, at: now)
     }
 
     private mutating func endCloneSearch(at now: Instant) {
-        if isSilent {
-            actions.append(
-                .record(
-                    StoredIdentity(
-                        identity: identity, boot: boot, place: place, level: levels.recorded)))
-        }
+        if isSilent { outbox.add(.record(local.stored(at: levels.recorded))) }
         clones.endSearch()
-        nextHousekeeping = now
+        clock.wake(at: now)
     }
 
     mutating func cloneAnswered(
@@ -61,12 +56,12 @@ extension ClusterEngine {
         if let question = clones.question(request) {
             guard case .alive = answer else { return }
             clones.remove(question)
-            return emit(.reply(id: question.request, .clone(answer)), to: question.asker.address)
+            return outbox.reply(.clone(answer), as: question.request, to: question.asker)
         }
         guard clones.isSearching else { return }
-        let isFound = clones.answered(answer, by: peer.node, own: boot, at: now)
+        let isFound = clones.answered(answer, by: peer.node, own: local.boot, at: now)
         if isFound, case .alive(let other, let place) = answer {
-            note(.cloneFound(other, at: place))
+            outbox.log(.cloneFound(other, at: place))
         } else if answer == .unknown, isCloneSearchOver(at: now) {
             endCloneSearch(at: now)
         }
@@ -77,7 +72,7 @@ extension ClusterEngine {
     mutating func cloneSought(
         of node: NodeID, _ boot: Boot, request: UInt64, by peer: PeerIdentity, at now: Instant
     ) {
-        if node == identity.node {
+        if node == local.id {
             return answerClone(boot, request: request, from: peer)
         }
         // Forward a question only once.
@@ -89,11 +84,11 @@ extension ClusterEngine {
         let heard = report?.boot == boot ? nil : report?.lastHeardAt
         let isQuiet = heard.map { $0.advanced(by: settings.granterLease) <= now } ?? true
         let answer: CloneAnswer = !isQuiet ? .heard : places.isEmpty ? .unknown : .unsure
-        emit(.reply(id: request, .clone(answer)), to: peer.address)
+        outbox.reply(.clone(answer), as: request, to: peer)
         for place in places {
-            let number = nextRequestNumber()
+            let number = local.nextRequestID()
             clones.forwarded(CloneWatch.Question(number: number, request: request, asker: peer))
-            emit(.request(id: number, .findClone(of: node, boot)), to: place)
+            outbox.ask(.findClone(of: node, boot), as: number, to: place)
         }
     }
 
@@ -102,15 +97,15 @@ extension ClusterEngine {
     private mutating func answerClone(
         _ boot: Boot, request: UInt64, from peer: PeerIdentity
     ) {
-        guard boot != self.boot else { return }
+        guard boot != local.boot else { return }
         // Only the process that the log names may stop others. Otherwise two could stop each other.
-        guard clones.search == nil, readmission == nil,
-            state.processes[identity.node]?.boot == self.boot
-        else { return emit(.reply(id: request, .clone(.unsure)), to: peer.address) }
-        if peer.node == identity.node, clones.refuse(boot) {
-            note(.cloneRefused(boot, at: peer.address))
+        guard clones.search == nil, !readmission.isPending,
+            state.processes[local.id]?.boot == local.boot
+        else { return outbox.reply(.clone(.unsure), as: request, to: peer) }
+        if peer.node == local.id, clones.refuse(boot) {
+            outbox.log(.cloneRefused(boot, at: peer.address))
         }
-        emit(.reply(id: request, .clone(.alive(self.boot, at: address))), to: peer.address)
+        outbox.reply(.clone(.alive(local.boot, at: local.address)), as: request, to: peer)
     }
 
     /// Handles messages while this process is silent, messages from another process of this node,
@@ -123,7 +118,7 @@ extension ClusterEngine {
             cloneSought(of: node, boot, request: id, by: peer, at: now)
         case .reply(let id, .clone(let answer)):
             cloneAnswered(answer, to: id, from: peer, at: now)
-        case .removed(let revision) where peer.node != identity.node:
+        case .removed(let revision) where peer.node != local.id:
             removalHeard(at: revision)
         case .hello, .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: break
         }

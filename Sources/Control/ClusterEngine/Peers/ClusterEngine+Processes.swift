@@ -13,7 +13,7 @@ extension ClusterEngine {
     /// The log has priority. Gossip accepts any sender with a higher number, and loses everything
     /// at a restart.
     package func newestBoot(of node: NodeID) -> Boot? {
-        let named = (state.processes[node] ?? foundProcesses[node])?.boot
+        let named = (state.processes[node] ?? recovery.processes[node])?.boot
         guard let heard = gossip.report(of: node)?.boot, heard != .none else { return named }
         guard let named else { return heard }
         return heard.epoch > named.epoch ? heard : named
@@ -21,12 +21,12 @@ extension ClusterEngine {
 
     /// Whether the process that asks for a lease is the one that the log names.
     func isNamed(_ request: LeaseGranter.Request) -> Bool {
-        state.processes[request.peer?.node ?? identity.node]?.boot == request.key.boot
+        state.processes[request.peer?.node ?? local.id]?.boot == request.key.boot
     }
 
     /// A process that the log does not name requests a lease.
     mutating func admitHolder(_ request: LeaseGranter.Request, at now: Instant) {
-        let node = request.peer?.node ?? identity.node
+        let node = request.peer?.node ?? local.id
         let boot = request.key.boot
         let named = state.processes[node]
         let process = NodeProcess(id: node, boot: boot, place: request.lease.place)
@@ -81,7 +81,7 @@ extension ClusterEngine {
         if let leader = raft.leader, addresses.node(of: leader) == node {
             raft.leaderEnded(at: now)
         }
-        nextHousekeeping = now
+        clock.wake(at: now)
     }
 
     /// The message that the witness sends when this process dies.
@@ -90,26 +90,18 @@ extension ClusterEngine {
     /// Nil also when this binary does not know the cluster's level.
     package var deathNotice: DeathNotice? {
         guard clones.search == nil, state.featureLevel <= settings.highestLevel else { return nil }
-        let others = state.nodes.filter { $0.id != identity.node && $0.address != .none }
+        let others = state.nodes.filter { $0.id != local.id && $0.address != .none }
         let voters = others.filter { raft.configuration.isVoter(RaftID($0.raftID)) }
         let rest = others.filter { !raft.configuration.isVoter(RaftID($0.raftID)) }
         var packet = gossip.deathNotice
-        packet.streamEnd = replicatedShard(ledBy: identity.node, boot).map {
+        packet.streamEnd = replicatedShard(of: local.id, local.boot).map {
             StreamPosition(history: $0.primarySince, offset: 0)
         }
         return DeathNotice(packet: packet, receivers: (voters + rest).map(\.address))
     }
 
-    /// A witness tells where the stream of a dead primary has ended. Every node keeps that, because
-    /// the next leader may need it.
-    mutating func streamEnded(at end: StreamPosition, of node: NodeID, _ boot: Boot) {
-        guard let shard = replicatedShard(ledBy: node, boot), shard.primarySince == end.history
-        else { return }
-        streamEnds[shard.id] = end
-    }
-
     /// The shard with replicas whose primary the log says this process is.
-    private func replicatedShard(ledBy node: NodeID, _ boot: Boot) -> Shard? {
+    func replicatedShard(of node: NodeID, _ boot: Boot) -> Shard? {
         guard state.processes[node]?.boot == boot,
             let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
             shard.primary == node, !shard.replicas.isEmpty
@@ -119,18 +111,15 @@ extension ClusterEngine {
 
     /// The log now names this process. Its waiting lease requests are handled again.
     mutating func processAdmitted(_ process: NodeProcess, at now: Instant) {
-        if process.id == identity.node, process.boot == boot {
+        if process.id == local.id, process.boot == local.boot {
             if let leaseKey, leaseKey.primarySince == applied.rawValue {
                 holder.named(as: leaseKey)
             }
-            expectLease(at: now)
-            if !raft.isLeader {
-                holder.askSoon()
-                nextHousekeeping = now
-            }
+            participant.expectLease(at: now)
+            if !raft.isLeader { renewLeaseSoon(at: now) }
         }
         guard raft.isLeader else { return }
-        let node = process.id == identity.node ? nil : process.id
+        let node = process.id == local.id ? nil : process.id
         for request in granter.takeUnnamed(of: node) {
             leaseAsked(request.lease, as: request.id, by: request.peer, at: now)
         }

@@ -1,10 +1,20 @@
-// The simulator's checkers may see this of the engine, beyond the view.
+// Drivers and the simulator's checkers may see this of the engine, beyond the view.
 
 package import EmberCluster
 package import GossipProtocol
 package import RaftConsensus
 
 extension ClusterEngine {
+    /// It changes when the node joins another cluster, is removed, or is readmitted.
+    package var identity: NodeIdentity { local.identity }
+    /// This process. A readmission gives it a later boot.
+    package var boot: Boot { local.boot }
+    /// The address that this node announces.
+    package var address: NodeAddress { local.address }
+    /// The name of this process in the stamps of its changes.
+    package var proposalClient: ProposalClient { local.proposalClient }
+    /// Whether the view that the service layer reads is out of date; see ``makeView()``.
+    package var isViewStale: Bool { outbox.isViewStale }
     package var raftStatus: RaftStatus { raft.status }
     package var term: Term { raft.term }
     package var hardState: HardState { raft.hardStateNow }
@@ -13,11 +23,11 @@ extension ClusterEngine {
     /// been heard of one for a lease length.
     package var knownLeader: RaftID? {
         if raft.isLeader { return raft.id }
-        return isWithoutLeader ? nil : leader
+        return guide.isLeaderMissing ? nil : leader
     }
     package var topologyVersion: TopologyVersion {
         TopologyVersion(
-            cluster: identity.cluster, revision: topologyHint.revision, hash: topologyHint.hash)
+            cluster: local.cluster, revision: topologyHint.revision, hash: topologyHint.hash)
     }
     package var leaderContact: Instant? { raft.lastHeardLeader }
     package var commitIndex: LogIndex { raft.commitIndex }
@@ -34,8 +44,6 @@ extension ClusterEngine {
 
     /// The health of a node by gossip; nil for nodes that are not listed.
     package func health(of node: NodeID) -> MemberHealth? { gossip.health(of: node) }
-
-    package var gossipCounters: GossipCounters { gossip.counters }
 
     package func gossipReport(of node: NodeID) -> MemberReport? { gossip.report(of: node) }
 }

@@ -8,12 +8,12 @@ extension ClusterEngine {
     /// A fresh view; the caller publishes it and then asks ``isViewStale`` again after later
     /// inputs.
     package mutating func makeView() -> ClusterView {
-        isViewStale = false
+        outbox.viewWasMade()
         var view = ClusterView(
-            selfID: identity.node, selfAddress: address, boot: boot, state: state,
+            selfID: local.id, selfAddress: local.address, boot: local.boot, state: state,
             topologyHash: topologyHint.hash, members: OrderedTable(gossip.memberReports),
             raft: raftView, gossip: gossip.counters, localHealthScore: gossip.healthScore,
-            remembered: remembered)
+            remembered: recovery.remembered)
         view.condition = condition
         return view
     }
@@ -28,7 +28,7 @@ extension ClusterEngine {
                 lastContact: peer?.lastContact)
         }
         return RaftView(
-            selfID: identity.raftID, role: role, term: raft.term,
+            selfID: local.raftID, role: role, term: raft.term,
             leader: knownLeader,
             commit: raft.commitIndex, applied: applied, lastIndex: raft.lastIndex,
             snapshotIndex: raft.snapshotPoint.index, isJoint: configuration.isJoint,
@@ -43,13 +43,13 @@ extension ClusterEngine {
         contact == .distantFuture
             ? contact
             : contact.advanced(
-                by: settings.raft.electionTimeout * 2 + Self.idleTickInterval.upperBound)
+                by: settings.raft.electionTimeout * 2 + EngineClock.idleInterval.upperBound)
     }
 
     private var role: RaftView.Role {
         if raft.isLeader { return .leader }
-        if !raft.configuration.contains(identity.raftID) { return .observer }
-        if !raft.configuration.isVoter(identity.raftID) { return .learner }
+        if !raft.configuration.contains(local.raftID) { return .observer }
+        if !raft.configuration.isVoter(local.raftID) { return .learner }
         return raft.leader == nil ? .candidate : .follower
     }
 }

@@ -22,7 +22,7 @@ extension ClusterEngine {
     /// copy all of it.
     package mutating func summary() -> EngineSummary {
         EngineSummary(
-            identity: identity, isLeader: isLeader, term: term, commitIndex: commitIndex,
+            identity: local.identity, isLeader: isLeader, term: term, commitIndex: commitIndex,
             applied: applied, raftConfiguration: raftConfiguration,
             stalls: gossip.counters.stalls, nodeCount: state.nodes.count,
             leaseDeadline: leaseDeadline, nextDeadline: nextDeadline)

@@ -51,7 +51,7 @@ import Testing
         forgetful.jobs[job.id] = nil
         for state in [engine.state, forgetful] {
             for shard in [source.id, target] {
-                let closing = try #require(engine.closings[shard])
+                let closing = try #require(engine.evidence.closings[shard])
                 let rule = CatchUpRule(
                     for: shard, in: state, silence: .zero, closing: closing,
                     now: closing.appliedAt.advanced(by: .seconds(3)), wallClock: 0)

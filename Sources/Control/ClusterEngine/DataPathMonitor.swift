@@ -2,7 +2,7 @@
 // so without it a primary that answers no client would keep its shard for ever. A handover needs
 // the stuck thread. So the primary lets its lease run out, and the leader chooses a replica.
 
-@_spi(Mutants) package import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 /// The threads that a node needs to serve its shard.
 package enum WatchedThread: String, CaseIterable, Hashable, Sendable {
@@ -12,16 +12,23 @@ package enum WatchedThread: String, CaseIterable, Hashable, Sendable {
     case data = "the data thread"
 }
 
-/// Probes the threads, and finds those that do not answer.
+/// What the engine knows about the threads of the data path: how far they have come, and whether
+/// they answer probes. Requests for a lease depend on both.
 ///
 /// A thread has at most one probe, so nothing piles up behind a stuck one.
-struct ThreadWatchdog: Sendable {
+struct DataPathMonitor: Sendable {
     /// Between two probes. A stuck thread is found at most this much after the timeout.
     private static let probeInterval = Duration.seconds(1)
     /// A longer gap between two checks means that the whole process was paused. It is more than
     /// twice the interval of the checks.
-    private static let pauseMin = Duration.milliseconds(650)
+    static let pauseMin = Duration.milliseconds(650)
 
+    /// Set while the keys of this node are being read from its disk.
+    private(set) var isLoading = false
+    /// End of the stream of this node's shard, in bytes.
+    private(set) var streamOffset: UInt64 = 0
+    /// The topology that the slowest I/O thread uses.
+    private var topologyInUse: TopologyVersion?
     /// For each probe that has no answer yet, how long it has waited while the process ran.
     private var waits: [WatchedThread: Duration] = [:]
     private var nextProbe = Instant.zero
@@ -29,10 +36,30 @@ struct ThreadWatchdog: Sendable {
     /// As of the last check.
     private(set) var stuck: WatchedThread?
 
-    mutating func takeProbes(of threads: [WatchedThread], at now: Instant) -> [WatchedThread] {
+    // MARK: Progress
+
+    mutating func keys(areLoading: Bool) { isLoading = areLoading }
+
+    mutating func streamCame(to offset: UInt64) { streamOffset = offset }
+
+    mutating func threadsUse(_ version: TopologyVersion) { topologyInUse = version }
+
+    /// The revision that every I/O thread has seen.
+    ///
+    /// - Parameter applied: The index that `state` stands at.
+    func seenRevision(of state: ClusterState, applied: Revision) -> Revision {
+        guard let version = topologyInUse, version.cluster == state.id else { return 0 }
+        // Entries after the last change of the topology mean nothing to the threads.
+        return version.revision >= state.revision ? applied : version.revision
+    }
+
+    // MARK: Watchdog
+
+    mutating func takeProbes(at now: Instant) -> [WatchedThread] {
         guard now >= nextProbe else { return [] }
         nextProbe = now.advanced(by: Self.probeInterval)
-        let due = threads.filter { waits[$0] == nil }
+        // The data thread reads the keys of a former process in one go.
+        let due = (isLoading ? [.io] : WatchedThread.allCases).filter { waits[$0] == nil }
         // The next check adds all the time since the last one.
         for thread in due { waits[thread] = .zero - checkedAt.duration(to: now) }
         return due
@@ -40,35 +67,19 @@ struct ThreadWatchdog: Sendable {
 
     mutating func answered(by thread: WatchedThread) { waits[thread] = nil }
 
-    mutating func check(timeout: Duration, at now: Instant) {
+    /// - Returns: The event for the log, if ``stuck`` has changed.
+    mutating func check(timeout: Duration, at now: Instant) -> EngineEvent? {
         let gap = checkedAt.duration(to: now)
         checkedAt = now
         waits = waits.mapValues { max(.zero, $0 + (gap > Self.pauseMin ? .zero : gap)) }
+        let before = stuck
         stuck = WatchedThread.allCases.first { waits[$0] ?? .zero >= timeout }
+        return stuck == before ? nil : stuck.map { .threadStuck($0, for: timeout) } ?? .threadsRun
     }
-}
-
-extension ClusterEngine {
-    /// The threads that must get a probe now. Each one answers with ``threadAnswered(_:)`` when it
-    /// has done the work that was before the probe.
-    package mutating func takeThreadProbes(at now: Instant) -> [WatchedThread] {
-        // The data thread reads the keys of a former process in one go.
-        watchdog.takeProbes(of: isLoading ? [.io] : WatchedThread.allCases, at: now)
-    }
-
-    /// Needs no turn: the next tick draws the consequences.
-    package mutating func threadAnswered(_ thread: WatchedThread) { watchdog.answered(by: thread) }
 
     /// Whether a replica would serve the shard better than this primary.
     func mustYieldToReplica(in shard: Shard) -> Bool {
         if Mutant.stuckThreadKeepsLease.isPlanted { return false }
-        return watchdog.stuck != nil && shard.hasOtherInSync
-    }
-
-    mutating func watchThreads(at now: Instant) {
-        let before = watchdog.stuck
-        watchdog.check(timeout: settings.threadTimeout, at: now)
-        guard watchdog.stuck != before else { return }
-        note(watchdog.stuck.map { .threadStuck($0, for: settings.threadTimeout) } ?? .threadsRun)
+        return stuck != nil && shard.hasOtherInSync
     }
 }

@@ -1,0 +1,60 @@
+import EmberCluster
+import RaftConsensus
+
+/// Follows the writes of the log and of the keys, and decides when the disk hangs.
+struct DiskWatch: Sendable {
+    private var underWay: [(token: WriteToken, since: Instant)] = []
+    /// Start time of the write of keys that is under way. Clients wait for it.
+    private var keysSince: Instant?
+    /// Start time of the write that made the disk hang; nil while the disk does not hang.
+    private var hangsSince: Instant?
+    private var checkedAt = Instant.zero
+    /// When this process last resumed from a pause. It does not know yet which writes have ended
+    /// meanwhile, so their age counts from here.
+    private var ranSince = Instant.zero
+    /// Whether the disk has no room for the log.
+    private(set) var isFull = false
+    /// Whether the disk has no room for keys, so that writes are refused.
+    private(set) var isFullForKeys = false
+    /// Whether clients get no answers because a write of keys hangs.
+    private(set) var holdsClients = false
+
+    /// Start time of the oldest write that is under way.
+    var writingSince: Instant? { [underWay.first?.since, keysSince].compactMap(\.self).min() }
+
+    /// As of the last check.
+    var isHanging: Bool { hangsSince != nil }
+
+    mutating func began(_ token: WriteToken, at now: Instant) { underWay.append((token, now)) }
+
+    mutating func finished(through token: WriteToken) {
+        underWay.removeAll { $0.token <= token }
+    }
+
+    mutating func log(isFull: Bool) { self.isFull = isFull }
+
+    mutating func keys(writingSince start: Instant?, isFull: Bool) {
+        (keysSince, isFullForKeys) = (start, isFull)
+    }
+
+    /// The node begins a new log. Writes to the old log do not count any more.
+    mutating func restart() { underWay = [] }
+
+    /// - Returns: The event for the log, if the disk has begun or ceased to hang. A full disk has
+    ///   an event of its own.
+    mutating func check(timeout: Duration, at now: Instant) -> EngineEvent? {
+        if checkedAt.duration(to: now) > DataPathMonitor.pauseMin { ranSince = now }
+        checkedAt = now
+        let isLate = { [ranSince] (start: Instant) in
+            max(start, ranSince).duration(to: now) >= timeout
+        }
+        holdsClients = keysSince.map(isLate) ?? false
+        if let since = writingSince, isLate(since) {
+            if isHanging { return nil }
+            hangsSince = since
+            return isFull ? nil : .diskHangs(for: since.duration(to: now))
+        }
+        guard let since = hangsSince.take(), !isFull else { return nil }
+        return .diskWritesAgain(after: since.duration(to: now))
+    }
+}

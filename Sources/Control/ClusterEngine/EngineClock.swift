@@ -1,0 +1,54 @@
+import EmberCluster
+
+/// Time as the engine knows it from its inputs, and the timer of its periodic tasks.
+struct EngineClock: Sendable {
+    /// Time between two runs of the periodic tasks while nothing waits. They run after the lower
+    /// bound if the node is awake anyway.
+    static let idleInterval = Duration.milliseconds(200)...Duration.milliseconds(300)
+    /// The same while a call, a job or a failover waits.
+    static let busyInterval = Duration.milliseconds(50)
+
+    /// When the periodic tasks must run at the latest.
+    private(set) var deadline: Instant
+    private var lastRun = Instant.zero
+    /// The latest reading of both clocks, to date jobs.
+    private var wallClock: (milliseconds: Int64, at: Instant)
+    /// Time of the last input, until the engine has drawn its consequences.
+    private var dirtySince: Instant?
+
+    /// - Parameter wallClock: Milliseconds since 1970.
+    init(now: Instant, wallClock: Int64) {
+        deadline = now
+        self.wallClock = (wallClock, now)
+    }
+
+    mutating func set(wallClock: Int64, at now: Instant) { self.wallClock = (wallClock, now) }
+
+    /// Milliseconds since 1970, carried forward from the last tick.
+    func wallTime(at now: Instant) -> Int64 {
+        wallClock.milliseconds + wallClock.at.duration(to: now).wholeMilliseconds
+    }
+
+    // MARK: Inputs
+
+    /// Every input that may lead to actions ends with this.
+    mutating func markDirty(at now: Instant) { dirtySince = now }
+
+    /// The time of the last input; nil if none has come since the last call.
+    mutating func takeDirty() -> Instant? { dirtySince.take() }
+
+    // MARK: Timer
+
+    func isDue(at now: Instant) -> Bool {
+        now >= min(deadline, lastRun.advanced(by: Self.idleInterval.lowerBound))
+    }
+
+    /// The periodic tasks have run, so all earlier deadlines are met.
+    mutating func restart(at now: Instant) { (lastRun, deadline) = (now, .distantFuture) }
+
+    /// The periodic tasks run right after the present input.
+    mutating func wake(at now: Instant) { deadline = now }
+
+    /// They run at this instant, or before.
+    mutating func wake(by instant: Instant) { deadline = min(deadline, instant) }
+}

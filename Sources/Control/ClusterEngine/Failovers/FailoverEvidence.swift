@@ -1,0 +1,28 @@
+import EmberCluster
+
+/// What this process has observed about shards, and the log does not record. Every node keeps it,
+/// because any node may be the leader of the next failover.
+struct FailoverEvidence: Sendable {
+    private var streamEnds: [ShardID: StreamPosition] = [:]
+    /// The last open slot of each shard that this process has seen close.
+    private(set) var closings: [ShardID: CatchUpRule.Closing] = [:]
+
+    /// The witness of the shard's primary reports where the stream ended when the primary died.
+    mutating func streamEnded(at end: StreamPosition, in shard: Shard) {
+        if shard.primarySince == end.history { streamEnds[shard.id] = end }
+    }
+
+    /// Nil unless the witness of the present primary has reported.
+    func streamEnd(of shard: Shard) -> StreamPosition? {
+        streamEnds[shard.id].flatMap { $0.history == shard.primarySince ? $0 : nil }
+    }
+
+    /// The entry at `index` has closed the slot.
+    mutating func closed(_ open: OpenSlot, by index: Revision, at now: Instant) {
+        let closing = CatchUpRule.Closing(index: index, appliedAt: now)
+        (closings[open.source], closings[open.target]) = (closing, closing)
+    }
+
+    /// This node begins another log.
+    mutating func forgetStreamEnds() { streamEnds = [:] }
+}

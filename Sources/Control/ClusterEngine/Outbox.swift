@@ -1,0 +1,62 @@
+import EmberCluster
+import WireCodec
+
+/// The output of the engine since its driver last took it: the actions in their order, and whether
+/// a new view is due.
+///
+/// Invariant: every call of the service layer gets one answer.
+struct Outbox: Sendable {
+    private var actions: [EngineAction] = []
+    /// Whether the view that the service layer reads is out of date.
+    private(set) var isViewStale = true
+    private var openCallCount = 0
+
+    var isEmpty: Bool { actions.isEmpty && !isViewStale }
+
+    mutating func add(_ action: EngineAction) { actions.append(action) }
+
+    mutating func log(_ event: EngineEvent) { add(.log(event)) }
+
+    mutating func takeActions() -> [EngineAction] {
+        defer { actions = [] }
+        return actions
+    }
+
+    // MARK: Messages
+
+    /// Drops the message if the receiver has no address: it is not listed, or another node has
+    /// taken its address over.
+    mutating func send(_ message: BusMessage, to address: NodeAddress?) {
+        if let address, address != NodeAddress.none { add(.message(message, to: address)) }
+    }
+
+    mutating func ask(_ request: BusRequest, as id: UInt64, to address: NodeAddress?) {
+        send(.request(id: id, request), to: address)
+    }
+
+    /// - Parameter id: Of the peer's request; 0 if the peer has not asked.
+    mutating func reply(_ reply: BusReply, as id: UInt64, to peer: PeerIdentity) {
+        send(.reply(id: id, reply), to: peer.address)
+    }
+
+    // MARK: Calls
+
+    mutating func callBegan() { openCallCount += 1 }
+
+    /// The only place where a call of the service layer gets its answer.
+    mutating func answer(_ caller: CallID, _ result: Result<EngineAnswer, ClusterError>) {
+        openCallCount -= 1
+        add(.answer(caller, result))
+    }
+
+    /// - Parameter waiting: The calls of the service layer that the machines hold.
+    func checkInvariants(waiting: Int) {
+        precondition(openCallCount == waiting, "\(openCallCount) calls are open, \(waiting) wait")
+    }
+
+    // MARK: View
+
+    mutating func invalidateView() { isViewStale = true }
+
+    mutating func viewWasMade() { isViewStale = false }
+}
