@@ -10,11 +10,11 @@ extension ClusterEngine {
         guard peer.cluster == local.cluster else {
             return dispatchForeign(message, from: peer, at: now)
         }
-        if let tombstone = state.tombstones[peer.node], state.nodes[peer.node] == nil,
-            !message.isOfMember(laterThan: tombstone.revision), !Mutant.tombstoneIgnored.isPlanted
-        {
+        var removal = state.tombstones[peer.node]?.revision
+        if Mutant.tombstoneIgnored.isPlanted { removal = nil }
+        if let removal, state.nodes[peer.node] == nil, !message.isOfMember(laterThan: removal) {
             if Mutant.tombstoneNotSent.isPlanted { return }
-            return outbox.send(.removed(tombstone.revision), to: peer.address)
+            return outbox.send(.removed(removal), to: peer.address)
         }
         // The sender of `findClone` may run on a copied disk, so its address is not recorded.
         if isSilent || peer.node == local.id || message.seeksClone {

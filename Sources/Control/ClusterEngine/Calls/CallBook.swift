@@ -244,7 +244,7 @@ struct CallBook: Sendable {
     /// This node has lost leadership. Its proposals may or may not survive, so they are handed to
     /// the next leader under the same stamp. What only this leader could decide ends.
     mutating func lostLeadership(of term: Term) -> [Answer] {
-        if !Mutant.indexAloneAnswers.isPlanted { calls.forgetPositions() }
+        calls.forgetPositions()
         var answers: [Answer] = []
         for call in calls {
             if call.endsWithLeadership {
@@ -284,19 +284,12 @@ struct CallBook: Sendable {
         madeAt maker: LogIndex
     ) -> [Answer] {
         let answer = EngineAnswer.applied(outcome, revision: maker.rawValue)
-        var answers: [Answer] = []
-        if let id = calls.takePosition(position.index),
-            calls[id]?.stage == .proposed(position) || Mutant.indexAloneAnswers.isPlanted,
-            let ended = decided(id, answer, at: maker, applied: position.index)
-        {
-            answers.append(ended)
+        let proposer = calls.takePosition(position.index)
+        var own = proposer.flatMap { calls[$0]?.stage == .proposed(position) ? $0 : nil }
+        if Mutant.indexAloneAnswers.isPlanted { own = proposer }
+        return [own, stamp?.client == client ? stamp?.sequence : nil].compactMap { id in
+            id.flatMap { decided($0, answer, at: maker, applied: position.index) }
         }
-        if let stamp, stamp.client == client,
-            let ended = decided(stamp.sequence, answer, at: maker, applied: position.index)
-        {
-            answers.append(ended)
-        }
-        return answers
     }
 
     /// The result is known. The caller gets it when the change is visible here.
@@ -304,9 +297,8 @@ struct CallBook: Sendable {
         _ id: UInt64, _ answer: EngineAnswer, at index: LogIndex, applied: LogIndex
     ) -> Answer? {
         guard calls[id] != nil else { return nil }
-        if index <= applied || Mutant.readBeforeApplied.isPlanted {
-            return end(id, .success(answer))
-        }
+        if Mutant.readBeforeApplied.isPlanted { return end(id, .success(answer)) }
+        if index <= applied { return end(id, .success(answer)) }
         calls[id]?.stage = .decided(answer, at: index)
         calls.awaitApplication(of: id)
         return nil

@@ -1,3 +1,4 @@
+@_spi(Mutants) import EmberCluster
 import RaftConsensus
 
 /// The calls under way, by number.
@@ -61,7 +62,10 @@ struct PendingCalls: Sendable {
         proposed.isEmpty ? nil : proposed.removeValue(forKey: index)
     }
 
-    mutating func forgetPositions() { proposed = [:] }
+    mutating func forgetPositions() {
+        if Mutant.indexAloneAnswers.isPlanted { return }
+        proposed = [:]
+    }
 
     mutating func noteRead(_ token: ReadToken, of id: UInt64) { reads[token] = id }
 

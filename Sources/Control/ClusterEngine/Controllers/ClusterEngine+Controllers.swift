@@ -32,7 +32,8 @@ extension ClusterEngine {
     /// The revision that no I/O thread of the shard's primary is behind.
     private func seenRevision(of shard: ShardID) -> Revision {
         guard let report = granter.report(of: shard) else { return 0 }
-        return Mutant.engineSpeaksForThreads.isPlanted ? report.applied : report.seen
+        if Mutant.engineSpeaksForThreads.isPlanted { return report.applied }
+        return report.seen
     }
 
     /// Frees slots whose former owner has seen the removal, or can hold no lease.

@@ -9,7 +9,7 @@ extension SlotQuarantine {
     ///   - leaseEnd: When the former owner's lease has certainly expired.
     func release(seen: Revision, leaseEnd: Instant, at now: Instant) -> ClusterCommand? {
         if seen >= revision { return .releaseSlots(shard, upTo: seen) }
-        guard leaseEnd < now || Mutant.quarantineReleasedEarly.isPlanted else { return nil }
-        return .releaseSlots(shard, upTo: revision)
+        if Mutant.quarantineReleasedEarly.isPlanted { return .releaseSlots(shard, upTo: revision) }
+        return leaseEnd < now ? .releaseSlots(shard, upTo: revision) : nil
     }
 }

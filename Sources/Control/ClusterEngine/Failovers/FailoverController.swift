@@ -276,8 +276,8 @@ struct FailoverController: Sendable {
     /// Why the primary certainly serves nothing any more; nil while it may.
     private func fence(in view: View, at now: Instant) -> FailoverAccount.Fence? {
         if view.hasEnded || returned[view.shard.id]?.hasProof == true { return .ended }
-        if view.leaseEnd < now || Mutant.fenceSkipped.isPlanted { return .expired }
-        return nil
+        if Mutant.fenceSkipped.isPlanted { return .expired }
+        return view.leaseEnd < now ? .expired : nil
     }
 
     // MARK: Phases
@@ -301,8 +301,8 @@ struct FailoverController: Sendable {
     ) -> [FailoverStep] {
         let primary = view.shard.primary
         if let report = attempt.answers[primary]?.report, report.isComplete {
-            let isComplete = attempt.mode == .graceful && !Mutant.handoverEarly.isPlanted
-            attempt.target = isComplete ? report.position?.offset : nil
+            attempt.target = attempt.mode == .graceful ? report.position?.offset : nil
+            if Mutant.handoverEarly.isPlanted { attempt.target = nil }
             return collect(&attempt, behind: .released, in: view, at: now)
         }
         let isLate = attempt.since.advanced(by: Self.handoverTime) <= now

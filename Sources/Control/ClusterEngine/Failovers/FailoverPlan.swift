@@ -202,7 +202,8 @@ private struct Judged {
 
     func precedes(_ other: Judged) -> Bool {
         if isFit != other.isFit { return isFit }
-        if rank != other.rank { return (rank > other.rank) != Mutant.leastDataWins.isPlanted }
+        if Mutant.leastDataWins.isPlanted, rank != other.rank { return rank < other.rank }
+        if rank != other.rank { return rank > other.rank }
         // Nothing changes for clients when the old primary goes on.
         if isFormerPrimary || other.isFormerPrimary { return isFormerPrimary }
         return preference == other.preference ? node < other.node : preference < other.preference

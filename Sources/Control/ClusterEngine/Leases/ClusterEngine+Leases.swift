@@ -9,9 +9,10 @@ import WireCodec
 extension ClusterEngine {
     /// Until when the data path may serve this node's slots.
     package var leaseDeadline: Instant {
-        let isSealed = state.seal != nil && !Mutant.sealedServesOn.isPlanted
-        let isFit =
-            !readmission.isPending && follower.dispute == nil || Mutant.unfitServesOn.isPlanted
+        var isSealed = state.seal != nil
+        if Mutant.sealedServesOn.isPlanted { isSealed = false }
+        var isFit = !readmission.isPending && follower.dispute == nil
+        if Mutant.unfitServesOn.isPlanted { isFit = true }
         // Until the applied state names this process, it may lack older entries, too. So some slots
         // may be of other shards by now.
         let isNamed = state.processes[local.id]?.boot == local.boot

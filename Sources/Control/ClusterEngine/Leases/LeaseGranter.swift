@@ -75,8 +75,9 @@ struct LeaseGranter: Sendable {
     /// The latest instant at which anybody can hold a lease for the shard, on this leader's clock,
     /// unless it is renewed. This includes leases from the previous leader.
     func latestEnd(of shard: ShardID) -> Instant {
-        let forgets = Mutant.newLeaderForgetsLeases.isPlanted
-        return (reports[shard]?.at ?? (forgets ? .zero : leadsSince)).advanced(by: length)
+        var since = leadsSince
+        if Mutant.newLeaderForgetsLeases.isPlanted { since = .zero }
+        return (reports[shard]?.at ?? since).advanced(by: length)
     }
 
     /// Whether an entry of the log will end the lease. It is not renewed any more, unless the entry

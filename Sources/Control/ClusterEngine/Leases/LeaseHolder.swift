@@ -89,9 +89,9 @@ struct LeaseHolder: Sendable {
             nextRequest = now
             return true
         }
-        let start = Mutant.leaseFromReceipt.isPlanted ? now : request.sentAt
-        let until = max(deadline(for: key), start.advanced(by: length))
-        lease = (request.key, until)
+        var start = request.sentAt
+        if Mutant.leaseFromReceipt.isPlanted { start = now }
+        lease = (request.key, max(deadline(for: key), start.advanced(by: length)))
         return true
     }
 
@@ -137,7 +137,8 @@ struct LeaseHolder: Sendable {
                 earlier.id < later.id && earlier.sentAt <= later.sentAt,
                 "request \(later.id) was sent before \(earlier.id)")
         }
-        if let lease, !Mutant.leaseFromReceipt.isPlanted {
+        if Mutant.leaseFromReceipt.isPlanted { return }
+        if let lease {
             precondition(
                 lease.until <= lastRequest.advanced(by: length),
                 "the lease lasts until \(lease.until), the last request was at \(lastRequest)")

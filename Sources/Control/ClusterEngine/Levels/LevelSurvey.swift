@@ -28,7 +28,8 @@ package struct LevelSurvey: Equatable, Sendable {
 
     /// The members that keep the cluster below the level.
     package func membersBelow(_ level: FeatureLevel) -> [Member] {
-        let silent = Mutant.silenceTakenForUpgrade.isPlanted ? Int.max : 0
+        var silent = 0
+        if Mutant.silenceTakenForUpgrade.isPlanted { silent = .max }
         return members.filter { $0.level ?? silent < level.number }
     }
 

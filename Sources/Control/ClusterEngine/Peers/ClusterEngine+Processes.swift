@@ -35,9 +35,9 @@ extension ClusterEngine {
                 if request.peer == nil { superseded(by: named.boot, at: now) }
                 return
             }
-            if let shard = state.shards[request.key.shard], shard.choosesPrimary,
-                !Mutant.emptyPrimaryServed.isPlanted
-            {
+            var shard = state.shards[request.key.shard]
+            if Mutant.emptyPrimaryServed.isPlanted { shard = nil }
+            if let shard, shard.choosesPrimary {
                 let hasProof = hasEnded(named, replacedBy: process)
                 return primaryReturned(to: shard, hasProof: hasProof, at: now)
             }

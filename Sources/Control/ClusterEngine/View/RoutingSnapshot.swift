@@ -97,9 +97,9 @@ package final class RoutingSnapshot: Sendable {
                 owners[run.range.start.index...run.range.end.index].update(
                     repeating: codes[run.shard]!)
             }
-            if !Mutant.pausedStillServes.isPlanted {
-                for slot in paused.slots { owners[slot.index] = Self.pausedCode }
-            }
+            var waiting = paused
+            if Mutant.pausedStillServes.isPlanted { waiting = SlotSet() }
+            for slot in waiting.slots { owners[slot.index] = Self.pausedCode }
             for route in openRoutes where route.role == .source {
                 owners[route.id.index] = Self.openCode
             }
