@@ -49,15 +49,11 @@ extension ClusterEngine {
     /// A round of heartbeats has confirmed leadership for a read or for lease requests, or this
     /// node has lost it.
     private mutating func readEnded(_ outcome: ReadOutcome, at now: Instant) {
-        let token: ReadToken
         switch outcome {
-        case .ready(let ready, _): token = ready
-        case .lost(let lost): token = lost
-        }
-        if granter.isWaiting(for: token) {
+        case .ready(let token, _) where granter.round == token,
+            .lost(let token) where granter.round == token:
             leaseRoundEnded(outcome, at: now)
-        } else {
-            deliver(calls.readEnded(outcome, applied: applied))
+        case .ready, .lost: deliver(calls.readEnded(outcome, applied: applied))
         }
     }
 
@@ -79,7 +75,7 @@ extension ClusterEngine {
         if local.isAdopting { return }
         recordLevel()
         resolveDisputeIfDue(at: now)
-        saveSnapshotIfDue()
+        if entriesSinceSnapshot >= settings.snapshotThreshold { saveSnapshot() }
     }
 
     private mutating func apply(
@@ -159,10 +155,7 @@ extension ClusterEngine {
             outbox.log(.lostLeadership(term: term.rawValue))
             for answer in calls.lostLeadership(of: term) { deliver(answer) }
         case .leaderKnown(let leader, let term):
-            outbox.log(
-                .leaderChanged(
-                    leader.flatMap { addresses.node(of: $0) }, term: term.rawValue))
-            leaderChanged(at: now)
+            leaderChanged(to: leader, in: term, at: now)
         }
     }
 
@@ -216,10 +209,8 @@ extension ClusterEngine {
         return false
     }
 
-    private mutating func saveSnapshotIfDue() {
-        let distance = applied.rawValue - raft.snapshotPoint.index.rawValue
-        guard distance >= settings.snapshotThreshold else { return }
-        saveSnapshot()
+    private var entriesSinceSnapshot: UInt64 {
+        applied.rawValue - raft.snapshotPoint.index.rawValue
     }
 
     mutating func saveSnapshot() {
@@ -228,8 +219,8 @@ extension ClusterEngine {
             let point = raft.snapshotPoint(at: applied)
         else { return }
         snapshots.beginSaving()
-        let distance = applied.rawValue - raft.snapshotPoint.index.rawValue
-        let dropThrough = LogIndex(applied.rawValue - min(settings.snapshotTail, distance))
+        let dropThrough = LogIndex(
+            applied.rawValue - min(settings.snapshotTail, entriesSinceSnapshot))
         outbox.add(
             .saveSnapshot(
                 SnapshotToInstall(point: point, bytes: state.wireBytes), dropThrough: dropThrough))

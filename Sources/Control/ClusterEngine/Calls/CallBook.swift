@@ -65,8 +65,10 @@ struct CallBook: Sendable {
     /// one depends on the outcome.
     var hasEngineChange: Bool { calls.engineChangeCount > 0 }
 
-    func hasEngineChange(of command: ClusterCommand) -> Bool {
-        hasEngineChange && calls.contains { $0.isEngineChange && $0.request.command == command }
+    func hasEngineChange(of command: ClusterCommand) -> Bool { anyEngineChange { $0 == command } }
+
+    private func anyEngineChange(where isIt: (ClusterCommand?) -> Bool) -> Bool {
+        hasEngineChange && calls.contains { $0.isEngineChange && isIt($0.request.command) }
     }
 
     /// The change that the call is about; nil for a read, and for a call that has ended.
@@ -76,25 +78,12 @@ struct CallBook: Sendable {
 
     /// Whether the engine waits for the shard to get another primary.
     func isFailingOver(_ shard: ShardID) -> Bool {
-        hasEngineChange
-            && calls.contains { call in
-                guard call.isEngineChange, case .failOver(let failover)? = call.request.command
-                else {
-                    return false
-                }
-                return failover.shard == shard
-            }
+        anyEngineChange { if case .failOver(let next)? = $0 { next.shard == shard } else { false } }
     }
 
     /// Whether the engine waits for the end of the job to be recorded.
     func isEnding(_ job: JobID) -> Bool {
-        hasEngineChange
-            && calls.contains { call in
-                guard call.isEngineChange, case .endJob(job, _, _)? = call.request.command else {
-                    return false
-                }
-                return true
-            }
+        anyEngineChange { if case .endJob(job, _, _)? = $0 { true } else { false } }
     }
 
     /// Whether this node is about to seal itself, or to remove its seal.

@@ -27,28 +27,21 @@ extension ClusterEngine {
     mutating func request(
         _ request: PendingCall.Request, for origin: PendingCall.Origin, at now: Instant
     ) {
-        guard hasRoomForCalls else {
-            let result = Result<EngineAnswer, ClusterError>.failure(.overloaded)
-            return deliver(CallBook.Answer(origin: origin, request: request, result: result))
+        func refuse(_ error: ClusterError) {
+            deliver(CallBook.Answer(origin: origin, request: request, result: .failure(error)))
         }
-        guard isReadable(request, from: origin) else {
-            let error = ClusterError.invalidArgument(
-                pointer: "", message: "a value of the change is larger than the log takes")
-            return deliver(
-                CallBook.Answer(origin: origin, request: request, result: .failure(error)))
+        guard hasRoomForCalls else { return refuse(.overloaded) }
+        // The leader and the disks must be able to read a change back. One of a peer was just read.
+        if !origin.isPeer, case .change(let command) = request,
+            (try? command.readableWireBytes()) == nil
+        {
+            let message = "a value of the change is larger than the log takes"
+            return refuse(.invalidArgument(pointer: "", message: message))
         }
         let id = local.nextRequestID()
         calls.begin(request, as: id, for: origin, at: now)
         attempt(id, at: now)
         clock.wake(by: now.advanced(by: EngineClock.busyInterval))
-    }
-
-    /// Whether the leader and the disks can read a change back. One of another node was just read.
-    private func isReadable(_ request: PendingCall.Request, from origin: PendingCall.Origin) -> Bool
-    {
-        if case .peer = origin { return true }
-        guard case .change(let command) = request else { return true }
-        return (try? command.readableWireBytes()) != nil
     }
 
     /// A change that the engine makes by itself. Nobody waits for it; the next look at the state

@@ -113,9 +113,7 @@ extension ClusterEngine {
         }
     }
 
-    private mutating func endTransfer(
-        _ id: UInt64, _ result: Result<EngineAnswer, ClusterError>
-    ) {
+    private mutating func endTransfer(_ id: UInt64, _ result: Result<EngineAnswer, ClusterError>) {
         deliver(transfers.end(id, result))
     }
 

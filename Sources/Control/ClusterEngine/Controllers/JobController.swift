@@ -11,73 +11,10 @@ enum JobStep: Equatable, Sendable {
     case end(Job.Status)
 }
 
-/// How far the leader has come with a job. Each kind of job has a case of its own.
-enum JobProgress: Sendable {
-    case bootstrap(BootstrapManifest, NodeGathering)
-    case join(NodeGathering)
-
-    init(_ kind: Job.Kind, own: PeerIdentity) {
-        switch kind {
-        case .bootstrap(let manifest):
-            self = .bootstrap(manifest, NodeGathering(manifest.nodes, own: own))
-        case .join(let target): self = .join(NodeGathering([target], own: own))
-        case .failover, .migration, .keyImport:
-            preconditionFailure("only joins and bootstraps are driven here")
-        }
-    }
-
-    var gathering: NodeGathering {
-        get {
-            switch self {
-            case .bootstrap(_, let gathering), .join(let gathering): gathering
-            }
-        }
-        set {
-            switch self {
-            case .bootstrap(let manifest, _): self = .bootstrap(manifest, newValue)
-            case .join: self = .join(newValue)
-            }
-        }
-    }
-
-    /// The steps of a job whose nodes are all members.
-    fileprivate func finalSteps(in view: JobController.View, isLate: Bool) -> [JobStep] {
-        switch self {
-        case .bootstrap(let manifest, let gathering):
-            return assignment(of: manifest, to: gathering.nodes, in: view.state)
-                ?? waitForService(in: view, isLate: isLate)
-        case .join: return waitForService(in: view, isLate: isLate)
-        }
-    }
-
-    /// Nil when every slot of the manifest has an owner. The owner may be another node than the
-    /// manifest says.
-    private func assignment(
-        of manifest: BootstrapManifest, to nodes: [NodeID], in state: ClusterState
-    ) -> [JobStep]? {
-        let wanted = manifest.slots.reduce(0) { $0 + $1.count }
-        guard state.slots.assignedCount < wanted else { return nil }
-        if let run = state.slots.runs.first {
-            return [.end(.failed(.slotBusy(run.range.start, owner: run.shard)))]
-        }
-        let shards = nodes.compactMap { state.nodes[$0]?.shard }
-        let assignments = zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
-            SlotAssignment(shard: $0, slots: $1)
-        }
-        return [.setPhase("assigning slots"), .assign(assignments)]
-    }
-
-    /// The job ends when every node has applied the changes and every primary has a lease.
-    private func waitForService(in view: JobController.View, isLate: Bool) -> [JobStep] {
-        guard let lagging = view.lagging else { return [.end(.succeeded)] }
-        guard isLate else { return [.setPhase("waiting for node \(lagging.short) to serve")] }
-        let address = view.state.nodes[lagging]?.address.resp ?? lagging.description
-        return [.end(.failed(.unreachable(address: address)))]
-    }
-}
-
-/// Drives jobs to their end. Each round compares the committed state with what the job wants, so a
-/// new leader takes a job up where the state shows it.
+/// Drives joins and bootstraps to their end.
+///
+/// Each round compares the committed state with what the job wants, so a new leader takes a job up
+/// where the state shows it.
 struct JobController: Sendable {
     /// The controller's view of the cluster.
     struct View {
@@ -92,7 +29,7 @@ struct JobController: Sendable {
     private struct Run: Identifiable, Sendable {
         let id: JobID
         let deadline: Instant
-        var progress: JobProgress
+        var gathering: NodeGathering
     }
 
     /// The node at an address was invited by a job that has been cancelled.
@@ -130,7 +67,7 @@ struct JobController: Sendable {
             runs[id] = nil
             guard let job = jobs[id], case .cancelled = job.status else { continue }
             let until = now.advanced(by: sealTimeout)
-            cancelled += job.kind.targets.map { CancelledJoin(target: $0, until: until) }
+            cancelled += (job.kind.targets ?? []).map { CancelledJoin(target: $0, until: until) }
         }
         return ended
     }
@@ -140,11 +77,13 @@ struct JobController: Sendable {
     /// - Returns: The members among its nodes.
     mutating func takeUp(_ job: Job, own: PeerIdentity, at now: Instant) -> [NodeID] {
         precondition(!job.status.isEnded, "job \(job.id) has ended")
-        if let run = runs[job.id] { return run.progress.gathering.nodes }
-        let progress = JobProgress(job.kind, own: own)
-        runs[job.id] = Run(
-            id: job.id, deadline: now.advanced(by: timeout), progress: progress)
-        return progress.gathering.nodes
+        if let run = runs[job.id] { return run.gathering.nodes }
+        guard let targets = job.kind.targets else {
+            preconditionFailure("job \(job.id) adds no nodes")
+        }
+        let gathering = NodeGathering(targets, own: own)
+        runs[job.id] = Run(id: job.id, deadline: now.advanced(by: timeout), gathering: gathering)
+        return gathering.nodes
     }
 
     /// Returns the next steps for a job that is taken up.
@@ -152,23 +91,55 @@ struct JobController: Sendable {
         guard var run = runs[job.id] else { preconditionFailure("job \(job.id) is not taken up") }
         defer { runs[job.id] = run }
         let isLate = run.deadline <= now
-        run.progress.gathering.noteAbsences(at: now)
-        let gathering = run.progress.gathering
+        run.gathering.noteAbsences(at: now)
+        let gathering = run.gathering
         if let error = gathering.failure(among: view.state.nodes, isLate: isLate, at: now) {
             return [.end(.failed(error))]
         }
         let obstacles = gathering.obstacles(with: view.refusals)
         if obstacles != job.obstacles { return [.obstruct(obstacles)] }
-        if gathering.isComplete { return run.progress.finalSteps(in: view, isLate: isLate) }
-        return [.setPhase(gathering.phase)]
-            + run.progress.gathering.beginMeetings(limit: concurrentJoinLimit)
+        guard gathering.isComplete else {
+            let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit)
+            return [.setPhase(gathering.phase)] + meetings
+        }
+        if case .bootstrap(let manifest) = job.kind,
+            let steps = slotSteps(of: manifest, for: gathering.nodes, in: view.state)
+        {
+            return steps
+        }
+        return waitForService(in: view, isLate: isLate)
+    }
+
+    /// Nil when every slot of the manifest has an owner. The owner may be another node than the
+    /// manifest says.
+    private func slotSteps(
+        of manifest: BootstrapManifest, for nodes: [NodeID], in state: ClusterState
+    ) -> [JobStep]? {
+        let wanted = manifest.slots.reduce(0) { $0 + $1.count }
+        guard state.slots.assignedCount < wanted else { return nil }
+        if let run = state.slots.runs.first {
+            return [.end(.failed(.slotBusy(run.range.start, owner: run.shard)))]
+        }
+        let shards = nodes.compactMap { state.nodes[$0]?.shard }
+        let assignments = zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
+            SlotAssignment(shard: $0, slots: $1)
+        }
+        return [.setPhase("assigning slots"), .assign(assignments)]
+    }
+
+    /// The job ends when every node has applied the changes and every primary has a lease.
+    private func waitForService(in view: View, isLate: Bool) -> [JobStep] {
+        guard let lagging = view.lagging else { return [.end(.succeeded)] }
+        guard isLate else { return [.setPhase("waiting for node \(lagging.short) to serve")] }
+        let address = view.state.nodes[lagging]?.address.resp ?? lagging.description
+        return [.end(.failed(.unreachable(address: address)))]
     }
 
     /// A meeting that a job asked for has ended.
     mutating func meetingEnded(
         of job: JobID, target position: Int, _ result: Result<NodeID, ClusterError>
     ) {
-        runs.update(job) { $0.progress.gathering.meetingEnded(at: position, result) }
+        runs.update(job) { $0.gathering.meetingEnded(at: position, result) }
     }
 
     /// Whether the node that requests admission was invited by a job that is cancelled now.
@@ -187,12 +158,12 @@ struct JobController: Sendable {
 }
 
 extension Job.Kind {
-    /// The nodes that the job adds, in order.
-    fileprivate var targets: [JoinTarget] {
+    /// The nodes that the job adds, in order; nil for the kinds that others drive.
+    fileprivate var targets: [JoinTarget]? {
         switch self {
         case .bootstrap(let manifest): manifest.nodes
         case .join(let target): [target]
-        case .failover, .migration, .keyImport: []
+        case .failover, .migration, .keyImport: nil
         }
     }
 }

@@ -76,7 +76,9 @@ extension ClusterEngine {
         recovery.noteCommitted(through: standing.applied)
         if isLeader { compareTopology(with: standing.hint, of: peer, at: now) }
         guard !isFed(at: now) else { return }
-        if let leader = standing.leader { follow(leader, in: standing.term, at: now) }
+        if let leader = standing.leader, guide.named(leader, in: standing.term, at: now) {
+            leaderChanged(to: leader, in: standing.term, at: now)
+        }
         // Other nodes than the leader are asked first, to spare it.
         want(
             standing.applied, from: isLeader ? nil : peer.address, isUrgent: areClientsWaiting,
@@ -90,15 +92,10 @@ extension ClusterEngine {
             || state.openSlots.contains { $0.involves(leaseKey?.shard) }
     }
 
-    private mutating func follow(_ leader: RaftID, in term: Term, at now: Instant) {
-        guard guide.named(leader, in: term, at: now) else { return }
-        outbox.log(.leaderChanged(addresses.node(of: leader), term: term.rawValue))
-        outbox.invalidateView()
-        leaderChanged(at: now)
-    }
-
     /// Another leader is known, or none.
-    mutating func leaderChanged(at now: Instant) {
+    mutating func leaderChanged(to leader: RaftID?, in term: Term, at now: Instant) {
+        outbox.log(.leaderChanged(leader.flatMap { addresses.node(of: $0) }, term: term.rawValue))
+        outbox.invalidateView()
         calls.leaderChanged()
         transfers.leaderChanged()
         // A lease can be had now, which should not wait for the next round.

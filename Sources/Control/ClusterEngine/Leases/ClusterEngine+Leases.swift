@@ -197,7 +197,7 @@ extension ClusterEngine {
 
     /// This node leads now. Its log may hold entries of earlier leaders that end leases.
     mutating func beganToGrant(at now: Instant) {
-        granter.becameLeader(at: now)
+        granter = LeaseGranter(settings: settings, leadsSince: now)
         for entry in raft.entries(from: applied.next, through: raft.lastIndex) {
             if case .command(let command) = entry.payload { appended(command, at: entry.index) }
         }

@@ -36,7 +36,7 @@ struct LeaseGranter: Sendable {
     /// How long a lease may last after its request arrived here.
     private let length: Duration
     /// Since when this node leads.
-    private var leadsSince = Instant.zero
+    private let leadsSince: Instant
     private var reports = OrderedTable<Report>()
     /// The round of heartbeats that confirms leadership for `waiting`.
     private(set) var round: ReadToken?
@@ -55,17 +55,10 @@ struct LeaseGranter: Sendable {
     /// Entries of this log that end a lease when they are applied.
     private var endings: [(key: LeaseKey, index: LogIndex)] = []
 
-    init(settings: EngineSettings) { length = settings.granterLease }
-
-    mutating func becameLeader(at now: Instant) {
-        leadsSince = now
-        reports = OrderedTable()
-        round = nil
-        waiting = []
-        queued = []
-        unnamed = []
-        early = []
-        endings = []
+    /// Each term of leadership has a granter of its own.
+    init(settings: EngineSettings, leadsSince: Instant = .zero) {
+        length = settings.granterLease
+        self.leadsSince = leadsSince
     }
 
     // MARK: Queries
@@ -140,8 +133,6 @@ struct LeaseGranter: Sendable {
 
     /// This node does not lead any more.
     mutating func cannotBegin() { waiting = [] }
-
-    func isWaiting(for token: ReadToken) -> Bool { round == token }
 
     /// The round has ended.
     ///

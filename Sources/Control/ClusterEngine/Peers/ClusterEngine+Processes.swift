@@ -35,30 +35,18 @@ extension ClusterEngine {
                 if request.peer == nil { superseded(by: named.boot, at: now) }
                 return
             }
+            // The old process must never serve again: it has ended, or its lease has.
+            let hasProof = process.place.provesEnd(ofProcessAt: named.place) || hasEnded(node)
             var shard = state.shards[request.key.shard]
             if Mutant.emptyPrimaryServed.isPlanted { shard = nil }
             if let shard, shard.choosesPrimary {
-                let hasProof = hasEnded(named, replacedBy: process)
                 return primaryReturned(to: shard, hasProof: hasProof, at: now)
             }
-            guard isOver(named, of: request.key.shard, replacedBy: process, at: now) else {
-                return
-            }
+            guard hasProof || granter.latestEnd(of: request.key.shard) < now else { return }
         }
         granter.keepUnnamed(request)
         let command = ClusterCommand.admitProcess(process, after: named?.boot ?? .none)
         if !calls.hasEngineChange(of: command) { proposeInternally(command, at: now) }
-    }
-
-    /// Whether the old process can never serve again.
-    private func isOver(
-        _ old: NodeProcess, of shard: ShardID, replacedBy new: NodeProcess, at now: Instant
-    ) -> Bool {
-        hasEnded(old, replacedBy: new) || granter.latestEnd(of: shard) < now
-    }
-
-    private func hasEnded(_ old: NodeProcess, replacedBy new: NodeProcess) -> Bool {
-        new.place.provesEnd(ofProcessAt: old.place) || hasEnded(old.id)
     }
 
     /// Whether the process that acts for the node has ended for sure. A process stops serving

@@ -125,8 +125,7 @@ struct LeaseMachineTests {
     }
 
     @Test func `a new leader waits until its predecessor's leases have ended`() {
-        var granter = LeaseGranter(settings: settings)
-        granter.becameLeader(at: start)
+        var granter = LeaseGranter(settings: settings, leadsSince: start)
         #expect(granter.latestEnd(of: shard.id) == start.advanced(by: settings.granterLease))
         let mustBegin = granter.add(request(1), at: after(200))
         #expect(mustBegin)
@@ -139,8 +138,7 @@ struct LeaseMachineTests {
     }
 
     @Test func `a request that comes during a round waits for the next one`() {
-        var granter = LeaseGranter(settings: settings)
-        granter.becameLeader(at: start)
+        var granter = LeaseGranter(settings: settings, leadsSince: start)
         let mustBegin = granter.add(request(1), at: after(1))
         #expect(mustBegin)
         granter.began(ReadToken(1))
@@ -157,9 +155,8 @@ struct LeaseMachineTests {
     }
 
     @Test func `a primary without a lease does not wait for the next heartbeat`() {
-        var granter = LeaseGranter(settings: settings)
+        var granter = LeaseGranter(settings: settings, leadsSince: start)
         let key = LeaseKey(of: shard, boot: 1)
-        granter.becameLeader(at: start)
         _ = granter.add(request(1), at: after(1))
         #expect(!granter.canWait)
         granter.granted(key)
@@ -173,10 +170,9 @@ struct LeaseMachineTests {
     }
 
     @Test func `a request waits until the leader has applied as much as its sender`() {
-        var granter = LeaseGranter(settings: settings)
+        var granter = LeaseGranter(settings: settings, leadsSince: start)
         let peer = PeerIdentity(
             node: node, cluster: ClusterID(high: 3, middle: 3, low: 3), boot: 1, address: .none)
-        granter.becameLeader(at: start)
         granter.keepEarly(request(1).lease, as: 1, by: peer)
         granter.keepEarly(request(2).lease, as: 2, by: peer)
         #expect(granter.takeEarly(appliedThrough: LogIndex(4)).isEmpty)
@@ -185,9 +181,8 @@ struct LeaseMachineTests {
     }
 
     @Test func `a lease is not renewed from the append of an entry that ends it`() {
-        var granter = LeaseGranter(settings: settings)
+        var granter = LeaseGranter(settings: settings, leadsSince: start)
         let key = LeaseKey(of: shard, boot: 1)
-        granter.becameLeader(at: start)
         granter.appended(ending: key, at: LogIndex(7))
         granter.applied(through: LogIndex(6))
         #expect(granter.isEnding(key))
