@@ -189,7 +189,9 @@ import WireCodec
         cluster.start(0)
         #expect(cluster.run(for: .seconds(2)) { cluster.leaders == [0] })
         for node in 1...2 { cluster.loseLog(node) }
-        #expect(cluster.run(for: .seconds(30)) { cluster.nodes[0].engine?.splitBrain.isForced == false })
+        #expect(
+            cluster.run(for: .seconds(30)) { cluster.nodes[0].engine?.splitBrain.isForced == false }
+        )
     }
 
     @Test func `each of several rivals is reported once`() {

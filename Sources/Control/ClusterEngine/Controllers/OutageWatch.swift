@@ -4,7 +4,7 @@ import EmberCluster
 /// their state all the time, and each change of an outage is an entry of the log.
 struct OutageWatch: Sendable {
     /// An outage that lasts for less is none. So is the end of a full disk.
-    static let timeout = Duration.seconds(3)
+    static let delay = Duration.seconds(3)
 
     private struct Change {
         let primarySince: Revision
@@ -30,7 +30,7 @@ struct OutageWatch: Sendable {
         if let change = changes[shard.id], change.kind == observed,
             change.primarySince == shard.primarySince
         {
-            return change.since.advanced(by: Self.timeout) <= now ? observed : known
+            return change.since.advanced(by: Self.delay) <= now ? observed : known
         }
         changes[shard.id] = Change(
             primarySince: shard.primarySince, kind: observed, since: now)

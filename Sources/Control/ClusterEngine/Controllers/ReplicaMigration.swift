@@ -28,17 +28,17 @@ struct ReplicaMigration: Sendable {
     /// How often the leader looks at the shards.
     private static let interval = Duration.seconds(1)
 
-    private let timeout: Duration
+    private let delay: Duration
     private var nextCheck = Instant.zero
     private var nextMove = Instant.zero
     /// Since when these shards have had no replica, while another shard could spare one.
     private var orphans: [ShardID: Instant] = [:]
 
-    init(settings: EngineSettings) { timeout = settings.orphanDelay }
+    init(settings: EngineSettings) { delay = settings.orphanDelay }
 
     mutating func isCheckDue(at now: Instant) -> Bool {
         guard nextCheck <= now else { return false }
-        nextCheck = now.advanced(by: min(Self.interval, timeout / 4))
+        nextCheck = now.advanced(by: min(Self.interval, delay / 4))
         return true
     }
 
@@ -58,7 +58,7 @@ struct ReplicaMigration: Sendable {
             uniqueKeysWithValues: lonely.map { ($0.shard.id, orphans[$0.shard.id] ?? now) })
         guard nextMove <= now,
             let target = lonely.first(where: { view in
-                orphans[view.shard.id].map { $0.advanced(by: timeout) <= now } ?? false
+                orphans[view.shard.id].map { $0.advanced(by: delay) <= now } ?? false
             })?.shard
         else { return nil }
         let zone = nodes[target.primary]?.zone
@@ -66,7 +66,7 @@ struct ReplicaMigration: Sendable {
             return nil
         }
         precondition(nodes[spare.node]?.shard != target.id, "\(target.id) has a replica already")
-        nextMove = now.advanced(by: timeout)
+        nextMove = now.advanced(by: delay)
         return Move(node: spare.node, target: target.id, epoch: target.epoch)
     }
 

@@ -10,7 +10,7 @@ struct SkipWatch: Sendable {
     }
 
     /// Failovers take less, and a primary that was cut off for a moment comes back by itself.
-    static let timeout = Duration.seconds(3)
+    static let delay = Duration.seconds(3)
     /// The proposal may get lost.
     private static let retryInterval = Duration.seconds(1)
 
@@ -31,7 +31,7 @@ struct SkipWatch: Sendable {
         }
         var gap = known ?? Gap(primarySince: shard.primarySince, reason: reason, since: now)
         let next = gap.reportedAt?.advanced(by: Self.retryInterval)
-        let isDue = (next ?? gap.since.advanced(by: Self.timeout)) <= now
+        let isDue = (next ?? gap.since.advanced(by: Self.delay)) <= now
         if isDue { gap.reportedAt = now }
         gaps[shard.id] = gap
         return isDue

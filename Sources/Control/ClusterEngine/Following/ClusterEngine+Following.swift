@@ -63,7 +63,7 @@ extension ClusterEngine {
     /// Nobody is at the address that was asked.
     mutating func followingUnreachable(_ address: NodeAddress, at now: Instant) {
         follower.unreachable(address, at: now)
-        if let word = guide.word, self.address(of: word.leader) == address {
+        if let hint = guide.hint, self.address(of: hint.leader) == address {
             guide.doubt()
             clock.wake(at: now)
         }

@@ -20,25 +20,25 @@ extension ClusterEngine {
 
     /// Whom this node takes for the leader: itself, whom it follows, or whom others follow.
     var leader: RaftID? {
-        if let own = raft.leader, raft.term >= guide.word?.term ?? .zero { return own }
-        return guide.word?.leader
+        if let own = raft.leader, raft.term >= guide.hint?.term ?? .zero { return own }
+        return guide.hint?.leader
     }
 
     var leaderAddress: NodeAddress? { leader.flatMap { address(of: $0) } }
 
     /// The term in which ``leader`` leads.
     var leaderTerm: Term {
-        guard raft.leader == nil, let word = guide.word else {
-            return max(raft.term, guide.word?.term ?? .zero)
+        guard raft.leader == nil, let hint = guide.hint else {
+            return max(raft.term, guide.hint?.term ?? .zero)
         }
-        return word.term
+        return hint.term
     }
 
     /// Whether nothing has been heard of a leader for so long that a lease would have run out.
     func isLost(at now: Instant) -> Bool {
         if isFed(at: now) { return false }
         if raft.configuration.isVoter(local.raftID), raft.leader != nil { return false }
-        let confirmed = guide.word?.confirmedAt ?? .zero
+        let confirmed = guide.hint?.confirmedAt ?? .zero
         return confirmed.advanced(by: settings.leaseLength) <= now
     }
 
@@ -119,11 +119,11 @@ extension ClusterEngine {
 
     func isSeeking(at now: Instant) -> Bool {
         guard !isFed(at: now) else { return false }
-        guard let word = guide.word else { return true }
+        guard let hint = guide.hint else { return true }
         if let asked = holder.unansweredSince {
             return asked.advanced(by: settings.raft.heartbeatInterval * 5 / 2) <= now
         }
-        return word.confirmedAt.advanced(by: .seconds(1)) <= now
+        return hint.confirmedAt.advanced(by: .seconds(1)) <= now
     }
 
     /// The voters, and one other node, in case this node has been away so long that no voter is

@@ -5,13 +5,13 @@ import RaftConsensus
 ///
 /// Only nodes that hear the leader name it, so a leader that is gone is soon named by nobody.
 struct LeaderGuide: Sendable {
-    struct Word: Equatable, Sendable {
+    struct Hint: Equatable, Sendable {
         let leader: RaftID
         let term: Term
         fileprivate(set) var confirmedAt: Instant
     }
 
-    private(set) var word: Word?
+    private(set) var hint: Hint?
     /// When this node last asked members for the leader, and which ones.
     private var soughtAt = Instant.zero
     private(set) var asked: [NodeAddress] = []
@@ -25,22 +25,22 @@ struct LeaderGuide: Sendable {
     ///
     /// - Returns: Whether this is another leader than before.
     mutating func named(_ leader: RaftID, in term: Term, at now: Instant) -> Bool {
-        let known = word
+        let known = hint
         // The last followers of an older leader may not know better yet.
         if let known, term < known.term { return false }
-        word = Word(leader: leader, term: term, confirmedAt: now)
+        hint = Hint(leader: leader, term: term, confirmedAt: now)
         return known?.leader != leader || known?.term != term
     }
 
     /// Drops second-hand information when the leader itself is heard, or when the information is
     /// older than a lease. A change that is sent to a leader that is gone may still be in its log.
     mutating func forget(isFed: Bool, after length: Duration, at now: Instant) {
-        guard let word else { return }
-        if isFed || word.confirmedAt.advanced(by: length) <= now { self.word = nil }
+        guard let hint else { return }
+        if isFed || hint.confirmedAt.advanced(by: length) <= now { self.hint = nil }
     }
 
     /// The leader's address does not answer, so the members are asked again soon.
-    mutating func doubt() { word?.confirmedAt = .zero }
+    mutating func doubt() { hint?.confirmedAt = .zero }
 
     // MARK: Seeking
 

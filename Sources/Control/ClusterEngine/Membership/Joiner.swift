@@ -32,7 +32,7 @@ struct Joiner: Sendable {
     /// The number of the last request. Answers with other numbers are ignored.
     private(set) var request: UInt64 = 0
     /// When the contact first answered that it is sealed itself.
-    private var isBlockedSince: Instant?
+    private var blockedSince: Instant?
     /// The operator has cancelled the join into this cluster. Until the given time it does not
     /// begin again.
     private var declined: (target: ClusterID, until: Instant)?
@@ -86,7 +86,7 @@ struct Joiner: Sendable {
         // Other contacts come from the confirmation, so they are members of the same cluster.
         contacts = [seal.contact] + contacts.filter { $0 != seal.contact }
         lastAsked = .zero
-        isBlockedSince = nil
+        blockedSince = nil
     }
 
     mutating func asked(as request: UInt64, at now: Instant) {
@@ -123,8 +123,8 @@ struct Joiner: Sendable {
     ///
     /// - Returns: How long it has answered this.
     mutating func blocked(at now: Instant) -> Duration {
-        let since = isBlockedSince ?? now
-        isBlockedSince = since
+        let since = blockedSince ?? now
+        blockedSince = since
         return since.duration(to: now)
     }
 }
