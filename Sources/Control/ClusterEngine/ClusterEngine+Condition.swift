@@ -41,7 +41,7 @@ extension ClusterEngine {
 
     // MARK: Lease
 
-    /// Emits an event when this node has stopped to serve. A lease expires when nobody renews it.
+    /// Emits an event when this node has stopped serving. A lease expires when nobody renews it.
     ///
     /// - Parameter deadline: Until when the data path may serve.
     mutating func watchLease(until deadline: Instant, at now: Instant) {

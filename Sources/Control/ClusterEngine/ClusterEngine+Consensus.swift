@@ -1,4 +1,4 @@
-// Raft's effects: writes, messages, entries to apply; and what follows from an applied entry.
+// Raft's actions: writes, messages, entries to apply; and what follows from an applied entry.
 
 package import EmberCluster
 import GossipProtocol
@@ -27,7 +27,8 @@ extension ClusterEngine {
         for change in batch.roleChanges { observe(change, at: now) }
         for request in batch.snapshotRequests { sendSnapshot(for: request) }
         for member in batch.forgetfulPeers { reportForgetful(member) }
-        // Housekeeping publishes the rest, at most 300 ms later: contact times, and the last index.
+        // The periodic tasks publish the rest, at most 300 ms later: contact times, and the last
+        // index.
         if !batch.committed.isEmpty || !batch.roleChanges.isEmpty || batch.installedSnapshot != nil
         {
             outbox.invalidateView()

@@ -1,4 +1,4 @@
-// Gossip's effects: packets, syncs, and what changed about the health of members.
+// Gossip's actions: packets, syncs, and what changed about the health of members.
 
 import EmberCluster
 import GossipProtocol

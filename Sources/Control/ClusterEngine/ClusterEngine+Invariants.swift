@@ -100,7 +100,7 @@ extension ClusterState {
         }
     }
 
-    /// The records stay few, and go with what they tell of.
+    /// The records stay few, and are removed with their subjects.
     private func checkRecords() {
         precondition(failovers.count <= Self.failoverLimit, "\(failovers.count) failovers")
         precondition(

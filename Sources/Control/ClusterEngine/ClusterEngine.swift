@@ -23,6 +23,7 @@ package struct ClusterEngine: Sendable {
 
     /// The result of all entries up to `applied`.
     package internal(set) var state: ClusterState
+    /// Index of the last applied entry. It is zero again when the node takes a new identity.
     package internal(set) var applied = LogIndex.zero
     /// Revision and hash of the topology, for other nodes. Both change together, after a batch of
     /// entries has been applied.
@@ -238,7 +239,7 @@ package struct ClusterEngine: Sendable {
     /// The revision that every I/O thread of this node has seen.
     var seenRevision: Revision { dataPath.seenRevision(of: state, applied: applied.rawValue) }
 
-    /// Tells the others that this node is going, so that they need not suspect it first, and hands
+    /// Announces that this node is going, so that the others need not suspect it first, and hands
     /// leadership on, so that nobody waits for an election time-out.
     package mutating func leave(at now: Instant) {
         local.leave()
@@ -268,7 +269,7 @@ package struct ClusterEngine: Sendable {
 
     // MARK: Steps
 
-    /// Folds the machines' effects into one batch until none is left.
+    /// Folds the machines' actions into one batch until none is left.
     private mutating func runUntilIdle(at now: Instant) {
         repeat {
             // The machines of the old cluster may still want to write. That would end up in the log

@@ -3,7 +3,7 @@ package import GossipProtocol
 package import RaftConsensus
 package import WireCodec
 
-/// An action that the engine requests. `NodeDriver` carries out the effects and defines their
+/// An action that the engine requests. `NodeDriver` carries out the actions and defines their
 /// order.
 package enum EngineAction: Sendable {
     /// Make durable in order, then report ``ClusterEngine/persisted(_:releasing:at:)`` with the
@@ -18,21 +18,21 @@ package enum EngineAction: Sendable {
     /// ``ClusterEngine/snapshotSaved(_:dropThrough:at:)``.
     case saveSnapshot(SnapshotToInstall, dropThrough: LogIndex)
     /// Record that the log of this generation does not hold all that this member has promised: no
-    /// later life may believe it either. Nothing is reported.
+    /// later process may believe it either. Nothing is reported.
     case distrustLog
     /// Record the identity and keep the log. Nothing is reported.
     case record(StoredIdentity)
     /// Record the identity, begin an empty log for it, then report
     /// ``ClusterEngine/adopted(_:at:)``.
     case adopt(StoredIdentity)
-    /// Have the data of this node's shard stand still, then report
-    /// ``ClusterEngine/settled(_:_:at:)``. A primary stops to execute commands, and its clients
+    /// Pause the data of this node's shard, then report
+    /// ``ClusterEngine/quiesced(_:_:at:)``. A primary stops executing commands, and its clients
     /// wait. A replica takes nothing more from its primary.
     case quiesce(QuiesceRequest, as: DataPauseID)
-    /// The data need not stand still any more.
+    /// End the pause that ``quiesce(_:as:)`` has begun.
     case resume
     /// Answer the question for these slots, which this node serves. Then report
-    /// ``ClusterEngine/inquired(_:for:at:)``.
+    /// ``ClusterEngine/queried(_:for:at:)``.
     case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
     case answer(CallID, Result<EngineAnswer, ClusterError>)
     case log(EngineEvent)
@@ -52,7 +52,7 @@ package enum EngineEvent: Equatable, Sendable {
     case topologyDiffers(NodeID, TopologyHint)
     /// This node's topology was wrong, and is the leader's again.
     case topologyRepaired(revision: Revision)
-    /// Others have seen a later life of this node than its disk remembers. It asks to be
+    /// Others have seen a later boot of this node than its disk remembers. It asks to be
     /// readmitted.
     case bootSuperseded(by: Boot)
     /// The log is missing, or parts of it are, where a member of a cluster must have one; it asks
@@ -60,11 +60,11 @@ package enum EngineEvent: Equatable, Sendable {
     case logMissing
     /// The state that this node sent cannot be read, so it is not taken; is it of another version?
     case snapshotRefused(from: NodeID)
-    /// A process with an earlier life of the node speaks; it is not heard as a member of the group.
+    /// A process with an earlier boot of the node speaks; it is not heard as a member of the group.
     case outdatedPeer(NodeID, boot: Boot, known: Boot)
     /// Another running process has this node's identity, so this process must end.
     case cloneFound(Boot, at: NodeAddress)
-    /// Another process has used this node's identity. This node has told it to end.
+    /// Another process has used this node's identity. This node has ordered it to end.
     case cloneRefused(Boot, at: NodeAddress)
     /// This node was forced to lead, and the other one leads, too, with a log of its own.
     case secondLeaderFound(NodeID)

@@ -90,6 +90,7 @@ package struct EngineSettings: Sendable {
 
     package init() {}
 
+    /// The level that this binary announces, and at which it founds a cluster.
     package var highestLevel: FeatureLevel { featureLevels.last ?? .first }
 
     /// When a holder must stop: L·(1 − ε) after it *sent* the request.

@@ -33,10 +33,11 @@ package struct NodeIdentity: Hashable, Sendable {
             raftID: RaftID(ClusterState.founderRaftID), generation: generation)
     }
 
+    /// Whether this node has begun its cluster, and has not been readmitted since.
     package var isFounder: Bool { raftID.rawValue == ClusterState.founderRaftID }
 
     /// The beginning of a log without a snapshot: the founder alone is a voter, a joiner knows
-    /// nobody until the leader tells.
+    /// nobody until the leader sends entries.
     package var origin: SnapshotPoint {
         guard isFounder else { return .origin }
         return SnapshotPoint(

@@ -21,7 +21,7 @@ import WireCodec
         disk.snapshot = snapshot
         disk.entries.removeAll { $0.index <= snapshot.point.index }
 
-        // No leader is left that would know, and whoever is left looks for node 0 in vain.
+        // No leader is left that would know, and whoever is left searches for node 0 in vain.
         for node in [0, 1] { cluster.kill(node) }
         cluster.restore(0, from: disk)
         cluster.move(0, to: "127.0.0.9", port: 7_900)
@@ -55,7 +55,8 @@ import WireCodec
         #expect(cluster.nodes[0].engine?.address(of: member) == cluster.nodes[1].address)
     }
 
-    @Test func `a late word of a process that is gone does not move its successor back`() throws {
+    @Test func `a late message of a process that is gone does not move its successor back`() throws
+    {
         let cluster = VirtualCluster.bootstrapped(3, seed: 5)
         #expect(cluster.convergeVoters(3, standbys: 0))
         let node = cluster.nodes[1]

@@ -166,7 +166,7 @@ import Testing
         let victim = cluster.voters.first { $0 != cluster.leaders[0] }!
         let copy = cluster.nodes[victim].disk
         let id = cluster.id(victim)
-        // Two more lives, in which it has promised what the copy does not know of.
+        // Two more boots, in which it has promised what the copy does not know of.
         for _ in 0..<2 {
             cluster.kill(victim)
             cluster.start(victim)

@@ -103,7 +103,7 @@ import WireCodec
         #expect(!hasEnded(copy, in: cluster))
     }
 
-    /// The copy has started as often as its node had, so the count of starts tells nothing.
+    /// The copy has started as often as its node had, so the count of starts proves nothing.
     @Test(arguments: [609, 610, 611] as [UInt64])
     func `an old copy of equal boot epoch takes no acknowledged change back`(seed: UInt64) {
         let cluster = VirtualCluster.bootstrapped(3, seed: seed)

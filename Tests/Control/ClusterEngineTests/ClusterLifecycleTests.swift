@@ -112,7 +112,7 @@ import Testing
             })
     }
 
-    @Test func `a removed node is told and goes on alone; only a meet lets it back`() {
+    @Test func `a removed node is notified and goes on alone; only a meet lets it back`() {
         let cluster = bootstrapped(3, seed: 51)
         cluster.run(for: .seconds(5))
         let victim = 2

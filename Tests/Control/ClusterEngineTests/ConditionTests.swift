@@ -11,7 +11,7 @@ import Testing
         return false
     }
 
-    @Test func `a leader whose disk hangs hands over, and is told as such`() throws {
+    @Test func `a leader whose disk hangs hands over, and logs why`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 400)
         let leader = try #require(cluster.leaders.first)
         let other = (leader + 1) % 3
@@ -118,7 +118,7 @@ import Testing
         }
     }
 
-    @Test func `the end of a lease is told, with its length and its reason`() throws {
+    @Test func `the end of a lease is logged, with its length and its reason`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 404)
         let leader = try #require(cluster.leaders.first)
         let node = (leader + 1) % 3
@@ -150,7 +150,7 @@ import Testing
         #expect(reported.count == 1)
     }
 
-    @Test func `a node that was removed is told from one that never was a member`() throws {
+    @Test func `a node that was removed differs from one that never was a member`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 406)
         let leader = try #require(cluster.leaders.first)
         let node = (leader + 1) % 3

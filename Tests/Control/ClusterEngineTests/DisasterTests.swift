@@ -194,7 +194,7 @@ import WireCodec
         )
     }
 
-    @Test func `each of several rivals is reported once`() {
+    @Test func `each of several second leaders is reported once`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 516)
         cluster.run(for: .seconds(15))
         for node in 0...2 { cluster.kill(node) }

@@ -21,7 +21,7 @@ import WireCodec
         .advanceJob(job, phase: text)
     }
 
-    /// A job that nobody works on: its phase is the last word that was committed.
+    /// A job that nobody works on: its phase is the last label that was committed.
     private func idleJob(in cluster: VirtualCluster, at node: Int) -> JobID {
         let job = Job(
             id: JobID(high: 9, low: 9),
@@ -108,7 +108,7 @@ import WireCodec
             calls.allSatisfy { cluster.answers[$0.id] != nil }
         }
         #expect(isDone, "seed \(seed): a call has no answer")
-        // What one node tells to have applied, in order; the leader has its own words for the job.
+        // What one node reports as applied, in order; the leader sets its own phases of the job.
         let words = Set(calls.map(\.word))
         for (node, event) in cluster.events where node == 0 {
             if case .applied(.advanceJob(job, let word), .changed, _) = event, words.contains(word)
@@ -129,7 +129,7 @@ import WireCodec
         }
     }
 
-    /// Found by the simulator: requests of each life began to be counted at one.
+    /// Found by the simulator: requests of each boot were counted from one.
     @Test func `an answer to an earlier process answers nothing that its successor asked`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 330)
         let (leader, follower) = leaderAndFollower(cluster)

@@ -62,7 +62,7 @@ import WireCodec
     }
 
     @Test(arguments: 0...2, 1...4 as ClosedRange<UInt64>)
-    func `nobody waits when a witness tells the death`(leader: Int, seed: UInt64) throws {
+    func `nobody waits when a witness reports the death`(leader: Int, seed: UInt64) throws {
         let cluster = try replicated(seed: seed)
         let heir = cluster.node(leader)
         _ = cluster.answer(2, .transferLeadership(to: heir))
@@ -154,7 +154,7 @@ import WireCodec
         #expect(try lostBytes(in: cluster) == 0)
     }
 
-    @Test func `what the old primary had told of is known to be lost`() throws {
+    @Test func `what the old primary had reported is known to be lost`() throws {
         let cluster = try replicated(seed: 14)
         _ = cluster.answer(2, .transferLeadership(to: cluster.node(2)))
         let whole = cluster.report(1)
@@ -401,7 +401,7 @@ import WireCodec
         #expect(gap == 0)
     }
 
-    @Test func `a late report about an earlier standstill is not passed on`() throws {
+    @Test func `a late report about an earlier pause is not passed on`() throws {
         let cluster = try replicated(seed: 16)
         let peer = try #require(cluster.nodes[2].engine?.peerIdentity)
         let shard = try #require(cluster.state(1)?.nodes[cluster.node(1)]?.shard)

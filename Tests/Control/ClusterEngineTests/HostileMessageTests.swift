@@ -55,7 +55,7 @@ import WireCodec
         }
     }
 
-    @Test func `a node that has nobody to ask for the topology rests between two looks`() {
+    @Test func `a node that has nobody to ask for the topology rests between two ticks`() {
         let (cluster, leader, follower) = three(seed: 903)
         for other in 0...2 where other != follower { cluster.kill(other) }
         cluster.run(for: .seconds(3))

@@ -15,7 +15,7 @@ struct LeaseTests {
         cluster.slowThreads[owner] = cluster.nodes[owner].engine?.topologyVersion
         _ = cluster.answer(owner, .propose(.unassignSlots(slots, from: nil)))
         cluster.run(for: .seconds(4))
-        #expect(cluster.holdsLease(owner), "the engine's word is enough to renew")
+        #expect(cluster.holdsLease(owner), "the engine's report is enough to renew")
         #expect(cluster.state(0)?.quarantine.isEmpty == false)
         cluster.slowThreads[owner] = nil
         #expect(cluster.run(for: .seconds(1)) { cluster.state(0)?.quarantine.isEmpty == true })

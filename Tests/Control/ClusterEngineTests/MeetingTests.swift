@@ -43,7 +43,7 @@ import WireCodec
         #expect(cluster.meet(0, 1) == .failure(.notReached(bus: bus, .unanswered)))
     }
 
-    @Test func `nodes of two clusters are told which clusters these are`() {
+    @Test func `nodes of two clusters learn which clusters these are`() {
         let cluster = VirtualCluster(nodes: 4, seed: 19)
         cluster.run(for: .milliseconds(200))
         #expect(cluster.meet(0, 1) == .success(.met(cluster.id(1))))
@@ -144,7 +144,7 @@ import WireCodec
         #expect(isWell, "\(cluster.trace)")
     }
 
-    @Test func `a leader that removes itself is told that it is out`() {
+    @Test func `a leader that removes itself learns that it is out`() {
         for seed in 12...15 as ClosedRange<UInt64> {
             let cluster = VirtualCluster.bootstrapped(3, seed: seed)
             let leader = cluster.leaders[0]

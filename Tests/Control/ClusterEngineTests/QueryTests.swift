@@ -14,7 +14,7 @@ import Testing
 
     private struct Surprise: Error {}
 
-    @Test func `every primary tells the weights of its slots`() throws {
+    @Test func `every primary reports the weights of its slots`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 1)
         for node in 0..<3 {
             let weights = try weigh(cluster, at: node)

@@ -4,7 +4,7 @@ import GossipProtocol
 import RaftConsensus
 import Testing
 
-/// What a node shows and tells of the time when it was away.
+/// What a node shows and logs about the time when it was away.
 @Suite struct RememberedTests {
     @Test func `a node that restarts without a leader shows the last state on its disk`() throws {
         let cluster = VirtualCluster.bootstrapped(3, seed: 41)

@@ -188,7 +188,7 @@ import Testing
             })
     }
 
-    @Test func `a removed observer is told`() {
+    @Test func `a removed observer learns of its removal`() {
         let cluster = twelve(seed: 113)
         let observer = cluster.observers[0]
         let id = cluster.id(observer)

@@ -3,7 +3,7 @@ import EmberCluster
 import GossipProtocol
 
 extension VirtualCluster {
-    /// A process dies, and its witness tells the others at once.
+    /// A process dies, and its witness notifies the others at once.
     func killWithWitness(_ index: Int, streamEndsAt end: UInt64 = 0) {
         let deathNotice = nodes[index].engine?.deathNotice
         kill(index)

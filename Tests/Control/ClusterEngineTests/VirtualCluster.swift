@@ -354,7 +354,7 @@ final class VirtualCluster {
         nodes[index].engine?.takeTurn(whileThreadsUse: version, offset: offset, at: now)
             .carryOut(through: ports)
         turnCount += 1
-        // Each check looks at everything, so not every turn can have one.
+        // Each check reads everything, so not every turn can have one.
         if turnCount.isMultiple(of: 16) { nodes[index].engine?.checkInvariants() }
     }
 

@@ -44,7 +44,7 @@ extension ClusterEngine {
         clock.wake(by: now.advanced(by: EngineClock.busyInterval))
     }
 
-    /// A change that the engine makes by itself. Nobody waits for it; the next look at the state
+    /// A change that the engine makes by itself. Nobody waits for it; the applied state
     /// shows whether it was made.
     mutating func proposeInternally(_ command: ClusterCommand, at now: Instant) {
         request(.change(command), for: .engine, at: now)

@@ -9,13 +9,13 @@ import WireCodec
 
 /// Where the answer of this primary goes.
 package enum QueryOrigin: Hashable, Sendable {
-    /// This node, in the inquiry with this number.
+    /// This node, in the query with this number.
     case own(request: UInt64)
     case peer(request: UInt64, NodeAddress)
 }
 
 extension PrimaryQuestion {
-    /// How long the primaries may take. People look at moves again and again.
+    /// How long the primaries may take. Operators poll the progress of moves often.
     fileprivate var timeout: Duration {
         switch self {
         case .weights, .room, .drain: .seconds(3)
@@ -62,7 +62,7 @@ extension ClusterEngine {
         outbox.add(.query(question, of: slots, for: origin))
     }
 
-    /// The answer to ``EngineAction/inquire(_:of:for:)``.
+    /// The answer to ``EngineAction/query(_:of:for:)``.
     package mutating func queried(
         _ answer: PrimaryAnswer, for origin: QueryOrigin, at now: Instant
     ) {

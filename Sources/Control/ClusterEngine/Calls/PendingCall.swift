@@ -14,7 +14,7 @@ struct PendingCall: Identifiable, Sendable {
         case service(CallID)
         /// Another node asked, with its own number for the request.
         case peer(request: UInt64, PeerIdentity)
-        /// This engine itself. Nobody waits; a later look at the state shows the result.
+        /// This engine itself. Nobody waits; the applied state shows the result.
         case engine
     }
 

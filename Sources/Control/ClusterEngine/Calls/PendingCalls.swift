@@ -4,8 +4,8 @@ import RaftConsensus
 /// The calls under way, by number.
 ///
 /// Every input touches a few of them and must not pay for the others, of which there may be ten
-/// thousand: look-ups are constant, and what has to move is listed. Walks go in the order of the
-/// numbers, so that nothing follows from a hash.
+/// thousand: access takes constant time, and what has to move is listed. Walks go in the order of
+/// the numbers, so that nothing follows from a hash.
 struct PendingCalls: Sendable {
     private var table: [UInt64: PendingCall] = [:]
     /// Ascending; with numbers of calls that are gone, from `head` on.
@@ -100,7 +100,7 @@ struct PendingCalls: Sendable {
             "\(table.count) calls, \(numbers.count - head) numbers")
         precondition(
             engineChangeCount == table.values.count(where: \.isEngineChange),
-            "\(engineChangeCount) duties are counted")
+            "\(engineChangeCount) changes of the engine are counted")
         for (id, call) in table {
             precondition(call.id == id, "call \(call.id) stands under \(id)")
             if case .decided(_, let index) = call.stage {

@@ -1,7 +1,7 @@
 import EmberCluster
 import RaftConsensus
 
-/// When the leader looks at the voters, and which nodes it must take the vote from. ``VoterPlan``
+/// When the leader checks the voters, and which nodes it must take the vote from. ``VoterPlan``
 /// decides what to do.
 struct Autopilot: Sendable {
     /// A node whose removal is asked for, and until when the request stands.
@@ -15,7 +15,7 @@ struct Autopilot: Sendable {
     /// The latest plan; nil before the first one.
     private(set) var plan: VoterPlan?
 
-    /// A cluster with more nodes than this is not looked at in every round while all is well.
+    /// A cluster with more nodes than this is not checked in every round while all is well.
     private static let smallClusterLimit = 20
 
     /// The node is to be removed, and must not have a vote by then.

@@ -67,7 +67,7 @@ extension ClusterEngine {
     }
 
     /// Whether the command removes a voter. The vote is taken from the node first: the removal ends
-    /// the node at once, and a group of two voters would stand still.
+    /// the node at once, and a group of two voters would lose its quorum.
     mutating func mustYieldVote(_ command: ClusterCommand, at now: Instant) -> Bool {
         if case .guarded(let condition, let change) = command {
             return state.refusal(of: condition) == nil && mustYieldVote(change, at: now)

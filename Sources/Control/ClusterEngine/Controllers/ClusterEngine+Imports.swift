@@ -6,7 +6,7 @@ extension ClusterEngine {
     /// So many members beside its own keep the access of an import.
     private static let accessHolderCount = 4
 
-    /// An import lives in one process, which ends the job itself. When that process is gone, the
+    /// An import runs in one process, which ends the job itself. When that process is gone, the
     /// leader takes the job over, or ends it.
     mutating func watchImport(_ job: Job, _ order: ImportOrder, at now: Instant) {
         guard let reason = endOfProcess(of: order) else { return }

@@ -1,4 +1,4 @@
-// The leader tells all nodes by the log which primaries are alive and do not do their work. Others
+// The leader records in the log which primaries are alive and do not do their work. Others
 // cannot see that: gossip only knows whether a process answers.
 
 import EmberCluster

@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// The leader's own work for the cluster, with one controller for each kind of duty. The
+/// The leader's own work for the cluster, with one controller for each task. The
 /// controllers keep nothing on disk. A new leader starts again from the committed state, which
 /// shows the remaining work.
 struct LeaderControllers: Sendable {

@@ -31,7 +31,7 @@ struct LeadershipTransfers: Sendable {
     /// A due step of a request.
     enum Step: Sendable {
         case attempt(UInt64)
-        /// Look whether the member leads now.
+        /// Check whether the member leads now.
         case check(UInt64, RaftID, from: Term)
         case end(UInt64, ClusterError)
     }

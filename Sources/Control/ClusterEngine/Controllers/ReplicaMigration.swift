@@ -25,7 +25,7 @@ struct ReplicaMigration: Sendable {
         let epoch: ShardEpoch
     }
 
-    /// How often the leader looks at the shards.
+    /// How often the leader checks the shards.
     private static let interval = Duration.seconds(1)
 
     private let delay: Duration

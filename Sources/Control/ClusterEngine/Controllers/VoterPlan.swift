@@ -40,6 +40,7 @@ package struct VoterPlan: Equatable, Sendable {
         case handOver(to: RaftID)
     }
 
+    /// Why the voters are not yet as they should be.
     package enum Wait: Hashable, Sendable {
         /// The learner does not have all of the log yet.
         case catchUp(RaftID)
@@ -196,7 +197,7 @@ private struct Planner {
 
     var nextVoters: [RaftID] {
         // A leader that must go and has no heir stays, unless nobody else votes: then Raft itself
-        // hands over to whom it is told to.
+        // hands over to the next voter.
         let staysUnwilling = !mayVote(leader) && current.voters.count > 1
         let first = candidates[leader].flatMap { mayVote(leader) || staysUnwilling ? $0 : nil }
         let pool = eligible.filter { isVoter($0) || isReady($0) }

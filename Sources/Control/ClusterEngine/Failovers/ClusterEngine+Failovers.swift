@@ -1,6 +1,6 @@
 // How a shard gets another primary (DESIGN D5, D6). The leader decides with ``FailoverController``.
-// Every member reports how far its data goes, and pauses until the log has decided: that is the work
-// of ``FailoverParticipant``.
+// Every member reports how far its data goes, and pauses until the log has decided: that is the
+// work of ``FailoverParticipant``.
 
 package import EmberCluster
 import GossipProtocol
@@ -10,7 +10,7 @@ package import WireCodec
 extension ClusterEngine {
     // MARK: Leader
 
-    /// Looks at every shard that has replicas.
+    /// Checks every shard that has replicas.
     mutating func decideFailovers(at now: Instant) {
         guard raft.isLeader, raft.leadsWithFullKnowledge else { return }
         let state = state
@@ -101,7 +101,7 @@ extension ClusterEngine {
         }
     }
 
-    /// The replicas that could take over now, as far as this node can tell without a question.
+    /// The replicas that could take over now, as far as this node knows without a question.
     func readySuccessors(of shard: Shard) -> [NodeID] {
         shard.inSync.filter { $0.node != shard.primary && process(of: $0.node) == $0.boot }
             .map(\.node)
@@ -172,14 +172,14 @@ extension ClusterEngine {
         }
     }
 
-    /// Tells a node how far the log is. Only members of the Raft group hear at once what is
+    /// Sends a node the applied index. Only members of the Raft group hear at once what is
     /// committed.
     mutating func inform(_ node: NodeID, at now: Instant) {
         guard node != local.id, let address = state.nodes[node]?.address else { return }
         outbox.send(.reply(id: local.nextRequestID(), .standing(standing(at: now))), to: address)
     }
 
-    /// A member's data stands still.
+    /// A member reports that its data is paused.
     ///
     /// - Parameter id: Of the request that the member answers.
     mutating func memberQuiesced(
@@ -197,7 +197,7 @@ extension ClusterEngine {
 
     // MARK: Members
 
-    /// The leader asks how far the data of this node goes, and wants it to stand still.
+    /// The leader asks how far the data of this node goes, and wants it to pause.
     mutating func quiesceRequested(
         _ request: QuiesceRequest, as id: UInt64, by peer: PeerIdentity?, at now: Instant
     ) {

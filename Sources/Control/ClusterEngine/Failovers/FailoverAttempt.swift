@@ -29,7 +29,7 @@ struct FailoverAttempt: Identifiable, Sendable {
     var start: Start
     var phase: Phase
     var fencedAt: Instant?
-    /// The end of the primary's stream, if it has told.
+    /// The end of the primary's stream, if it has reported it.
     var target: UInt64?
     var answers: [NodeID: FailoverPlan.Answer] = [:]
     var asked: [NodeID] = []

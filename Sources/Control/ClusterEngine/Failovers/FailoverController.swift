@@ -3,7 +3,7 @@ import WireCodec
 
 /// A step of the leader on the way to another primary for a shard.
 enum FailoverStep: Equatable, Sendable {
-    /// Have the member's data stand still, and hear how far it goes.
+    /// Pause the member's data, and ask how far it goes.
     case quiesce(NodeID, QuiesceRequest)
     /// The member goes on as before.
     case resume(NodeID, ShardID)
@@ -18,7 +18,7 @@ enum FailoverStep: Equatable, Sendable {
 ///     releasing → collecting   the primary was asked to stop, and has
 ///     releasing → fencing      it does not answer: wait for the end of its lease
 ///     fencing → collecting     it certainly serves nothing any more
-///     collecting → appended    the members have told how far their data goes
+///     collecting → appended    the members have reported how far their data goes
 ///
 /// From the beginning of an attempt until its end, the leader renews no lease of the shard. The
 /// controller keeps nothing that the log does not show: a new leader begins anew.
@@ -57,7 +57,7 @@ struct FailoverController: Sendable {
         var endedAt: Instant?
         /// The applied log, while an attempt is under way.
         var state: ClusterState?
-        /// Since when the primary has been missing, if a replica lives that may meet the
+        /// Since when the primary has been missing, if a replica is alive that may meet the
         /// ``CatchUpRule``.
         var missingSince: Instant?
         /// The last open slot of the shard that this process has seen close.
@@ -112,7 +112,7 @@ struct FailoverController: Sendable {
     /// Whether the shard's lease must not be renewed.
     ///
     /// - Parameter since: Of the primary that asks. The next one asks before the attempt that has
-    ///   chosen it is looked at again.
+    ///   chosen it is checked again.
     func isDeciding(_ shard: ShardID, since: Revision) -> Bool {
         attempts[shard]?.primarySince == since
     }
@@ -134,7 +134,7 @@ struct FailoverController: Sendable {
         attempts[shard]?.firstRequest.map { $0 <= number } ?? false
     }
 
-    /// A member's data stands still.
+    /// A member reports that its data is paused.
     mutating func quiesced(
         _ answer: FailoverPlan.Answer, of request: QuiesceRequest, at now: Instant
     ) {
@@ -153,7 +153,7 @@ struct FailoverController: Sendable {
             primarySince: shard.primarySince, hasProof: hasProof, at: last?.at ?? now)
     }
 
-    /// Looks at one shard that has replicas.
+    /// Advances the failover of one shard that has replicas, or begins one.
     mutating func nextSteps(for view: View, at now: Instant) -> [FailoverStep] {
         let id = view.shard.id
         if returned[id]?.primarySince != view.shard.primarySince { returned[id] = nil }

@@ -1,7 +1,7 @@
 package import EmberCluster
 import WireCodec
 
-/// The result that an unplanned failover of a shard would have now, as far as it can be told
+/// The result that an unplanned failover of a shard would have now, as far as it is known
 /// without asking its members.
 ///
 /// It is the choice of ``FailoverPlan`` over reports that follow from the log and from gossip: a

@@ -37,7 +37,7 @@ struct FailoverPlan: Equatable, Sendable {
         var isSyncOrdered = false
         /// Whether an operator wants another primary now.
         var isRequested = false
-        /// Whether the primary has stopped by itself and told how far its data goes.
+        /// Whether the primary has stopped by itself and reported how far its data goes.
         var hasHandedOver = false
         /// The end of the last history, where the present one began; nil if it is not known.
         var fork: StreamPosition?
@@ -47,7 +47,7 @@ struct FailoverPlan: Equatable, Sendable {
         var leastOffset: UInt64 = 0
         /// The end of the primary's data when it was last heard.
         var lastHeard: StreamPosition?
-        /// The end of the primary's data when it died, if its witness has told it.
+        /// The end of the primary's data when it died, if its witness has reported it.
         var streamEnd: StreamPosition?
         /// Nil if only listed members may take over.
         var catchUp: CatchUpRule?
@@ -218,7 +218,7 @@ extension FailoverPlan.Situation {
     }
 
     /// The end of the primary's data: by its witness, unless `known` is beyond that; else by
-    /// its own word, if it has lost none of it.
+    /// its own report, if it has lost none of it.
     fileprivate func end(notBefore known: StreamPosition) -> StreamPosition? {
         if let streamEnd, streamEnd.offset >= known.offset { return streamEnd }
         if Mutant.lossByLastReport.isPlanted { return lastHeard }

@@ -36,7 +36,7 @@ extension ClusterEngine {
         guard isPulling, !isForcedSoleVoter, follower.dispute != nil || !isFed(at: now),
             follower.isRequestDue(at: now)
         else { return }
-        // That there is nobody to ask may change, but not before the next look.
+        // There is nobody to ask now, so the next attempt comes after a pause.
         guard let address = pullSource() else { return follower.failed(at: now) }
         let id = local.nextRequestID()
         let request = TopologyRequest(

@@ -1,6 +1,6 @@
 // A node may not hear from the leader itself who leads.
 //
-// A member of the Raft group is *fed*: heartbeats reach it. Any other node takes the word of nodes
+// A member of the Raft group is *fed*: heartbeats reach it. Any other node relies on nodes
 // that are fed, and asks the members it knows whenever the leader is silent. Each answer also says
 // how far the other node has come. So a node without a lease to renew keeps up.
 
@@ -106,7 +106,7 @@ extension ClusterEngine {
 
     /// Without a leader this node asks every voter that its log names. A voter that has a leader
     /// names it, the leader itself learns where this node is, and a node that was removed while it
-    /// was away is told so.
+    /// was away learns that.
     mutating func seekLeader(at now: Instant) {
         guard isSeeking(at: now) || isForcedSoleVoter else { return }
         let isVoter = raft.configuration.isVoter(local.raftID)

@@ -1,7 +1,7 @@
 import EmberCluster
 import RaftConsensus
 
-/// The leader by the word of other nodes, for a node that does not hear the leader itself.
+/// The leader as other nodes name it, for a node that does not hear the leader itself.
 ///
 /// Only nodes that hear the leader name it, so a leader that is gone is soon named by nobody.
 struct LeaderGuide: Sendable {

@@ -72,7 +72,7 @@ struct LogFollower: Sendable {
 
     func isPulling(committed: LogIndex) -> Bool { wanted > committed || dispute != nil }
 
-    /// When this is to be looked at again, while something is wanted.
+    /// When the next request or its timeout is due, while something is wanted.
     var deadline: Instant { request?.at.advanced(by: Self.timeout) ?? notBefore }
 
     // MARK: Asking

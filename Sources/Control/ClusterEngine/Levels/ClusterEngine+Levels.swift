@@ -2,7 +2,8 @@
 // older binaries out.
 //
 // Each stream says which level the speaker's binary knows (`BusStreamReader`). So a survey asks
-// every member a question that all versions answer, and looks at the streams of the answers.
+// every member a question that all versions answer, and reads the level from the stream of each
+// answer.
 
 import EmberCluster
 import RaftConsensus
@@ -69,7 +70,7 @@ extension ClusterEngine {
 }
 
 extension Introduction {
-    /// The introduction with the level that the stream has told.
+    /// The introduction with the level that the stream has announced.
     func withLevel(by peer: PeerIdentity) -> Introduction {
         var introduction = self
         introduction.identity.level = peer.level

@@ -59,7 +59,7 @@ extension ClusterEngine {
         outbox.log(.hostsMixed(admission.id, admission.address))
     }
 
-    // MARK: Duties
+    // MARK: The leader
 
     /// Confirms the admission to each node that has not arrived.
     mutating func attendArrivals(at now: Instant) {

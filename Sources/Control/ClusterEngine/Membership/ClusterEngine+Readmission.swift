@@ -3,8 +3,8 @@
 //
 //   1) Others detect it. They have seen a later boot of the node; or the leader sees that the node
 //      refuses entries that it had acknowledged. This happens when the disk is a copy that was
-//      made during the node's last life.
-//   2) The others do not listen to it as a member of the Raft group, and tell it so.
+//      made during the node's last boot.
+//   2) The others do not listen to it as a member of the Raft group, and answer it so.
 //   3) The node first records on its disk that its log cannot be trusted. So no restart makes it a
 //      member again by what it learns from then on.
 //   4) It takes no part in the group, and asks to be readmitted: the same node, as a fresh member.
@@ -15,7 +15,7 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Others have seen a later life of this node than its disk remembers.
+    /// Others have seen a later boot of this node than its disk remembers.
     mutating func superseded(by later: Boot, at now: Instant) {
         if !readmission.isPending {
             outbox.log(.bootSuperseded(by: later))
@@ -51,7 +51,8 @@ extension ClusterEngine {
         clock.wake(at: now)
     }
 
-    /// Whether the process that speaks is, or has the disk of, an earlier life; it is told so.
+    /// Whether the process that speaks is, or has the disk of, an earlier boot. It gets a reply
+    /// that says so.
     mutating func isOutdated(_ peer: PeerIdentity) -> Bool {
         guard let known = newestBoot(of: peer.node), peer.boot.isOutdated(by: known) else {
             return false
@@ -63,8 +64,8 @@ extension ClusterEngine {
         return true
     }
 
-    /// The member has lost entries that it had acknowledged, whatever its boot epoch says. It is
-    /// told as if a later boot had been seen.
+    /// The member has lost entries that it had acknowledged, whatever its boot epoch says. It gets
+    /// the same reply as if a later boot had been seen.
     mutating func reportForgetful(_ member: RaftID) {
         guard let node = addresses.node(of: member), let address = address(of: member)
         else { return }

@@ -14,7 +14,7 @@ import RaftConsensus
 import WireCodec
 
 extension ClusterEngine {
-    /// Tells an operator how one of two leaders becomes the only one.
+    /// Advice to an operator: how one of two leaders becomes the only one.
     package static let secondLeaderRemedy = """
         to keep one of the two, stop the other, remove log-* from its data directory, and start it \
         again; it joins anew, with the keys on its disk
@@ -26,7 +26,7 @@ extension ClusterEngine {
             && raft.configuration.voters == [local.raftID]
     }
 
-    /// A forced node looks for another leader before it leads for the first time.
+    /// A forced node searches for another leader before it leads for the first time.
     mutating func delayElection(at now: Instant) {
         guard isForcedSoleVoter, (recovery.remembered ?? state).nodes.count > 1 else { return }
         raft.putOffElection(until: now.advanced(by: LeaderPoll.timeout))

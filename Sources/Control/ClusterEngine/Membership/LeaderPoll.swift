@@ -3,7 +3,7 @@ import EmberCluster
 /// The answers that a forced node gets when it asks the others who leads.
 ///
 /// A node is *free* when it has answered for a while, and in that time no node has named another
-/// leader. Gossip cannot tell that: behind a cut it takes long to find every member dead.
+/// leader. Gossip cannot prove that: behind a cut it takes long to find every member dead.
 struct LeaderPoll: Sendable {
     /// Time for a majority to elect a leader, and for a forced node to hear of it.
     static let timeout = Duration.seconds(3)

@@ -115,7 +115,7 @@ struct AddressBook: Sendable {
 
     func isOnDisk(_ node: NodeID) -> Bool { membersOnDisk[node] != nil }
 
-    /// Members whose address is known by their own word.
+    /// Members whose address is known from their own messages.
     var heardCount: Int { heardFrom.count }
 
     /// Stops the process if the book contradicts the state.

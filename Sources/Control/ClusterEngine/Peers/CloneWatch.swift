@@ -1,7 +1,7 @@
 import EmberCluster
 import WireCodec
 
-/// Looks for other processes with this node's identity, and passes on the searches of others.
+/// Searches for other processes with this node's identity, and passes on the searches of others.
 /// `ClusterEngine+Clones` describes the protocol.
 struct CloneWatch: Sendable {
     /// The search runs while another process may have the same node identity.

@@ -1,5 +1,5 @@
 // A node may come back at another address. The log must learn it, but the node cannot say so
-// itself: it has to find the leader first, which looks for it where the log says.
+// itself: it has to find the leader first, which sends to the address in the log.
 
 import EmberCluster
 import GossipProtocol
@@ -70,7 +70,7 @@ extension ClusterEngine {
     }
 
     /// A restarted voter must find the others before it knows what is committed: whatever the log
-    /// says of their addresses is good enough to knock at, and its end is newer than the snapshot.
+    /// says of their addresses is good enough to try, and its end is newer than the snapshot.
     mutating func previewLog(_ entries: [RaftEntry<ClusterCommand>]) {
         var preview = state
         preview.apply(entries.filter { $0.index > applied })

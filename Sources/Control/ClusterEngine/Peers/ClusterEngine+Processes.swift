@@ -56,8 +56,8 @@ extension ClusterEngine {
         return report.hasEnded && report.boot == state.processes[node]?.boot
     }
 
-    /// Whether the sender is dead. Its last heartbeats may arrive after the word of its witness,
-    /// and would let it live on.
+    /// Whether the sender is dead. Its last heartbeats may arrive after the death notice of its
+    /// witness, and would let it live on.
     func hasDied(_ peer: PeerIdentity) -> Bool {
         guard let report = gossip.report(of: peer.node) else { return false }
         return report.hasDied && report.boot == peer.boot

@@ -3,6 +3,7 @@ package import GossipProtocol
 
 /// The message by which others learn that a process has died (DESIGN D5). Its witness sends it.
 package struct DeathNotice: Hashable, Sendable {
+    /// The offset of its stream end is 0; see ``packet(endingAt:)``.
     package let packet: GossipPacket
     /// Voters come first, because they decide what follows.
     package let receivers: [NodeAddress]

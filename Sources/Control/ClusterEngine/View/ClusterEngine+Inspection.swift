@@ -17,14 +17,16 @@ extension ClusterEngine {
     package var isViewStale: Bool { outbox.isViewStale }
     package var raftStatus: RaftStatus { raft.status }
     package var term: Term { raft.term }
+    /// Term and vote in memory. They may not be durable yet.
     package var hardState: HardState { raft.hardStateNow }
     package var isLeader: Bool { raft.isLeader }
-    /// Whom this node takes for the leader, itself or by the word of others; nil when nothing has
+    /// Whom this node takes for the leader, first-hand or as others name it; nil when nothing has
     /// been heard of one for a lease length.
     package var knownLeader: RaftID? {
         if raft.isLeader { return raft.id }
         return guide.isLeaderMissing ? nil : leader
     }
+    /// Of the applied state, as of the last whole batch of entries.
     package var topologyVersion: TopologyVersion {
         TopologyVersion(
             cluster: local.cluster, revision: topologyHint.revision, hash: topologyHint.hash)
@@ -32,6 +34,7 @@ extension ClusterEngine {
     package var leaderContact: Instant? { raft.lastHeardLeader }
     package var commitIndex: LogIndex { raft.commitIndex }
     package var lastIndex: LogIndex { raft.lastIndex }
+    /// Where the last durable snapshot ends.
     package var snapshotPoint: SnapshotPoint { raft.snapshotPoint }
     package var raftConfiguration: RaftConfiguration { raft.configuration }
 
@@ -45,5 +48,6 @@ extension ClusterEngine {
     /// The health of a node by gossip; nil for nodes that are not listed.
     package func health(of node: NodeID) -> MemberHealth? { gossip.health(of: node) }
 
+    /// Nil for nodes that gossip does not know.
     package func gossipReport(of node: NodeID) -> MemberReport? { gossip.report(of: node) }
 }

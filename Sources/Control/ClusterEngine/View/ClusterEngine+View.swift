@@ -37,7 +37,7 @@ extension ClusterEngine {
     }
 
     /// A leader steps down within two election time-outs after the last answers of a quorum. A view
-    /// shows these answers up to one look late.
+    /// shows these answers up to one run of the periodic tasks late.
     private func quorumDeadline(after contact: Instant) -> Instant {
         // The only voter needs no answer.
         contact == .distantFuture

@@ -19,6 +19,7 @@ package struct ClusterView: Sendable {
     package let gossip: GossipCounters
     /// Lifeguard's local health: 0 is well.
     package let localHealthScore: Int
+    /// Problems that this node has found in itself.
     package var condition = OwnCondition()
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
@@ -55,6 +56,7 @@ package struct ClusterView: Sendable {
         return view
     }
 
+    /// Nil until this node has applied its own admission.
     package var selfNode: ClusterNode? { state.nodes[selfID] }
 
     package var topologyVersion: TopologyVersion {
@@ -67,6 +69,7 @@ package struct ClusterView: Sendable {
         return state.nodes.first { $0.raftID == id.rawValue }
     }
 
+    /// By gossip. This node is always alive; one without a report is too, unless the view is stale.
     package func health(of node: NodeID) -> MemberHealth {
         if node == selfID { return .alive }
         // No health report has arrived since the restart.
@@ -103,8 +106,8 @@ package struct ClusterView: Sendable {
 
     /// How well the slots of a shard are served. This equals the health of its primary, except:
     ///
-    /// - A primary that lives and serves nothing counts as dead.
-    /// - A primary that lives counts as suspect while this node knows no leader: without one, no
+    /// - A primary that is alive and serves nothing counts as dead.
+    /// - A primary that is alive counts as suspect while this node knows no leader: without one, no
     ///   primary gets a new lease.
     package func service(of shard: Shard) -> MemberHealth {
         let health = health(of: shard.primary)
@@ -177,11 +180,14 @@ package struct RaftView: Hashable, Sendable {
     package var selfID: RaftID
     package var role: Role
     package var term: Term
+    /// Nil when no leader has been heard of for a lease length.
     package var leader: RaftID?
     package var commit: LogIndex
     package var applied: LogIndex
     package var lastIndex: LogIndex
+    /// The last entry that the snapshot replaces; zero without a snapshot.
     package var snapshotIndex: LogIndex
+    /// Whether a change of the voters is under way (Raft paper, section 6).
     package var isJoint: Bool
     package var members: [Member]
     /// On the leader: a quorum follows it until then, unless it answers again. Nil before its first

@@ -13,7 +13,9 @@ package struct EngineSummary: Sendable {
     /// How often gossip has noticed that the process was stopped.
     package let stalls: UInt64
     package let nodeCount: Int
+    /// Until when the data path may serve; zero without a lease.
     package let leaseDeadline: Instant
+    /// When the engine needs its next tick at the latest.
     package let nextDeadline: Instant
 }
 

@@ -168,6 +168,7 @@ package final class RoutingSnapshot: Sendable {
         !replicated.isEmpty && replicated[slot.index / 64] & 1 << UInt64(slot.index % 64) != 0
     }
 
+    /// By the topology alone; ``verdict(on:mayServe:)`` also considers the lease.
     package func route(_ slot: HashSlot) -> Route {
         switch owners[slot.index] {
         case 0: .unassigned
@@ -183,6 +184,7 @@ package final class RoutingSnapshot: Sendable {
         now < deadline && !isSealed
     }
 
+    /// Paused and open slots count as down: the caller handles them before it asks.
     package func verdict(on slot: HashSlot, mayServe: Bool) -> Verdict {
         switch route(slot) {
         case .here: mayServe ? .serve : .down

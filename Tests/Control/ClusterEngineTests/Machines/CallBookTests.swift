@@ -88,7 +88,7 @@ struct CallBookTests {
         #expect(!book.isEmpty)
     }
 
-    @Test func `whether a lost change was made is unknown, whatever a later attempt is told`() {
+    @Test func `whether a lost change was made is unknown, whatever a later attempt gets`() {
         var book = book()
         book.begin(.change(change), as: 7, for: caller, at: start)
         _ = attempt(7, in: &book, with: .elsewhere(RaftID(2)), at: start)

@@ -83,7 +83,7 @@ import WireCodec
         #expect(plan([lost], mode: .unsafe, hasReturned: true).successor == lost)
     }
 
-    @Test func `a member with damaged files leads only by an operator's word`() {
+    @Test func `a member with damaged files leads only by an operator's order`() {
         let damaged = answer(1, 50, isComplete: false, boot: 2, isRecovered: true)
         let alone = plan([damaged], hasReturned: true, isLate: true)
         #expect(alone.successor == nil)
@@ -96,7 +96,7 @@ import WireCodec
         #expect(plan([damaged], mode: .unsafe, hasReturned: true).successor == damaged)
     }
 
-    @Test func `a loss is known only if the old primary has told where its stream ended`() {
+    @Test func `a loss is known only if the old primary has reported where its stream ended`() {
         let replicas = [answer(2, 100, primaryOffset: 130), answer(3, 120)]
         #expect(plan(replicas).lostBytes == nil)
         #expect(plan(replicas + [answer(1, 150)]).lostBytes == 30)
@@ -282,7 +282,7 @@ import WireCodec
             isSynchronous: true)
         #expect(everybody.successor?.process.id == Self.node(3))
         #expect(everybody.lostBytes == nil)
-        // Whoever has all that it has acknowledged has all that clients were told.
+        // Whoever has all that it has acknowledged has all that clients were promised.
         let complete = plan([recovered(2, 100)], isSynchronous: true)
         #expect(complete.successor?.process.id == Self.node(2))
         #expect(complete.lostBytes == 0)

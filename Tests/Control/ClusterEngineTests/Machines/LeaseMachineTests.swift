@@ -205,7 +205,7 @@ struct LeaseMachineTests {
         #expect(state.leaseEnded(by: .unassignSlots(SlotSet(), from: nil)) == nil)
     }
 
-    @Test func `a stream's trail tells where it was some time ago`() {
+    @Test func `a stream's trail shows where it was some time ago`() {
         var trail = StreamTrail()
         #expect(trail.offset(before: .zero) == 0)
         for second in 1...60 as ClosedRange<Int64> {
