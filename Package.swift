@@ -129,7 +129,8 @@ let data: [Target] = [
     Layer.data.target("RESPCodec"),
     Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
-    Layer.data.target("SlotMigration", ["EmberCluster", "Keyspace", "ShardReplication"]),
+    Layer.data.target(
+        "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),
     Layer.data.target(
         "KeyStorage", ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"]),
     Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace"]),
@@ -276,7 +277,7 @@ let tools: [Target] = [
     // The examples on the landing pages of the library products.
     .testTarget(
         name: "LibraryTests",
-        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus"],
+        dependencies: ["EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration"],
         swiftSettings: strict),
     .testTarget(name: "TidyTests", swiftSettings: strict),
     // Gives bad bytes to everything that reads some; deploy/fuzz runs it.
@@ -307,6 +308,7 @@ let package = Package(
         .library(name: "EmberCluster", targets: ["EmberCluster"]),
         .library(name: "GossipProtocol", targets: ["GossipProtocol"]),
         .library(name: "RaftConsensus", targets: ["RaftConsensus"]),
+        .library(name: "SlotMigration", targets: ["SlotMigration"]),
         .executable(name: "ember-node", targets: ["ember-node"]),
         .executable(name: "ember-sim", targets: ["ember-sim"]),
     ],

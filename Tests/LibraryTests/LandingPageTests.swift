@@ -24,6 +24,10 @@ final class Example {
         try expectPage(in: "Sources/Control/RaftConsensus") { try $0.raftConsensus() }
     }
 
+    @Test func `the page of SlotMigration shows its example`() throws {
+        try expectPage(in: "Sources/Data/SlotMigration") { $0.slotMigration() }
+    }
+
     private func expectPage(in directory: String, run: (Example) throws -> Void) throws {
         let module = URL(filePath: directory).lastPathComponent
         let page = try read("\(directory)/\(module).docc/\(module).md")

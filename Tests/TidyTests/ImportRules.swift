@@ -16,7 +16,7 @@ enum ImportRules {
         "EmberCluster": [],
         "GossipProtocol": ["EmberCluster"],
         "RaftConsensus": ["EmberCluster"],
-        "SlotMigration": ["EmberCluster", "Keyspace", "ShardReplication"],
+        "SlotMigration": ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"],
         "ShardReplication": ["EmberCluster", "Keyspace"],
         "RESPCodec": ["EmberCluster"],
         "Keyspace": ["EmberCluster", "RESPCodec", "CIsal"],
