@@ -1,6 +1,7 @@
 extension ClusterState {
-    /// Whether the jobs on record show that another shard has the keys which `shard` holds of a slot
-    /// that it does not serve: they have moved away, or are a copy for a move that did not happen.
+    /// Whether the jobs on record show that another shard has the keys which `shard` holds of a
+    /// slot that it does not serve: they have moved away, or are a copy for a move that did not
+    /// happen.
     ///
     /// - Parameter generation: Of the keys.
     package func isHeldElsewhere(

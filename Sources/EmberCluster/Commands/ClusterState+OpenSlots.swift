@@ -109,7 +109,7 @@ extension OpenSlot {
 }
 
 extension ClusterError {
-    /// The record of a job has it, and a shard that comes back looks for it there.
+    /// The record of a job has it, and a shard that comes back finds it there.
     static func loss(of slot: HashSlot, at shard: ShardID) -> ClusterError {
         .unsupported("slot \(slot) was closed by force; its keys at shard \(shard) are lost")
     }

@@ -162,7 +162,7 @@ public struct BootstrapManifest: Hashable, Sendable {
     /// Cluster by its specification.
     public static let nodeLimit = 1_000
 
-    /// - Parameter layout: One set for each node and no slot twice, or nothing for an even split.
+    /// `layout` must have one set for each node and no slot twice, or be empty for an even split.
     public init(nodes: [JoinTarget], layout: [SlotSet] = []) {
         precondition(
             layout.isEmpty || layout.count == nodes.count,
