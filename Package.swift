@@ -83,7 +83,7 @@ let platform: [Target] = [
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
     Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
     Layer.platform.target("HTTPServer", ["EmberCluster", "HostSystem", "CMicrohttpd"]),
-    Layer.platform.target("JSONCoding", ["HostSystem", "CJansson"]),
+    Layer.platform.target("JSONCoding", ["HostSystem", "CJansson", "CSodium"]),
 
     Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
     Layer.platform.tests("BusSecurityTests", ["BusSecurity"]),

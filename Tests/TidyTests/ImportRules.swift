@@ -52,7 +52,7 @@ enum ImportRules {
 
         // A server and a coder for anybody: they know nothing of clusters but its instants.
         "HTTPServer": ["EmberCluster", "HostSystem", "CMicrohttpd", "Glibc", "Synchronization"],
-        "JSONCoding": ["HostSystem", "CJansson", "Glibc"],
+        "JSONCoding": ["HostSystem", "CJansson", "CSodium", "Glibc"],
         // Clients use the documents too, so these know neither a server nor a coder.
         "APIDocuments": ["EmberCluster"],
 

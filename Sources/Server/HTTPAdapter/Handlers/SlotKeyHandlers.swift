@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import JSONCoding
 
 extension ControlHandlers {
     /// Keys in a reply when nobody asks for more or fewer.

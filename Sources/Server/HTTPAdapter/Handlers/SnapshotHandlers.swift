@@ -3,6 +3,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
+import JSONCoding
 
 extension ControlHandlers {
     func getSnapshot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
