@@ -2,25 +2,44 @@ import ClusterEngine
 package import EmberCluster
 package import KeyImport
 
+/// An import that a client asks for. Unlike its ``ImportOrder``, it never enters the log.
+package struct ImportRequest: Sendable {
+    let source: ImportOrder.Source
+    let credentials: SourceCredentials?
+    /// The cluster may have keys already.
+    let merges: Bool
+    /// What this cluster does not store is left out.
+    let isPartial: Bool
+
+    package init(
+        from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
+        isPartial: Bool
+    ) {
+        self.source = source
+        self.credentials = credentials
+        self.merges = merges
+        self.isPartial = isPartial
+    }
+}
+
 extension ClusterService {
     /// Starts a job of this node that takes over the keys of a source.
     ///
     /// - Throws: ``ClusterError/conflictingJob(_:)`` while another import runs.
-    package func startImport(
-        from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
-        isPartial: Bool, createdBy: String, idempotencyKey: String?
+    func startImport(
+        _ request: ImportRequest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        let order = order(from: source, merges: merges, isPartial: isPartial)
+        let order = order(for: request)
         let state = try await stableState()
         if let earlier = state.job(repeating: order, idempotencyKey) {
             // Its first request may not have heard that the log has taken it.
-            begin(earlier, credentials)
+            begin(earlier, request.credentials)
             return earlier
         }
         if let slot = state.slots.unassigned.ranges.first?.start { throw .slotUnassigned(slot) }
         let job = try await start(
             .keyImport(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
-        begin(job, credentials)
+        begin(job, request.credentials)
         return job
     }
 
@@ -32,47 +51,48 @@ extension ClusterService {
         imports.begin(job.id, order, credentials, reportingTo: self)
     }
 
-    /// Of ``startImport(from:_:merges:isPartial:createdBy:idempotencyKey:)``.
-    package func planImport(
-        from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
-        isPartial: Bool, idempotencyKey: String?
+    /// The plan of ``startImport(_:createdBy:idempotencyKey:)``. It contacts the source.
+    func planImport(
+        _ request: ImportRequest, idempotencyKey: String?
     ) async throws(ClusterError) -> ChangePlan {
-        let order = order(from: source, merges: merges, isPartial: isPartial)
+        let order = order(for: request)
         var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
         if let slot = view.state.slots.unassigned.ranges.first?.start {
             plan.blockers.append(.slotUnassigned(slot))
         }
-        let survey = await imports.survey(order, credentials, ImportRoutes(view.state))
+        let survey = await imports.survey(order, request.credentials, ImportRoutes(view.state))
         plan.steps = survey.sources.map { .importKeys(from: $0) }
-        plan.importBlockers = survey.blockers.map { .init(source: source, reason: $0) }
-        plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: isPartial) }
+        plan.importBlockers = survey.blockers.map { .init(source: order.source, reason: $0) }
+        plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: order.isPartial) }
         if survey.isIncomplete { plan.warnings.append(.keysAreSampled) }
-        if survey.hasModules, !isPartial { plan.warnings.append(.sourceHasModules) }
+        if survey.hasModules, !order.isPartial { plan.warnings.append(.sourceHasModules) }
         return plan
     }
 
-    private func order(
-        from source: ImportOrder.Source, merges: Bool, isPartial: Bool
-    ) -> ImportOrder {
+    private func order(for request: ImportRequest) -> ImportOrder {
         ImportOrder(
-            from: source, by: view.selfID, boot: view.boot, merges: merges, isPartial: isPartial)
+            from: request.source, by: view.selfID, boot: view.boot, merges: request.merges,
+            isPartial: request.isPartial)
     }
 
     /// Has an import take the last changes of its source and end.
     ///
+    /// - Parameter timeout: How long to wait for that end; may be zero.
     /// - Throws: ``ClusterError/notReady(_:)`` while it still copies.
-    package func cutOver(_ text: String) async throws(ClusterError) -> Job {
+    package func cutOver(
+        _ text: String, waiting timeout: Duration
+    ) async throws(ClusterError) -> Job {
         _ = try await planningView()
         let job = try job(text)
         guard case .keyImport = job.kind else { throw .unknownJob(text) }
         if job.status == .succeeded { return job }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
-        guard job.phase != ImportOrder.cutOverPhase else { return job }
+        if job.phase == ImportOrder.cutOverPhase { return try await follow(job, for: timeout) }
         guard job.phase == ImportProgress.Phase.following.rawValue else {
             throw .notReady("the keys are being copied; cut over in the phase \"following\"")
         }
         try await commit(.advanceJob(job.id, phase: ImportOrder.cutOverPhase))
-        return try self.job(text)
+        return try await follow(self.job(text), for: timeout)
     }
 
     /// Asks the node that runs an import to end it, and waits for that. Until then its last keys

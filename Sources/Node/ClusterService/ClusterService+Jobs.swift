@@ -20,16 +20,22 @@ extension ClusterService {
     package func startBootstrap(
         _ manifest: BootstrapManifest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
-        guard !manifest.nodes.isEmpty, manifest.nodes.count <= BootstrapManifest.nodeLimit else {
+        try Self.check(manifestNodes: manifest.nodes)
+        return try await start(
+            .bootstrap(manifest), createdBy: createdBy, idempotencyKey: idempotencyKey)
+    }
+
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for no node, too many, or the
+    ///   same one twice.
+    package static func check(manifestNodes nodes: [JoinTarget]) throws(ClusterError) {
+        guard (1...BootstrapManifest.nodeLimit).contains(nodes.count) else {
             throw .invalidArgument(
                 pointer: "/nodes",
                 message: "a manifest names 1 to \(BootstrapManifest.nodeLimit) nodes")
         }
-        guard Set(manifest.nodes).count == manifest.nodes.count else {
+        guard Set(nodes).count == nodes.count else {
             throw .invalidArgument(pointer: "/nodes", message: "a node is named twice")
         }
-        return try await start(
-            .bootstrap(manifest), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// The manifest that gives a new cluster the layout of an old one: each shard that served slots

@@ -30,21 +30,6 @@ extension ClusterService {
         try await commit(.steerMigration(id, change))
     }
 
-    /// The migration that an earlier request with the same key has started.
-    ///
-    /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` when it moves none of `slots`.
-    package static func migration(
-        repeating idempotencyKey: String?, of slots: SlotSet = .all, in view: ClusterView
-    ) throws(ClusterError) -> Job? {
-        guard let idempotencyKey,
-            let job = view.state.jobs.first(where: { $0.idempotencyKey == idempotencyKey })
-        else { return nil }
-        guard case .migration(let plan) = job.kind, plan.slots.subtracting(slots).isEmpty else {
-            throw .idempotencyKeyReused(idempotencyKey)
-        }
-        return job
-    }
-
     /// Of ``startMigration(_:createdBy:idempotencyKey:)``. Asks the primaries whether the keys fit.
     package func planMigration(
         _ migration: MigrationPlan, idempotencyKey: String?, in view: ClusterView
@@ -143,7 +128,7 @@ extension ClusterService {
     }
 
     /// The moves that bring each shard its slots.
-    package static func moves(
+    static func moves(
         of slots: [ShardID: SlotSet], in state: ClusterState
     ) throws(ClusterError) -> MigrationPlan {
         var all: [SlotMove] = []

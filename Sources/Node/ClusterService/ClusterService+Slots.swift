@@ -8,7 +8,7 @@ extension ClusterService {
     package func assign(
         _ assignments: [SlotAssignment], expecting condition: Precondition? = nil
     ) async throws(ClusterError) {
-        try await commitPatiently(.assignSlots(assignments).expecting(condition))
+        try await commitAfterQuarantine(.assignSlots(assignments).expecting(condition))
     }
 
     /// `CLUSTER ADDSLOTS`: gives unowned slots to this node's shard.
@@ -36,13 +36,6 @@ extension ClusterService {
             throw .slotUnassigned(free.start)
         }
         try await commit(.unassignSlots(slots, from: nil))
-    }
-
-    /// Takes slots from all owners, or from one only. Slots without an owner do not change.
-    package func unassign(
-        _ slots: SlotSet, from shard: ShardID?, expecting condition: Precondition? = nil
-    ) async throws(ClusterError) {
-        try await commit(.unassignSlots(slots, from: shard).expecting(condition))
     }
 
     /// `CLUSTER FLUSHSLOTS`: takes all slots from this node.

@@ -131,7 +131,9 @@ package struct ClusterService: Sendable {
 
     /// The same, repeated while what is in the way goes away by itself, such as a quarantined slot.
     @discardableResult
-    func commitPatiently(_ command: ClusterCommand) async throws(ClusterError) -> ApplyOutcome {
+    func commitAfterQuarantine(
+        _ command: ClusterCommand
+    ) async throws(ClusterError) -> ApplyOutcome {
         let deadline = deadline(.seconds(5))
         let cluster = view.state.id
         while true {

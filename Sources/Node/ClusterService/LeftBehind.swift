@@ -1,6 +1,7 @@
-// A slot assignment does not move keys. They stay on the node that served the slots before.
+// Changes of slot owners that move no keys. These stay on the node that served the slots before,
+// and the client is warned of them.
 
-package import ClusterEngine
+import ClusterEngine
 package import EmberCluster
 
 /// Slots that leave a shard, or have left it, while their keys stay there.
@@ -14,26 +15,63 @@ package struct LeftBehind: Hashable, Sendable {
     package let keyCount: Int?
 }
 
+/// The result of a change of slot owners.
+package struct SlotReport: Sendable {
+    /// The shards that have gained or lost slots.
+    package let shards: [ShardID]
+    package let leftBehind: [LeftBehind]
+}
+
 extension ClusterService {
-    /// Keys that stay behind when slots without an owner go to a new shard. They are never served
-    /// again.
-    package func leftBehind(
-        by assignments: [SlotAssignment], in view: ClusterView
-    ) -> [LeftBehind] {
+    /// Gives unowned slots to shards, all or none; or plans that. Keys of these slots that a former
+    /// owner still has are never served again.
+    ///
+    /// - Throws: What ``assign(_:expecting:)`` throws.
+    package func assignSlots(
+        _ assignments: [SlotAssignment], expecting condition: Precondition?, isDryRun: Bool
+    ) async throws(ClusterError) -> RequestOutcome<SlotReport> {
+        let reading = try await reading(expecting: condition, isDryRun: isDryRun)
+        let view = reading.view
         let former = view.state.generations.formerOwners(besides: view.state.slots)
-        return assignments.flatMap { assignment in
+        let left = assignments.flatMap { assignment in
             leftBehind(
                 assignment.slots, of: former.filter { $0.shard != assignment.shard }, in: view)
         }
+        if isDryRun {
+            return .planned(
+                try Self.planAssignment(assignments, leaving: left, in: view), on: reading)
+        }
+        try await assign(assignments, expecting: condition)
+        return .done(SlotReport(shards: assignments.map(\.shard), leftBehind: left))
     }
 
-    /// Keys that stay behind when slots lose their owner. They are served again when the same shard
-    /// gets the slots back.
-    package func leftBehind(
-        byTaking slots: SlotSet, from shard: ShardID?, in view: ClusterView
-    ) -> [LeftBehind] {
+    /// Takes slots from all owners, or from one only; or plans that. Slots without an owner do not
+    /// change. The keys are served again when the same shard gets the slots back.
+    package func unassignSlots(
+        _ slots: SlotSet, from shard: ShardID?, expecting condition: Precondition?, isDryRun: Bool
+    ) async throws(ClusterError) -> RequestOutcome<SlotReport> {
+        let reading = try await reading(expecting: condition, isDryRun: isDryRun)
+        let view = reading.view
         let runs = view.state.slots.runs.filter { shard == nil || $0.shard == shard }
-        return leftBehind(slots, of: runs, in: view)
+        let left = leftBehind(slots, of: runs, in: view)
+        if isDryRun {
+            return .planned(
+                try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view),
+                on: reading)
+        }
+        let owners = view.state.shards.map(\.id).filter { owner in
+            (shard == nil || shard == owner)
+                && !view.state.slots.slots(of: owner).intersection(slots).isEmpty
+        }
+        try await commit(.unassignSlots(slots, from: shard).expecting(condition))
+        return .done(SlotReport(shards: owners, leftBehind: left))
+    }
+
+    private func reading(
+        expecting condition: Precondition?, isDryRun: Bool
+    ) async throws(ClusterError) -> Reading {
+        if isDryRun { return try await dryRunReading(expecting: condition) }
+        return Reading(view: try await planningView(), consistency: .linearizable)
     }
 
     private func leftBehind(

@@ -1,3 +1,4 @@
+package import ClusterEngine
 package import EmberCluster
 
 /// Keys, memory and traffic of one slot on this node.
@@ -19,6 +20,14 @@ package struct SlotStatistics: Hashable, Sendable {
         _ slots: SlotSet, load: (HashSlot) -> SlotLoad
     ) -> [SlotStatistics] {
         slots.slots.map { SlotStatistics(slot: $0, load: load($0)) }
+    }
+}
+
+extension ClusterService {
+    /// The statistics of all slots of this node's shard, by number.
+    package func slotStatistics(in view: ClusterView) -> [SlotStatistics] {
+        let slots = view.selfNode.map { view.state.slots.slots(of: $0.shard) } ?? SlotSet()
+        return SlotStatistics.list(slots) { keys.load(of: $0) }
     }
 }
 

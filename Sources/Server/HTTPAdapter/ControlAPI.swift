@@ -160,7 +160,8 @@ private final class ServiceGate: HTTPApplication {
     private static let starting = HTTPEndpoint(
         template: "-", body: .discarded,
         work: { request in
-            let problem = Problem(.notReady, "The node is starting.").retrying(after: .seconds(1))
+            var problem = Problem(.notReady, "The node is starting.")
+            problem.retryAfter = .seconds(1)
             return .ready(problem.response(request.requestID))
         })
 }

@@ -86,7 +86,9 @@ import Testing
                 }
             }
         }
-        await expectInternal { try await $0.unassign(slots(0, 9), from: nil) }
+        await expectInternal {
+            try await $0.assign([SlotAssignment(shard: shard(1), slots: slots(0, 9))])
+        }
         await expectInternal { _ = try await $0.linearizableView() }
         let control = ScriptedControl(draft, answers: [.success(.readable(1))])
         await #expect(throws: ClusterError.internal("a meeting was answered as something else")) {

@@ -1,4 +1,5 @@
 import APIDocuments
+import ClusterService
 import EmberCluster
 @testable import HTTPAdapter
 import HTTPServer
@@ -10,7 +11,7 @@ import Testing
     private static let cluster = ClusterID(high: 1, middle: 2, low: 3)
 
     /// One of each case. The switch fails to compile when a case is added.
-    private static let errors: [ClusterError] = {
+    static let errors: [ClusterError] = {
         let node = StubCluster.nodeIDs[0]
         let shard = StubCluster.shardIDs[0]
         let slot = StubCluster.range(7, 7)

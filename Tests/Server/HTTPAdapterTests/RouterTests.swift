@@ -83,9 +83,11 @@ private func answer(_ router: Router, _ method: HTTPMethod, _ path: String) -> (
 
 @Suite struct ProblemTests {
     @Test func `a problem says everything once`() {
-        let problem = Problem(.blockedByGuard, "Not now.")
-            .retrying(after: .milliseconds(1500)).at(revision: 88).naming(leader: "http://l")
-            .blocked(by: [BlockerDocument(code: "c", subject: "shard:1", message: "m")])
+        var problem = Problem(.blockedByGuard, "Not now.")
+        problem.retryAfter = .milliseconds(1500)
+        problem.revision = 88
+        problem.leader = "http://l"
+        problem.blockers = [BlockerDocument(code: "c", subject: "shard:1", message: "m")]
         let response = problem.response(RequestID("r1")!)
         #expect(response.status == 422)
         #expect(response.contentType == "application/problem+json")

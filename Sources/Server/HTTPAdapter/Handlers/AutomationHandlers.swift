@@ -19,27 +19,17 @@ extension ControlHandlers {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let pause = try request.json(PauseRequestDocument.self).pause(
             of: try scope(request), by: origin(of: request), at: service.wallMilliseconds())
-        return try await change(
-            .topology, by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planAutomation(.pause(pause), in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.pause(pause, expecting: condition)
-            }, reply: { reading throws(Problem) in try self.pause(pause, reading) })
+        return try await perform(.automate(.pause(pause)), by: request, isDryRun: isDryRun) {
+            reading throws(Problem) in try self.pause(pause, reading)
+        }
     }
 
     func resumeAutomation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let scope = try scope(request)
-        return try await change(
-            .topology, by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planAutomation(.resume(scope), in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.resume(scope, expecting: condition)
-            }, reply: { HTTPResponse(status: 204, headers: $0.headers) })
+        return try await perform(.automate(.resume(scope)), by: request, isDryRun: isDryRun) {
+            HTTPResponse(status: 204, headers: $0.headers)
+        }
     }
 
     private func pause(

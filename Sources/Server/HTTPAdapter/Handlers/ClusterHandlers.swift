@@ -15,56 +15,38 @@ extension ControlHandlers {
 
     func bootstrapCluster(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let manifest = try request.json(ClusterManifestDocument.self).manifest(service)
-        return try await bootstrap(manifest, request)
+        return try await submit(.bootstrap(manifest), by: request)
     }
 
     func restoreCluster(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let manifest = try request.json(RestoreRequestDocument.self).manifest(service)
-        return try await bootstrap(manifest, request)
+        return try await submit(.bootstrap(manifest), by: request)
     }
 
     func getFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        return try await featureLevel()
+        let status = try await result(of: await service.levelStatus())
+        return try reply(FeatureLevelDocument(status), from: localReading)
     }
 
     func setFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run")
         let level = try request.json(FeatureLevelRequestDocument.self).level
-        if try query.flag("dry_run") {
-            let change = try await asking { () throws(ClusterError) in
-                try await service.planLevel(level)
-            }
-            return try reply(PlanDocument(change.plan), from: localReading)
+        let isDryRun = try query.flag("dry_run")
+        switch try await result(of: await service.raiseLevel(to: level, isDryRun: isDryRun)) {
+        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
+        case .done(let status): return try reply(FeatureLevelDocument(status), from: localReading)
         }
-        try await asking { () throws(ClusterError) in try await service.raiseLevel(to: level) }
-        return try await featureLevel()
     }
+}
 
-    private func featureLevel() async throws(Problem) -> HTTPResponse {
-        let status = try await asking { () throws(ClusterError) in
-            try await service.levelStatus()
-        }
-        return try reply(
-            FeatureLevelDocument(
-                level: status.level.number, release: status.level.release,
-                next_level: status.next?.number, next_release: status.next?.release,
-                held_back_by: status.heldBackBy.map {
-                    MemberLevelDocument(node_id: $0.node.description, level: $0.level)
-                }), from: localReading)
-    }
-
-    private func bootstrap(
-        _ manifest: BootstrapManifest, _ request: HTTPRequest
-    ) async throws(Problem) -> HTTPResponse {
-        try await start(
-            by: request,
-            plan: { view, key throws(ClusterError) in
-                try ClusterService.planBootstrap(manifest, idempotencyKey: key, in: view)
-            },
-            begin: { key throws(ClusterError) in
-                try await service.startBootstrap(
-                    manifest, createdBy: origin(of: request), idempotencyKey: key)
+extension FeatureLevelDocument {
+    fileprivate init(_ status: LevelStatus) {
+        self.init(
+            level: status.level.number, release: status.level.release,
+            next_level: status.next?.number, next_release: status.next?.release,
+            held_back_by: status.heldBackBy.map {
+                MemberLevelDocument(node_id: $0.node.description, level: $0.level)
             })
     }
 }
@@ -98,12 +80,8 @@ extension [NodeTargetDocument] {
         for (position, node) in enumerated() {
             targets.append(try node.target(service, at: "/nodes/\(position)"))
         }
-        guard (1...BootstrapManifest.nodeLimit).contains(targets.count) else {
-            throw Problem(
-                fault: "a manifest names 1 to \(BootstrapManifest.nodeLimit) nodes", at: "/nodes")
-        }
-        guard Set(targets).count == targets.count else {
-            throw Problem(fault: "a node is named twice", at: "/nodes")
+        do throws(ClusterError) { try ClusterService.check(manifestNodes: targets) } catch {
+            throw Problem(error)
         }
         return targets
     }

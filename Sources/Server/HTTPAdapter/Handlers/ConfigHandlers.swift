@@ -13,14 +13,8 @@ extension ControlHandlers {
     func updateConfig(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let settings = try request.json(ClusterConfigChangeDocument.self).change
-        return try await change(
-            .topology, by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planSettings(settings, in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.configure(settings, expecting: condition)
-            }, reply: config)
+        return try await perform(
+            .configure(settings), by: request, isDryRun: isDryRun, done: config)
     }
 
     private func config(_ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -46,39 +40,17 @@ extension ClusterConfigChangeDocument {
     fileprivate var change: SettingsChange {
         get throws(Problem) {
             SettingsChange(
-                durability: try choice(
-                    durability, ClusterSettings.Durability.allCases, \.name, at: "/durability"),
-                withoutReplicas: try choice(
-                    sync_without_replicas, ClusterSettings.WithoutReplicas.allCases, \.name,
-                    at: "/sync_without_replicas"),
+                durability: try durability?.choice(
+                    \ClusterSettings.Durability.name, at: "/durability"),
+                withoutReplicas: try sync_without_replicas?.choice(
+                    \ClusterSettings.WithoutReplicas.name, at: "/sync_without_replicas"),
                 failsOver: automatic_failover, migratesReplicas: replica_migration,
-                replicaMigrationBarrier: try limited(
-                    replica_migration_barrier, to: ClusterSettings.replicaMigrationBarrierRange,
+                replicaMigrationBarrier: try replica_migration_barrier?.limited(
+                    to: ClusterSettings.replicaMigrationBarrierRange,
                     at: "/replica_migration_barrier"),
-                lagMax: try limited(
-                    max_lag_ms, to: ClusterSettings.lagMaxRange, at: "/max_lag_ms"
-                ).map { .milliseconds($0) })
+                lagMax: (try max_lag_ms?.limited(to: ClusterSettings.lagMaxRange, at: "/max_lag_ms"))
+                    .map { .milliseconds($0) })
         }
-    }
-
-    private func limited<Value: Comparable>(
-        _ value: Value?, to range: ClosedRange<Value>, at pointer: String
-    ) throws(Problem) -> Value? {
-        guard let value, !range.contains(value) else { return value }
-        throw Problem(
-            fault: "must be from \(range.lowerBound) to \(range.upperBound)", at: pointer)
-    }
-
-    /// Nil when the setting stays as it is.
-    private func choice<Value>(
-        _ text: String?, _ values: [Value], _ name: (Value) -> String, at pointer: String
-    ) throws(Problem) -> Value? {
-        guard let text else { return nil }
-        guard let value = values.first(where: { name($0) == text }) else {
-            let names = values.map(name).joined(separator: ", ")
-            throw Problem(fault: "must be one of \(names)", at: pointer)
-        }
-        return value
     }
 }
 

@@ -21,7 +21,9 @@ struct ControlHandlers: Sendable {
     /// Ten thousand nodes are a megabyte or two of state; base64 takes a third more.
     private static let snapshotLimit = 8 << 20
     /// Enough for 16,384 ranges of one slot each, as JSON objects with much white space.
-    static let rangesLimit = 2 << 20
+    private static let rangesLimit = 2 << 20
+    /// A request with a few short fields.
+    private static let smallBody = HTTPEndpoint.Body.json(limit: 4 * 1024)
 
     /// The route table.
     var router: Router {
@@ -84,17 +86,17 @@ struct ControlHandlers: Sendable {
             body: .json(limit: Self.snapshotLimit), deadline: Self.waitDeadline,
             deferred: restoreCluster)
         router.on(
-            .post, "/v1/nodes", "addNode", body: .json(limit: 4 * 1024),
+            .post, "/v1/nodes", "addNode", body: Self.smallBody,
             deadline: Self.waitDeadline, deferred: addNode)
         router.on(.delete, "/v1/nodes/{id}", "removeNode", deferred: removeNode)
         router.on(
             .post, "/v1/nodes/{id}/drain", "drainNode", deadline: Self.waitDeadline,
             deferred: drainNode)
         router.on(
-            .patch, "/v1/nodes/{id}", "updateNode", body: .json(limit: 4 * 1024),
+            .patch, "/v1/nodes/{id}", "updateNode", body: Self.smallBody,
             deferred: updateNode)
         router.on(
-            .put, "/v1/cluster/pauses/{scope}", "pauseAutomation", body: .json(limit: 4 * 1024),
+            .put, "/v1/cluster/pauses/{scope}", "pauseAutomation", body: Self.smallBody,
             deferred: pauseAutomation)
         router.on(
             .delete, "/v1/cluster/pauses/{scope}", "resumeAutomation", deferred: resumeAutomation)
@@ -105,16 +107,16 @@ struct ControlHandlers: Sendable {
             .post, "/v1/shards/{id}/verify", "verifyShard", deadline: Self.waitDeadline,
             deferred: verifyShard)
         router.on(
-            .put, "/v1/nodes/{id}/replication", "setReplication", body: .json(limit: 4 * 1024),
+            .put, "/v1/nodes/{id}/replication", "setReplication", body: Self.smallBody,
             deferred: setReplication)
         router.on(
-            .post, "/v1/shards/{id}/failovers", "startFailover", body: .json(limit: 4 * 1024),
+            .post, "/v1/shards/{id}/failovers", "startFailover", body: Self.smallBody,
             deadline: Self.waitDeadline, deferred: startFailover)
         router.on(
             .post, "/v1/migrations", "startMigration", body: .json(limit: Self.rangesLimit),
             deadline: Self.waitDeadline, deferred: startMigration)
         router.on(
-            .patch, "/v1/migrations/{id}", "updateMigration", body: .json(limit: 4 * 1024),
+            .patch, "/v1/migrations/{id}", "updateMigration", body: Self.smallBody,
             deferred: updateMigration)
         router.on(
             .post, "/v1/migrations/{id}/{action}", "controlMigration", deferred: controlMigration)
@@ -125,19 +127,19 @@ struct ControlHandlers: Sendable {
         router.on(
             .get, "/v1/cluster/feature_level", "getFeatureLevel", deferred: getFeatureLevel)
         router.on(
-            .put, "/v1/cluster/feature_level", "setFeatureLevel", body: .json(limit: 4 * 1024),
+            .put, "/v1/cluster/feature_level", "setFeatureLevel", body: Self.smallBody,
             deferred: setFeatureLevel)
         router.on(
-            .patch, "/v1/cluster/config", "updateConfig", body: .json(limit: 4 * 1024),
+            .patch, "/v1/cluster/config", "updateConfig", body: Self.smallBody,
             deferred: updateConfig)
         router.on(
             .post, "/v1/operations/{id}/cancel", "cancelOperation", deferred: cancelOperation)
         router.on(
-            .put, "/v1/raft/members/{id}/voting", "setVoting", body: .json(limit: 4 * 1024),
+            .put, "/v1/raft/members/{id}/voting", "setVoting", body: Self.smallBody,
             deferred: setVoting)
         router.on(
             .post, "/v1/raft/leader_transfers", "transferLeadership",
-            body: .json(limit: 4 * 1024), deferred: transferLeadership)
+            body: Self.smallBody, deferred: transferLeadership)
         router.on(
             .put, "/v1/slots/assignments", "assignSlots", body: .json(limit: Self.rangesLimit),
             deferred: assignSlots)
@@ -151,7 +153,7 @@ struct ControlHandlers: Sendable {
 
     private func addImports(to router: inout Router) {
         router.on(
-            .post, "/v1/cluster/import", "startImport", body: .json(limit: 4 * 1024),
+            .post, "/v1/cluster/import", "startImport", body: Self.smallBody,
             deadline: Self.waitDeadline, deferred: startImport)
         router.on(
             .post, "/v1/imports/{id}/cutover", "cutOverImport", deadline: Self.waitDeadline,
@@ -173,77 +175,59 @@ struct ControlHandlers: Sendable {
 // MARK: What the operations share
 
 extension ControlHandlers {
-    /// Asks the service, and says its errors in the words of HTTP.
-    func asking<Answer>(
-        _ work: () async throws(ClusterError) -> Answer
-    ) async throws(Problem) -> Answer {
-        do { return try await work() } catch { throw problem(error) }
+    /// Calls the service, and turns its error into a problem.
+    func result<Value>(
+        of call: @autoclosure () async throws(ClusterError) -> Value
+    ) async throws(Problem) -> Value {
+        do { return try await call() } catch { throw problem(error) }
     }
 
-    /// Makes a change, or tells with `dry_run` what it would do; either only on the state that
-    /// `If-Match` names.
+    /// The same for a call that does not wait.
+    func value<Value>(of call: @autoclosure () throws(ClusterError) -> Value) throws(Problem)
+        -> Value
+    {
+        do { return try call() } catch { throw problem(error) }
+    }
+
+    /// Makes a change, or plans it; either only on the state that `If-Match` names.
     ///
-    /// - Parameters:
-    ///   - subject: The object whose revision `If-Match` is compared with.
-    ///   - reply: The reply to a change that was made.
-    func change(
-        _ subject: Precondition.Subject, by request: HTTPRequest, isDryRun: Bool,
-        plan: (ClusterView) throws(ClusterError) -> ChangePlan,
-        make: (Precondition?) async throws(ClusterError) -> Void,
-        reply: (Reading) throws(Problem) -> HTTPResponse
+    /// - Parameter done: The reply to a change that was made.
+    func perform(
+        _ change: ChangeRequest, by request: HTTPRequest, isDryRun: Bool,
+        done: (Reading) throws(Problem) -> HTTPResponse
     ) async throws(Problem) -> HTTPResponse {
-        let condition = try condition(in: request, of: subject)
-        if isDryRun {
-            let reading = try await planningBasis(condition)
-            return try self.plan(from: reading) { () throws(ClusterError) in
-                try plan(reading.view)
-            }
+        let condition = try condition(in: request, of: change.subject)
+        switch try await result(
+            of: await service.perform(change, expecting: condition, isDryRun: isDryRun))
+        {
+        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
+        case .done: return try done(localReading)
         }
-        try await asking { () throws(ClusterError) in try await make(condition) }
-        return try reply(localReading)
     }
 
-    /// Starts an operation, and waits for its end if that is asked for; or tells with `dry_run`
-    /// what it would do. Both closures get the `Idempotency-Key`.
-    func start(
-        by request: HTTPRequest,
-        plan: (ClusterView, String?) async throws(ClusterError) -> ChangePlan,
-        begin: (String?) async throws(ClusterError) -> Job
+    /// Starts an operation, or plans it, as `dry_run`, `wait` and `Idempotency-Key` ask.
+    ///
+    /// - Parameter decode: Runs when the query has been checked.
+    func submit(
+        _ decode: @autoclosure () throws(Problem) -> JobRequest, by request: HTTPRequest
     ) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run", "wait")
-        let wait = try wait(query)
-        let key = request.headers["Idempotency-Key"]
-        if try query.flag("dry_run") {
-            let reading = try await planningBasis(nil)
-            let planned = try await asking { () throws(ClusterError) in
-                try await plan(reading.view, key)
-            }
-            return try reply(PlanDocument(planned), from: reading)
+        let (wait, job, isDryRun) = (try wait(query), try decode(), try query.flag("dry_run"))
+        switch try await result(
+            of: await service.submit(
+                job, createdBy: origin(of: request),
+                idempotencyKey: request.headers["Idempotency-Key"], isDryRun: isDryRun,
+                waiting: wait))
+        {
+        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
+        case .done(let job): return try accepted(job)
         }
-        let job = try await asking { () throws(ClusterError) in try await begin(key) }
-        return try await accepted(job, wait)
     }
 
-    /// The reply to a dry run.
-    func plan(
-        from reading: Reading, _ plan: () throws(ClusterError) -> ChangePlan
-    ) throws(Problem) -> HTTPResponse {
-        let planned: ChangePlan
-        do throws(ClusterError) { planned = try plan() } catch { throw problem(error) }
-        return try reply(PlanDocument(planned), from: reading)
-    }
-
-    func problem(_ error: ClusterError) -> Problem {
-        let view = service.view
-        return Problem(error).at(revision: view.state.revision).naming(leader: view.leader?.baseURL)
-    }
+    func problem(_ error: ClusterError) -> Problem { Problem(error).at(service.view) }
 
     /// For a thing that the service layer has no error for.
-    func missing(_ detail: String) -> Problem {
-        let view = service.view
-        return Problem(.notFound, detail).at(revision: view.state.revision)
-            .naming(leader: view.leader?.baseURL)
-    }
+    func missing(_ detail: String) -> Problem { Problem(.notFound, detail).at(service.view) }
 
     /// A reply of this version of the API: JSON, dated with the topology that it shows.
     func reply(
@@ -263,19 +247,26 @@ extension ControlHandlers {
     }
 }
 
-/// How fresh a read has to be (DESIGN D8).
-enum Consistency: String, Hashable, Sendable, CaseIterable {
-    /// The state that this node has applied.
-    case local
-    /// Everything that was committed when the request came.
-    case linearizable
+extension Problem {
+    /// The same problem, with the revision and the leader of the view.
+    func at(_ view: ClusterView) -> Problem {
+        var problem = self
+        (problem.revision, problem.leader) = (view.state.revision, view.leader?.baseURL)
+        return problem
+    }
+
+    /// Only `primary` can answer.
+    ///
+    /// - Parameters:
+    ///   - detail: A sentence without its end, which says where to ask.
+    ///   - reason: The same for the blocker, as a clause about that node.
+    init(referringTo primary: ClusterNode, _ detail: String, _ reason: String) {
+        self.init(.slotServedElsewhere, "\(detail): ask \(primary.baseURL).")
+        block(.slotServedElsewhere, "node:\(primary.id)", "\(reason); ask \(primary.baseURL)")
+    }
 }
 
-/// One view, and what was done to get it.
-struct Reading: Sendable {
-    let view: ClusterView
-    let consistency: Consistency
-
+extension Reading {
     /// How fresh the reply is; on every reply that shows the committed state.
     var headers: [(name: String, value: String)] {
         var headers = [
@@ -306,7 +297,8 @@ extension ControlHandlers {
                 return try read(request, localReading)
             case .linearizable:
                 return .later { () async throws(Problem) in
-                    switch try read(request, try await confirmedReading()) {
+                    let reading = try await result(of: await service.linearizableReading())
+                    switch try read(request, reading) {
                     case .ready(let response): return response
                     case .later(let work): return try await work()
                     }
@@ -315,15 +307,7 @@ extension ControlHandlers {
         }
     }
 
-    private func confirmedReading() async throws(Problem) -> Reading {
-        let view = try await asking { () throws(ClusterError) in
-            try await service.linearizableView()
-        }
-        return Reading(view: view, consistency: .linearizable)
-    }
-
-    /// The view at hand.
-    var localReading: Reading { Reading(view: service.view.lastKnown, consistency: .local) }
+    var localReading: Reading { service.localReading }
 
     /// The condition in `If-Match`. The log checks it, so only one of two changes with the same tag
     /// succeeds.
@@ -333,32 +317,11 @@ extension ControlHandlers {
         try IfMatch(request)?.condition(of: subject, in: service.view.state.id)
     }
 
-    /// The state that a change is planned on: everything that was committed before its request.
-    func planningReading() async throws(Problem) -> Reading {
-        let view = try await asking { () throws(ClusterError) in try await service.planningView() }
-        return Reading(view: view, consistency: .linearizable)
-    }
-
-    /// The state for a dry run. Without a quorum it is the local one, and the reply says so; but
-    /// not with `If-Match`, because a node that lags could accept an old tag.
-    func planningBasis(_ condition: Precondition?) async throws(Problem) -> Reading {
-        guard let condition else {
-            guard service.view.leader != nil else { return localReading }
-            return (try? await planningReading()) ?? localReading
-        }
-        let reading = try await confirmedReading()
-        if let refusal = reading.view.state.refusal(of: condition) { throw problem(refusal) }
-        return reading
-    }
-
     /// A node or shard id out of the path.
     func identifier<Subject>(
         _ type: HexIdentifier<Subject>.Type, in request: HTTPRequest
     ) throws(Problem) -> HexIdentifier<Subject> {
-        guard let id = HexIdentifier<Subject>(hex: request.parameter("id")) else {
-            throw Problem(parameter: "id", "must be 40 hexadecimal digits")
-        }
-        return id
+        try request.parameter("id").identifier(at: "id")
     }
 
     /// The id of an operation out of the path.

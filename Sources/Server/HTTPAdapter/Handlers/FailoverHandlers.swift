@@ -24,8 +24,9 @@ extension ControlHandlers {
     func acknowledgeFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let id = try failoverID(request)
-        _ = try failover(id, try await planningReading())
-        try await asking { () throws(ClusterError) in try await service.acknowledgeFailover(id) }
+        guard try await result(of: await service.acknowledgeFailover(id)) else {
+            throw noFailover(id)
+        }
         return try failover(id, localReading)
     }
 
@@ -41,10 +42,12 @@ extension ControlHandlers {
         let document =
             state.failovers[id].map { FailoverDocument($0, state.failoverEstimates[id]) }
             ?? state.skippedFailovers[id].map { FailoverDocument($0) }
-        guard let document else {
-            throw missing("There is no failover \(id); the latest ones are kept.")
-        }
+        guard let document else { throw noFailover(id) }
         return try reply(document, from: reading)
+    }
+
+    private func noFailover(_ id: Revision) -> Problem {
+        missing("There is no failover \(id); the latest ones are kept.")
     }
 
     func getSuccessors(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -69,32 +72,14 @@ extension ControlHandlers {
     func startFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let shard = try identifier(ShardID.self, in: request)
         let order = try request.json(FailoverRequestDocument.self).order(of: shard)
-        return try await start(
-            by: request,
-            plan: { view, key throws(ClusterError) in
-                try ClusterService.planFailover(order, idempotencyKey: key, in: view)
-            },
-            begin: { key throws(ClusterError) in
-                try await service.startFailover(
-                    order, createdBy: origin(of: request), idempotencyKey: key)
-            })
+        return try await submit(.failover(order), by: request)
     }
 }
 
 extension FailoverRequestDocument {
     fileprivate func order(of shard: ShardID) throws(Problem) -> FailoverOrder {
-        let modes = FailoverAccount.Mode.allCases
-        guard let mode = modes.first(where: { $0.name == mode ?? "graceful" }) else {
-            let names = modes.map(\.name).joined(separator: ", ")
-            throw Problem(fault: "must be one of \(names)", at: "/mode")
-        }
-        var successor: NodeID?
-        if let successor_id {
-            successor = NodeID(hex: successor_id)
-            guard successor != nil else {
-                throw Problem(fault: "must be 40 hexadecimal digits", at: "/successor_id")
-            }
-        }
+        let mode = try mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful
+        let successor: NodeID? = try successor_id?.identifier(at: "/successor_id")
         return FailoverOrder(shard: shard, successor: successor, mode: mode)
     }
 }

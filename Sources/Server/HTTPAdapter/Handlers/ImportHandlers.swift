@@ -7,28 +7,7 @@ import KeyImport
 
 extension ControlHandlers {
     func startImport(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let query = try request.query("dry_run", "wait")
-        let wait = try wait(query)
-        let key = request.headers["Idempotency-Key"]
-        let order = try request.json(ImportRequestDocument.self)
-        let source = try order.origin(service)
-        let credentials = try order.credentials
-        let (merges, isPartial) = (order.merge ?? false, order.partial ?? false)
-        if try query.flag("dry_run") {
-            let reading = try await planningBasis(nil)
-            let plan = try await asking { () throws(ClusterError) in
-                try await service.planImport(
-                    from: source, credentials, merges: merges, isPartial: isPartial,
-                    idempotencyKey: key)
-            }
-            return try reply(PlanDocument(plan), from: reading)
-        }
-        let job = try await asking { () throws(ClusterError) in
-            try await service.startImport(
-                from: source, credentials, merges: merges, isPartial: isPartial,
-                createdBy: origin(of: request), idempotencyKey: key)
-        }
-        return try await accepted(job, wait)
+        try await submit(.keyImport(request.json(ImportRequestDocument.self).checked), by: request)
     }
 
     /// JSON, or a few lines for people who ask for `text/plain`.
@@ -49,15 +28,20 @@ extension ControlHandlers {
     func cutOverImport(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let wait = try wait(try request.query("wait"))
         let id = try jobID(in: request).description
-        let job = try await asking { () throws(ClusterError) in try await service.cutOver(id) }
-        return try await accepted(job, wait)
+        return try accepted(await result(of: await service.cutOver(id, waiting: wait)))
     }
 }
 
 extension ImportRequestDocument {
-    fileprivate func origin(
-        _ service: ClusterService
-    ) throws(Problem) -> ImportOrder.Source {
+    fileprivate var checked: ImportRequest {
+        get throws(Problem) {
+            ImportRequest(
+                from: try origin(), try credentials, merges: merge ?? false,
+                isPartial: partial ?? false)
+        }
+    }
+
+    private func origin() throws(Problem) -> ImportOrder.Source {
         switch (source, file) {
         case (let source?, nil):
             let place = "/source"
@@ -77,7 +61,7 @@ extension ImportRequestDocument {
         }
     }
 
-    fileprivate var credentials: SourceCredentials? {
+    private var credentials: SourceCredentials? {
         get throws(Problem) {
             guard let password else {
                 guard username == nil else {

@@ -12,66 +12,26 @@ extension ControlHandlers {
             throw Problem(fault: "names at least one range", at: "/slots")
         }
         let slots = SlotSet(order.slots.map(\.range))
-        return try await migrate(request, slots, order.options) { (view) throws(ClusterError) in
-            try ClusterService.moves(
-                of: slots, from: order.source_shard_id?.id,
-                to: order.target_shard_id.id, in: view.state)
-        }
+        let goal = MigrationRequest.Goal.move(
+            slots, from: order.source_shard_id?.id, to: order.target_shard_id.id)
+        return try await submit(migration(to: goal, order.options, in: request), by: request)
     }
 
-    /// - Parameter revision: The topology must be that of this revision.
-    func migrate(
-        _ request: HTTPRequest, _ slots: SlotSet, _ options: MigrationOptionsDocument?,
-        basedOn revision: Revision? = nil,
-        _ makePlan: (ClusterView) async throws(ClusterError) -> MigrationPlan
-    ) async throws(Problem) -> HTTPResponse {
-        let query = try request.query("dry_run", "wait")
-        let wait = try wait(query)
-        let key = request.headers["Idempotency-Key"]
-        let basis = revision.map {
-            Precondition(cluster: service.view.state.id, subject: .topology, revisions: [$0])
-        }
-        let tagged = try condition(in: request, of: .topology)
-        let condition = basis ?? tagged
-        let change = try options?.change(at: "/options")
-        let isDryRun = try query.flag("dry_run")
-        let reading = isDryRun ? try await planningBasis(condition) : try await planningReading()
-        // A new plan would lack the slots that the earlier request has moved already.
-        let earlier = try await asking { () throws(ClusterError) in
-            try ClusterService.migration(repeating: key, of: slots, in: reading.view)
-        }
-        if let earlier, !isDryRun { return try await accepted(earlier, wait) }
-        for condition in [basis, tagged].compactMap(\.self) {
-            if let refusal = reading.view.state.refusal(of: condition) { throw problem(refusal) }
-        }
-        var plan: MigrationPlan
-        do { plan = try await makePlan(reading.view) } catch { throw problem(error) }
-        if let change { plan.options = change.changed(plan.options) }
-        if isDryRun {
-            let planned = try await asking { () throws(ClusterError) in
-                try await service.planMigration(plan, idempotencyKey: key, in: reading.view)
-            }
-            return try reply(PlanDocument(planned), from: reading)
-        }
-        let job = try await asking { () throws(ClusterError) in
-            try await service.startMigration(
-                plan, createdBy: origin(of: request), idempotencyKey: key, expecting: condition)
-        }
-        return try await accepted(job, wait)
+    /// Adds `If-Match` and the options to the goal of a migration or a rebalance.
+    func migration(
+        to goal: MigrationRequest.Goal, _ options: MigrationOptionsDocument?,
+        in request: HTTPRequest
+    ) throws(Problem) -> JobRequest {
+        var migration = MigrationRequest(goal)
+        migration.condition = try condition(in: request, of: .topology)
+        migration.options = try options?.change(at: "/options")
+        return .migration(migration)
     }
 
     /// Has other nodes serve what this one serves.
     func drainNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let node = try identifier(NodeID.self, in: request)
-        return try await start(
-            by: request,
-            plan: { view, key throws(ClusterError) in
-                try await service.planDrain(of: node, idempotencyKey: key, in: view)
-            },
-            begin: { key throws(ClusterError) in
-                try await service.startDrain(
-                    of: node, createdBy: origin(of: request), idempotencyKey: key)
-            })
+        return try await submit(.drain(node), by: request)
     }
 
     func listMigrations(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse
@@ -119,35 +79,30 @@ extension ControlHandlers {
     func updateMigration(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let change = try request.json(MigrationOptionsDocument.self).change(at: "")
-        return try await steer(request, change)
+        return try await control(.steer(change), by: request)
     }
 
     func controlMigration(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
+        let order: MigrationControl
         switch MigrationAction(rawValue: request.parameter("action")) {
-        case .pause: return try await steer(request, MigrationOptionsChange(isPaused: true))
-        case .resume: return try await steer(request, MigrationOptionsChange(isPaused: false))
-        case .cutover: return try await steer(request, MigrationOptionsChange(cutOver: .automatic))
-        case .cancel:
-            let id = try jobID(in: request)
-            _ = try migrationJob(id, try await planningReading())
-            _ = try await asking { () throws(ClusterError) in
-                try await service.cancelJob(id.description)
-            }
-            return try reply(try migration(id, localReading), from: localReading)
+        case .pause: order = .steer(MigrationOptionsChange(isPaused: true))
+        case .resume: order = .steer(MigrationOptionsChange(isPaused: false))
+        case .cutover: order = .steer(MigrationOptionsChange(cutOver: .automatic))
+        case .cancel: order = .cancel
         case nil:
             let actions = MigrationAction.allCases.map(\.rawValue).joined(separator: ", ")
             throw missing("A migration has no such action; there is \(actions).")
         }
+        return try await control(order, by: request)
     }
 
-    private func steer(
-        _ request: HTTPRequest, _ change: MigrationOptionsChange
+    private func control(
+        _ order: MigrationControl, by request: HTTPRequest
     ) async throws(Problem) -> HTTPResponse {
         let id = try jobID(in: request)
-        _ = try migrationJob(id, try await planningReading())
-        try await asking { () throws(ClusterError) in
-            try await service.steerMigration(id, change)
+        guard try await result(of: await service.controlMigration(id, order)) else {
+            throw noMigration(id)
         }
         return try reply(try migration(id, localReading), from: localReading)
     }
@@ -165,9 +120,12 @@ extension ControlHandlers {
         guard let job = reading.view.state.jobs[id] else {
             throw problem(.unknownJob(id.description))
         }
-        guard case .migration(let plan) = job.kind
-        else { throw missing("Operation \(id) moves no slots; see /v1/operations/\(id).") }
+        guard case .migration(let plan) = job.kind else { throw noMigration(id) }
         return (job, plan)
+    }
+
+    private func noMigration(_ id: JobID) -> Problem {
+        missing("Operation \(id) moves no slots; see /v1/operations/\(id).")
     }
 }
 
@@ -185,25 +143,16 @@ extension MigrationOptionsDocument {
 
     /// - Parameter pointer: Where the document is in the request.
     fileprivate func change(at pointer: String) throws(Problem) -> MigrationOptionsChange {
-        guard bytes_per_second.map({ $0 <= MigrationOptions.rateLimitMax }) ?? true else {
-            throw Problem(
-                fault: "must be from 0 to \(MigrationOptions.rateLimitMax)",
-                at: pointer + "/bytes_per_second")
-        }
-        let limit = MigrationOptions.priorityLimit
-        guard priority.map({ (0...limit).contains($0) }) ?? true else {
-            throw Problem(fault: "must be from 0 to \(limit)", at: pointer + "/priority")
-        }
-        return MigrationOptionsChange(
-            rateLimit: bytes_per_second, priority: priority, cutOver: try cutOver(at: pointer))
+        MigrationOptionsChange(
+            rateLimit: try bytes_per_second?.limited(
+                to: 0...MigrationOptions.rateLimitMax, at: pointer + "/bytes_per_second"),
+            priority: try priority?.limited(
+                to: 0...MigrationOptions.priorityLimit, at: pointer + "/priority"),
+            cutOver: try cutOver(at: pointer))
     }
 
     private func cutOver(at pointer: String) throws(Problem) -> MigrationOptions.CutOver? {
-        let kind = cutover.flatMap(CutOver.init)
-        guard cutover == nil || kind != nil else {
-            let names = CutOver.allCases.map(\.rawValue).joined(separator: ", ")
-            throw Problem(fault: "must be one of \(names)", at: pointer + "/cutover")
-        }
+        let kind = try cutover?.choice(\CutOver.rawValue, at: pointer + "/cutover")
         guard let cutover_at else {
             switch kind {
             case nil: return nil

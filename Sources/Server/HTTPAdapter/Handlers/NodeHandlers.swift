@@ -20,56 +20,36 @@ extension ControlHandlers {
 
     func addNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let target = try request.json(NodeAdditionDocument.self).target(service)
-        return try await start(
-            by: request,
-            plan: { view, key throws(ClusterError) in
-                try ClusterService.planJoin(target, idempotencyKey: key, in: view)
-            },
-            begin: { key throws(ClusterError) in
-                try await service.startJoin(
-                    target, createdBy: origin(of: request), idempotencyKey: key)
-            })
+        return try await submit(.join(target), by: request)
     }
 
     func removeNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let id = try identifier(NodeID.self, in: request)
-        return try await change(
-            .node(id), by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planRemoval(of: id, in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.removeNode(id, expecting: condition)
-            }, reply: { HTTPResponse(status: 204, headers: $0.headers) })
+        return try await perform(.removeNode(id), by: request, isDryRun: isDryRun) {
+            HTTPResponse(status: 204, headers: $0.headers)
+        }
     }
 
     func setReplication(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let id = try identifier(NodeID.self, in: request)
-        let primary = try request.json(ReplicationDocument.self).primary
-        return try await change(
-            .node(id), by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planReplication(of: id, from: primary, in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.replicate(id, from: primary, expecting: condition)
-            }, reply: { reading throws(Problem) in try node(id, reading) })
+        let primary: NodeID = try request.json(ReplicationDocument.self).primary_id
+            .identifier(at: "/primary_id")
+        return try await perform(.replicate(id, primary: primary), by: request, isDryRun: isDryRun)
+        { reading throws(Problem) in try node(id, reading) }
     }
 
     func updateNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let id = try identifier(NodeID.self, in: request)
-        let description = try request.json(NodeDescriptionDocument.self).description
-        return try await change(
-            .node(id), by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planDescription(of: id, as: description, in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.describe(id, as: description, expecting: condition)
-            }, reply: { reading throws(Problem) in try node(id, reading) })
+        let document = try request.json(NodeDescriptionDocument.self)
+        let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
+        let change = ChangeRequest.describeNode(
+            id, NodeDescription(promotion: rule, zone: document.zone))
+        return try await perform(change, by: request, isDryRun: isDryRun) {
+            reading throws(Problem) in try node(id, reading)
+        }
     }
 
     private func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -81,33 +61,8 @@ extension ControlHandlers {
 
     func withdrawJoin(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        try await asking { () throws(ClusterError) in try await service.withdrawJoin() }
+        try await result(of: await service.withdrawJoin())
         return HTTPResponse(status: 204, headers: localReading.headers)
-    }
-}
-
-extension NodeDescriptionDocument {
-    fileprivate var description: NodeDescription {
-        get throws(Problem) {
-            guard let name = promotion_rule else { return NodeDescription(zone: zone) }
-            let rules = PromotionRule.allCases
-            guard let rule = rules.first(where: { $0.name == name }) else {
-                let names = rules.map(\.name).joined(separator: ", ")
-                throw Problem(fault: "must be one of \(names)", at: "/promotion_rule")
-            }
-            return NodeDescription(promotion: rule, zone: zone)
-        }
-    }
-}
-
-extension ReplicationDocument {
-    fileprivate var primary: NodeID {
-        get throws(Problem) {
-            guard let id = NodeID(hex: primary_id) else {
-                throw Problem(fault: "must be 40 hexadecimal digits", at: "/primary_id")
-            }
-            return id
-        }
     }
 }
 

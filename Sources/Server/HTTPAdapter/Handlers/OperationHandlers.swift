@@ -50,7 +50,7 @@ extension ControlHandlers {
             return .ready(try operation(job, status: 200, from: reading))
         }
         return .later { () async throws(Problem) in
-            let job = try await ended(job, wait)
+            let job = try await result(of: await service.waitForEnd(of: job, within: wait))
             let reading = Reading(view: service.view, consistency: reading.consistency)
             return try operation(job, status: 200, from: reading)
         }
@@ -59,9 +59,8 @@ extension ControlHandlers {
     func cancelOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isUnsafe = try request.query("unsafe").flag("unsafe")
         let id = try jobID(in: request).description
-        let job = try await asking { () throws(ClusterError) in
-            isUnsafe ? try await service.abandonSlot(of: id) : try await service.cancelJob(id)
-        }
+        let job = try await result(
+            of: isUnsafe ? await service.abandonSlot(of: id) : await service.cancelJob(id))
         return try operation(job, status: 200, from: localReading)
     }
 
@@ -76,22 +75,13 @@ extension ControlHandlers {
 
     /// The reply to a request that made a job, or found the one it had made before: 202 while it
     /// runs.
-    func accepted(_ job: Job, _ wait: Duration) async throws(Problem) -> HTTPResponse {
-        let job = try await ended(job, wait)
-        return try operation(job, status: job.status.isEnded ? 200 : 202, from: localReading)
+    func accepted(_ job: Job) throws(Problem) -> HTTPResponse {
+        try operation(job, status: job.status.isEnded ? 200 : 202, from: localReading)
     }
 
     /// How long `?wait=` asks to wait. To be read before a change is made.
     func wait(_ query: QueryParameters) throws(Problem) -> Duration {
         try query.duration("wait", in: .zero...Self.waitLimit) ?? .zero
-    }
-
-    /// The job, after as much waiting as is asked for.
-    private func ended(_ job: Job, _ wait: Duration) async throws(Problem) -> Job {
-        guard wait > .zero, !job.status.isEnded else { return job }
-        return try await asking { () throws(ClusterError) in
-            try await service.waitForEnd(of: job, within: wait)
-        }
     }
 
     private func operation(

@@ -1,5 +1,6 @@
 // Replies for people who look at an operation with `watch curl -H "Accept: text/plain"`.
 
+import ClusterService
 import HTTPServer
 
 extension ControlHandlers {

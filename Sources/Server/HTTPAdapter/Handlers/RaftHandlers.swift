@@ -14,15 +14,10 @@ extension ControlHandlers {
     func setVoting(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
         let id = try identifier(NodeID.self, in: request)
-        let wanted = try request.json(VotingDocument.self).wanted
-        return try await change(
-            .node(id), by: request, isDryRun: isDryRun,
-            plan: { view throws(ClusterError) in
-                try ClusterService.planVoting(of: id, to: wanted, in: view)
-            },
-            make: { condition throws(ClusterError) in
-                try await service.setVoting(of: id, to: wanted, expecting: condition)
-            }, reply: raft)
+        let wanted = try request.json(VotingDocument.self).preference
+            .choice(\VotingPreference.name, at: "/preference")
+        return try await perform(
+            .setVoting(id, wanted), by: request, isDryRun: isDryRun, done: raft)
     }
 
     private func raft(_ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -31,38 +26,11 @@ extension ControlHandlers {
 
     func transferLeadership(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let target = try request.json(LeaderTransferDocument.self).target
-        let (leader, term) = try await asking { () throws(ClusterError) in
-            try await service.transferLeadership(to: target)
-        }
+        let target: NodeID? = try request.json(LeaderTransferDocument.self).target_id?
+            .identifier(at: "/target_id")
+        let (leader, term) = try await result(of: await service.transferLeadership(to: target))
         return try reply(
             LeaderDocument(leader_id: leader.description, term: term.rawValue), from: localReading)
-    }
-}
-
-extension VotingDocument {
-    fileprivate var wanted: VotingPreference {
-        get throws(Problem) {
-            guard let wanted = VotingPreference.allCases.first(where: { $0.name == preference })
-            else {
-                let names = VotingPreference.allCases.map(\.name).joined(separator: ", ")
-                throw Problem(fault: "must be one of \(names)", at: "/preference")
-            }
-            return wanted
-        }
-    }
-}
-
-extension LeaderTransferDocument {
-    /// Nil when nobody in particular should lead.
-    fileprivate var target: NodeID? {
-        get throws(Problem) {
-            guard let target_id else { return nil }
-            guard let id = NodeID(hex: target_id) else {
-                throw Problem(fault: "must be 40 hexadecimal digits", at: "/target_id")
-            }
-            return id
-        }
     }
 }
 

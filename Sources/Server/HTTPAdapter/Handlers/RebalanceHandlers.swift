@@ -7,40 +7,44 @@ import HTTPServer
 extension ControlHandlers {
     func startRebalance(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let order = try request.json(RebalanceRequestDocument.self)
-        if let steps = order.plan { return try await carryOut(steps, of: order, request) }
-        guard order.based_on_revision == nil else {
+        let goal = try order.goal()
+        return try await submit(migration(to: goal, order.options, in: request), by: request)
+    }
+}
+
+extension RebalanceRequestDocument {
+    fileprivate func goal() throws(Problem) -> MigrationRequest.Goal {
+        if let plan { return try reviewed(plan) }
+        guard based_on_revision == nil else {
             throw Problem(fault: "goes with plan", at: "/based_on_revision")
         }
-        let weights = try order.checkedWeights
-        let strategy = try order.checkedStrategy
-        let tolerance = order.threshold_percent ?? (strategy == .slots ? 0 : 5)
-        guard (0...100).contains(tolerance) else {
-            throw Problem(fault: "must be from 0 to 100", at: "/threshold_percent")
-        }
-        return try await migrate(request, .all, order.options) { (view) throws(ClusterError) in
-            var load: SlotWeights?
-            if let measure = strategy.measure { load = try await service.weighSlots(measure) }
-            return try ClusterService.balance(
-                by: weights, of: load, excluding: Set(order.excluded_shard_ids?.map(\.id) ?? []),
-                tolerance: tolerance, in: view)
-        }
+        let weights = try checkedWeights()
+        let strategy = try strategy?.choice(\RebalanceStrategy.rawValue, at: "/strategy") ?? .slots
+        let tolerance = try threshold_percent?.limited(to: 0...100, at: "/threshold_percent")
+        return .balance(
+            weights: weights, measure: strategy.measure,
+            excluded: Set(excluded_shard_ids?.map(\.id) ?? []),
+            tolerance: tolerance ?? (strategy == .slots ? 0 : 5))
     }
 
-    /// Makes the moves of a dry run, unless the topology has changed since.
-    private func carryOut(
-        _ steps: [PlanStepDocument], of order: RebalanceRequestDocument, _ request: HTTPRequest
-    ) async throws(Problem) -> HTTPResponse {
-        guard order.strategy == nil, order.weights == nil, order.excluded_shard_ids == nil,
-            order.threshold_percent == nil
+    private func reviewed(_ steps: [PlanStepDocument]) throws(Problem) -> MigrationRequest.Goal {
+        guard strategy == nil, weights == nil, excluded_shard_ids == nil, threshold_percent == nil
         else { throw Problem(fault: "goes with based_on_revision and options only", at: "/plan") }
-        guard let revision = order.based_on_revision else {
+        guard let revision = based_on_revision else {
             throw Problem(fault: "must be that of the dry run", at: "/based_on_revision")
         }
-        let slots = try steps.slotsByTarget
-        let all = slots.values.reduce(SlotSet()) { $0.union($1) }
-        return try await migrate(request, all, order.options, basedOn: revision) {
-            (view) throws(ClusterError) in try ClusterService.moves(of: slots, in: view.state)
+        return .reviewed(try steps.slotsByTarget, basedOn: revision)
+    }
+
+    private func checkedWeights() throws(Problem) -> [ShardID: Int] {
+        var result: [ShardID: Int] = [:]
+        for (position, item) in (weights ?? []).enumerated() {
+            let weight = try item.weight.limited(to: 0...1_000, at: "/weights/\(position)/weight")
+            guard result.updateValue(weight, forKey: item.shard_id.id) == nil else {
+                throw Problem(fault: "names a shard twice", at: "/weights/\(position)/shard_id")
+            }
         }
+        return result
     }
 }
 
@@ -86,35 +90,6 @@ extension RebalanceStrategy {
         case .keys: .keys
         case .memory: .memory
         case .traffic: .traffic
-        }
-    }
-}
-
-extension RebalanceRequestDocument {
-    fileprivate var checkedStrategy: RebalanceStrategy {
-        get throws(Problem) {
-            guard let strategy else { return .slots }
-            guard let known = RebalanceStrategy(rawValue: strategy) else {
-                let names = RebalanceStrategy.allCases.map(\.rawValue).joined(separator: ", ")
-                throw Problem(fault: "must be one of \(names)", at: "/strategy")
-            }
-            return known
-        }
-    }
-
-    fileprivate var checkedWeights: [ShardID: Int] {
-        get throws(Problem) {
-            var result: [ShardID: Int] = [:]
-            for (position, weight) in (weights ?? []).enumerated() {
-                guard (0...1_000).contains(weight.weight) else {
-                    throw Problem(
-                        fault: "must be from 0 to 1000", at: "/weights/\(position)/weight")
-                }
-                guard result.updateValue(weight.weight, forKey: weight.shard_id.id) == nil else {
-                    throw Problem(fault: "names a shard twice", at: "/weights/\(position)/shard_id")
-                }
-            }
-            return result
         }
     }
 }

@@ -7,39 +7,28 @@ import HTTPServer
 extension ControlHandlers {
     func getShardReplication(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let reading = localReading
-        let shard = try shardLedHere(request, reading.view)
-        guard let status = service.replicas.status, status.shard == shard.id else {
-            throw problem(.notReady("this node does not know its replicas yet"))
+        let (id, reading) = (try identifier(ShardID.self, in: request), localReading)
+        switch try value(of: service.replication(of: id, in: reading.view)) {
+        case .here((let shard, let status)):
+            return try reply(ShardReplicationDocument(shard, status), from: reading)
+        case .elsewhere(let primary): throw referral(to: primary, of: id).at(reading.view)
         }
-        return try reply(ShardReplicationDocument(shard, status), from: reading)
     }
 
     func verifyShard(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let reading = localReading
-        let shard = try shardLedHere(request, reading.view)
-        guard let comparison = await service.replicas.compare() else {
-            throw problem(.notReady("this node does not know its replicas yet"))
+        let (id, reading) = (try identifier(ShardID.self, in: request), localReading)
+        switch try await result(of: await service.compareReplicas(of: id, in: reading.view)) {
+        case .here((let shard, let comparison)):
+            return try reply(ShardComparisonDocument(shard, comparison), from: reading)
+        case .elsewhere(let primary): throw referral(to: primary, of: id).at(reading.view)
         }
-        return try reply(ShardComparisonDocument(shard, comparison), from: reading)
     }
 
-    /// Only the primary knows its replicas.
-    private func shardLedHere(
-        _ request: HTTPRequest, _ view: ClusterView
-    ) throws(Problem) -> Shard {
-        let id = try identifier(ShardID.self, in: request)
-        guard let shard = view.state.shards[id], let primary = view.state.nodes[shard.primary]
-        else { throw problem(.unknownShard(id)) }
-        guard primary.id != view.selfID else { return shard }
-        var problem = Problem(
-            .slotServedElsewhere,
-            "The primary of shard \(id) is node \(primary.id): ask \(primary.baseURL).")
-        problem.block(
-            .slotServedElsewhere, "node:\(primary.id)",
-            "it is the primary of the shard; ask \(primary.baseURL)")
-        throw problem.at(revision: view.state.revision).naming(leader: view.leader?.baseURL)
+    private func referral(to primary: ClusterNode, of shard: ShardID) -> Problem {
+        Problem(
+            referringTo: primary, "The primary of shard \(shard) is node \(primary.id)",
+            "it is the primary of the shard")
     }
 }
 

@@ -7,9 +7,7 @@ import HTTPServer
 extension ControlHandlers {
     func listSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let found = try await asking { () throws(ClusterError) in
-            try await service.persistence?.listSetAside() ?? []
-        }
+        let found = try await result(of: await service.persistence?.listSetAside() ?? [])
         let reading = localReading
         let items = found.map {
             SetAsideDocument(
@@ -23,10 +21,7 @@ extension ControlHandlers {
     func removeSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let id = request.parameter("id")
-        let isRemoved = try await asking { () throws(ClusterError) in
-            try await service.persistence?.removeSetAside(id) ?? false
-        }
-        guard isRemoved else {
+        guard try await result(of: await service.persistence?.removeSetAside(id) ?? false) else {
             throw Problem(
                 .notFound, "This node has set nothing aside under that id; see GET /v1/set_aside.")
         }

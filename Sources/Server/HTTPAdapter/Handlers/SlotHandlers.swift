@@ -32,48 +32,32 @@ extension ControlHandlers {
         let assignments = try request.json(SlotAssignmentsDocument.self).checked()
         let isDryRun = try query.flag("dry_run")
         let condition = try condition(in: request, of: .topology)
-        if isDryRun {
-            let reading = try await planningBasis(condition)
-            let left = service.leftBehind(by: assignments, in: reading.view)
-            return try plan(from: reading) { () throws(ClusterError) in
-                try ClusterService.planAssignment(assignments, leaving: left, in: reading.view)
-            }
-        }
-        let left = service.leftBehind(by: assignments, in: try await planningReading().view)
-        try await asking { () throws(ClusterError) in
-            try await service.assign(assignments, expecting: condition)
-        }
-        let after = localReading
-        return try reply(
-            AssignedSlotsDocument(assignments.map(\.shard), after.view.state, left), from: after)
+        let outcome = try await result(
+            of: await service.assignSlots(assignments, expecting: condition, isDryRun: isDryRun))
+        return try reply(to: outcome)
     }
 
     func unassignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run", "slots", "shard_id")
-        let shard = try query.shard("shard_id")
+        let shard: ShardID? = try query.text("shard_id")?.identifier(at: "shard_id")
         guard let slots = try query.slots("slots") ?? shard.map({ _ in SlotSet.all }) else {
             throw Problem(parameter: "slots", "is required, or shard_id for all slots of a shard")
         }
         let condition = try condition(in: request, of: .topology)
-        if try query.flag("dry_run") {
-            let reading = try await planningBasis(condition)
-            let left = service.leftBehind(byTaking: slots, from: shard, in: reading.view)
-            return try plan(from: reading) { () throws(ClusterError) in
-                try ClusterService.planUnassignment(
-                    of: slots, from: shard, leaving: left, in: reading.view)
-            }
+        let isDryRun = try query.flag("dry_run")
+        let outcome = try await result(
+            of: await service.unassignSlots(
+                slots, from: shard, expecting: condition, isDryRun: isDryRun))
+        return try reply(to: outcome)
+    }
+
+    private func reply(to outcome: RequestOutcome<SlotReport>) throws(Problem) -> HTTPResponse {
+        switch outcome {
+        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
+        case .done(let report):
+            let after = localReading
+            return try reply(AssignedSlotsDocument(report, after.view.state), from: after)
         }
-        let before = try await planningReading().view
-        let left = service.leftBehind(byTaking: slots, from: shard, in: before)
-        let owners = before.state.shards.map(\.id).filter { owner in
-            (shard == nil || shard == owner)
-                && !before.state.slots.slots(of: owner).intersection(slots).isEmpty
-        }
-        try await asking { () throws(ClusterError) in
-            try await service.unassign(slots, from: shard, expecting: condition)
-        }
-        let after = localReading
-        return try reply(AssignedSlotsDocument(owners, after.view.state, left), from: after)
     }
 
     func slot(in request: HTTPRequest) throws(Problem) -> HashSlot {
@@ -97,14 +81,6 @@ extension QueryParameters {
             )
         }
         return SlotSet(ranges.compactMap(\.self))
-    }
-
-    fileprivate func shard(_ name: String) throws(Problem) -> ShardID? {
-        guard let text = try text(name) else { return nil }
-        guard let id = ShardID(hex: text) else {
-            throw Problem(parameter: name, "must be 40 hexadecimal digits")
-        }
-        return id
     }
 }
 
@@ -203,17 +179,17 @@ extension KeySlotDocument {
 }
 
 extension AssignedSlotsDocument {
-    fileprivate init(_ shards: [ShardID], _ state: ClusterState, _ left: [LeftBehind]) {
+    fileprivate init(_ report: SlotReport, _ state: ClusterState) {
         let ownership = SlotOwnership(state.slots)
         self.init(
             revision: state.revision, slots_assigned: state.slots.assignedCount,
             slots_unassigned: HashSlot.count - state.slots.assignedCount,
-            assignments: shards.compactMap { state.shards[$0] }.map { shard in
+            assignments: report.shards.compactMap { state.shards[$0] }.map { shard in
                 AssignedShardDocument(
                     shard_id: shard.id.description, shard_epoch: shard.epoch.rawValue,
                     slots: ownership.ranges(of: shard.id))
             },
-            left_behind: left.map(LeftBehindDocument.init))
+            left_behind: report.leftBehind.map(LeftBehindDocument.init))
     }
 }
 

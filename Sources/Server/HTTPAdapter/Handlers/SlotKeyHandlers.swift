@@ -16,13 +16,19 @@ extension ControlHandlers {
         let limit = try query.integer("limit", in: 1...Self.keyLimitMax) ?? Self.keyLimit
         let slot = try slot(in: request)
         let reading = localReading
-        try requireOwnership(of: slot, reading.view)
-        let count = service.keys.keyCount(in: slot)
-        let keys = service.keys.keys(in: slot, limit: limit)
-        let document = SlotKeyListDocument(
-            slot: slot.index, node_id: reading.view.selfID.description, key_count: count,
-            keys: keys.map(SlotKeyDocument.init), is_complete: keys.count >= count)
-        return try reply(document, from: reading)
+        switch try value(of: service.listKeys(of: slot, limit: limit, in: reading.view)) {
+        case .here(let found):
+            let document = SlotKeyListDocument(
+                slot: slot.index, node_id: reading.view.selfID.description, key_count: found.count,
+                keys: found.keys.map(SlotKeyDocument.init),
+                is_complete: found.keys.count >= found.count)
+            return try reply(document, from: reading)
+        case .elsewhere(let primary):
+            throw Problem(
+                referringTo: primary, "The keys of slot \(slot) are on node \(primary.id)",
+                "it serves slot \(slot)"
+            ).at(reading.view)
+        }
     }
 
     /// Slots in a reply when nobody asks for more or fewer.
@@ -33,28 +39,11 @@ extension ControlHandlers {
         let order = try query.choice("order_by", of: SlotOrder.self) ?? .keyCount
         let limit = try query.integer("limit", in: 1...HashSlot.count) ?? Self.statisticsLimit
         let reading = localReading
-        let state = reading.view.state
-        let slots = reading.view.selfNode.map { state.slots.slots(of: $0.shard) } ?? SlotSet()
-        let list = SlotStatistics.list(slots) { service.keys.load(of: $0) }.inOrder(of: order)
+        let list = service.slotStatistics(in: reading.view).inOrder(of: order)
         let document = SlotStatisticsListDocument(
             node_id: reading.view.selfID.description,
             slots: list.prefix(limit).map(SlotStatisticsDocument.init))
         return try reply(document, from: reading)
-    }
-
-    /// Keys are read where they are: this node speaks for its own store.
-    private func requireOwnership(of slot: HashSlot, _ view: ClusterView) throws(Problem) {
-        guard let owner = view.state.primary(of: slot) else {
-            throw problem(.slotUnassigned(slot))
-        }
-        guard owner.id != view.selfID else { return }
-        var problem = Problem(
-            .slotServedElsewhere,
-            "The keys of slot \(slot) are on node \(owner.id): ask \(owner.baseURL).")
-        problem.block(
-            .slotServedElsewhere, "node:\(owner.id)", "it serves slot \(slot); ask \(owner.baseURL)"
-        )
-        throw problem.at(revision: view.state.revision).naming(leader: view.leader?.baseURL)
     }
 }
 

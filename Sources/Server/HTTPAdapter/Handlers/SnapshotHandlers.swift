@@ -25,9 +25,7 @@ extension SnapshotDocument {
     /// - Throws: What cannot be read, with its place below `/snapshot`.
     var backup: ClusterBackup {
         get throws(Problem) {
-            guard let cluster = ClusterID(hex: cluster_id) else {
-                throw Problem(fault: "must be 40 hexadecimal digits", at: "/snapshot/cluster_id")
-            }
+            let cluster: ClusterID = try cluster_id.identifier(at: "/snapshot/cluster_id")
             guard let checksum = UInt32(hexadecimal: crc32c) else {
                 throw Problem(fault: "must be 8 hexadecimal digits", at: "/snapshot/crc32c")
             }

@@ -48,28 +48,6 @@ package struct Problem: HTTPFailure, Hashable {
             FaultDocument(pointer: $0.pointer, code: $0.code.rawValue, message: $0.message)
         }
     }
-
-    package func retrying(after delay: Duration?) -> Problem {
-        with { $0.retryAfter = delay }
-    }
-
-    package func at(revision: UInt64?) -> Problem {
-        with { $0.revision = revision }
-    }
-
-    package func naming(leader: String?) -> Problem {
-        with { $0.leader = leader }
-    }
-
-    package func blocked(by blockers: [BlockerDocument]) -> Problem {
-        with { $0.blockers = blockers }
-    }
-
-    private func with(_ change: (inout Problem) -> Void) -> Problem {
-        var copy = self
-        change(&copy)
-        return copy
-    }
 }
 
 extension Problem {

@@ -53,23 +53,14 @@ package struct QueryParameters: Sendable {
         guard let value = Duration(queryText: text) else {
             throw Problem(parameter: name, "must be a number with a unit, as in 250ms, 30s or 5m")
         }
-        guard range.contains(value) else {
-            throw Problem(
-                parameter: name, "must be from \(range.lowerBound) to \(range.upperBound)")
-        }
-        return value
+        return try value.limited(to: range, at: name)
     }
 
     /// One of the raw values of an enum.
     package func choice<Choice: CaseIterable & RawRepresentable<String>>(
         _ name: String, of type: Choice.Type
     ) throws(Problem) -> Choice? {
-        guard let text = try text(name) else { return nil }
-        guard let value = Choice(rawValue: text) else {
-            let accepted = Choice.allCases.map(\.rawValue).joined(separator: ", ")
-            throw Problem(parameter: name, "must be one of \(accepted)")
-        }
-        return value
+        try text(name)?.choice(\Choice.rawValue, at: name)
     }
 }
 
@@ -113,15 +104,6 @@ extension HTTPRequest {
     /// The body as `T`. Absence is a problem of its own.
     package func json<T: Decodable>(_ type: T.Type) throws(Problem) -> T {
         guard !body.isEmpty else { throw Problem(.invalidArgument, "A JSON body is required.") }
-        return try decoded(type)
-    }
-
-    /// As `json`, nil if there is no body.
-    package func jsonIfPresent<T: Decodable>(_ type: T.Type) throws(Problem) -> T? {
-        body.isEmpty ? nil : try decoded(type)
-    }
-
-    private func decoded<T: Decodable>(_ type: T.Type) throws(Problem) -> T {
         do {
             // The server has bounded the body already.
             return try JSONReader.read(type, from: body, sizeLimit: body.count)

@@ -149,11 +149,8 @@ extension RESPConnection {
         }
         let (service, author) = (server.service, author)
         answerLater { () async throws(ClusterError) -> LateReply in
-            let plan = try ClusterService.moves(
-                of: slots, from: nil, to: shard, in: await service.planningView().state)
-            let job = try await service.startMigration(
-                plan, createdBy: author, idempotencyKey: nil)
-            return .text(job.id.description)
+            let request = MigrationRequest(.move(slots, from: nil, to: shard))
+            return .text(try await service.migrate(request, createdBy: author).id.description)
         }
     }
 

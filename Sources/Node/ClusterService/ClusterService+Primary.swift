@@ -1,0 +1,58 @@
+// Questions that only the primary of a shard can answer. Every other node names that primary.
+
+package import ClusterEngine
+package import EmberCluster
+
+/// The answer of this node, or the node to ask.
+package enum PrimaryAnswer<Value> {
+    case here(Value)
+    case elsewhere(primary: ClusterNode)
+}
+
+extension ClusterService {
+    private static let noReplicaStatus = ClusterError.notReady(
+        "this node does not know its replicas yet")
+
+    /// How far the replicas of the shard are.
+    ///
+    /// - Throws: ``ClusterError/unknownShard(_:)``; ``ClusterError/notReady(_:)`` just after a
+    ///   change of roles.
+    package func replication(
+        of id: ShardID, in view: ClusterView
+    ) throws(ClusterError) -> PrimaryAnswer<(Shard, ReplicationStatus)> {
+        let (shard, primary) = try view.state.shardAndPrimary(id)
+        guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
+        guard let status = replicas.status, status.shard == id else { throw Self.noReplicaStatus }
+        return .here((shard, status))
+    }
+
+    /// Compares the keys of the replicas with those here. It throws as ``replication(of:in:)``.
+    package func compareReplicas(
+        of id: ShardID, in view: ClusterView
+    ) async throws(ClusterError) -> PrimaryAnswer<(Shard, ReplicaComparison)> {
+        let (shard, primary) = try view.state.shardAndPrimary(id)
+        guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
+        guard let comparison = await replicas.compare() else { throw Self.noReplicaStatus }
+        return .here((shard, comparison))
+    }
+
+    /// The number of keys in the slot, and at most `limit` of them.
+    ///
+    /// - Throws: ``ClusterError/slotUnassigned(_:)``.
+    package func listKeys(
+        of slot: HashSlot, limit: Int, in view: ClusterView
+    ) throws(ClusterError) -> PrimaryAnswer<(count: Int, keys: [[UInt8]])> {
+        guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
+        guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
+        return .here((keys.keyCount(in: slot), keys.keys(in: slot, limit: limit)))
+    }
+}
+
+extension ClusterState {
+    fileprivate func shardAndPrimary(_ id: ShardID) throws(ClusterError) -> (Shard, ClusterNode) {
+        guard let shard = shards[id], let primary = nodes[shard.primary] else {
+            throw .unknownShard(id)
+        }
+        return (shard, primary)
+    }
+}

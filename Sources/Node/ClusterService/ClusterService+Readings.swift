@@ -1,0 +1,47 @@
+// The views that requests are answered from, and how fresh each one is (DESIGN D8).
+
+package import ClusterEngine
+package import EmberCluster
+
+/// How fresh a read has to be.
+package enum Consistency: String, Hashable, Sendable, CaseIterable {
+    /// The state that this node has applied.
+    case local
+    /// Everything that was committed when the request came.
+    case linearizable
+}
+
+/// A view, with the consistency that it was read at.
+package struct Reading: Sendable {
+    package let view: ClusterView
+    package let consistency: Consistency
+
+    package init(view: ClusterView, consistency: Consistency) {
+        self.view = view
+        self.consistency = consistency
+    }
+}
+
+extension ClusterService {
+    /// The view at hand. After a restart it is the last state on the disk, until a leader is heard.
+    package var localReading: Reading { Reading(view: view.lastKnown, consistency: .local) }
+
+    /// - Throws: What ``linearizableView()`` throws.
+    package func linearizableReading() async throws(ClusterError) -> Reading {
+        Reading(view: try await linearizableView(), consistency: .linearizable)
+    }
+
+    /// The state for a dry run. Without a quorum it is the local one; but not with a condition,
+    /// because a node that lags could accept an old revision.
+    func dryRunReading(expecting condition: Precondition?) async throws(ClusterError) -> Reading {
+        guard let condition else {
+            guard view.leader != nil, let view = try? await planningView() else {
+                return localReading
+            }
+            return Reading(view: view, consistency: .linearizable)
+        }
+        let reading = try await linearizableReading()
+        if let refusal = reading.view.state.refusal(of: condition) { throw refusal }
+        return reading
+    }
+}

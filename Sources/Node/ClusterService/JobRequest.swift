@@ -1,0 +1,72 @@
+// The changes that take several steps. Each becomes a job in the log, can be a dry run, and can be
+// repeated safely with an idempotency key.
+
+import ClusterEngine
+package import EmberCluster
+
+/// A job that a client asks for.
+package enum JobRequest: Sendable {
+    case bootstrap(BootstrapManifest)
+    case join(JoinTarget)
+    case failover(FailoverOrder)
+    /// A failover or a migration that leaves the node without slots to serve.
+    case drain(NodeID)
+    case migration(MigrationRequest)
+    case keyImport(ImportRequest)
+}
+
+extension ClusterService {
+    /// Starts the job, or finds the one that the same request has started before; or plans it.
+    ///
+    /// - Parameters:
+    ///   - author: Who asks, for the record.
+    ///   - key: The idempotency key: 1 to 64 printable characters, or nil.
+    ///   - timeout: How long to wait for the job's end. Zero: the job is returned at once.
+    package func submit(
+        _ request: JobRequest, createdBy author: String, idempotencyKey key: String?,
+        isDryRun: Bool, waiting timeout: Duration
+    ) async throws(ClusterError) -> RequestOutcome<Job> {
+        if isDryRun {
+            var condition: Precondition?
+            if case .migration(let order) = request { condition = conditions(of: order).first }
+            let reading = try await dryRunReading(expecting: condition)
+            return .planned(try await plan(request, key, in: reading.view), on: reading)
+        }
+        let job =
+            switch request {
+            case .bootstrap(let manifest):
+                try await startBootstrap(manifest, createdBy: author, idempotencyKey: key)
+            case .join(let target):
+                try await startJoin(target, createdBy: author, idempotencyKey: key)
+            case .failover(let order):
+                try await startFailover(order, createdBy: author, idempotencyKey: key)
+            case .drain(let node):
+                try await startDrain(of: node, createdBy: author, idempotencyKey: key)
+            case .migration(let order):
+                try await migrate(order, createdBy: author, idempotencyKey: key)
+            case .keyImport(let order):
+                try await startImport(order, createdBy: author, idempotencyKey: key)
+            }
+        return .done(try await follow(job, for: timeout))
+    }
+
+    /// Like ``waitForEnd(of:within:)``, but returns the job as it is if there is no time to wait.
+    func follow(_ job: Job, for timeout: Duration) async throws(ClusterError) -> Job {
+        guard timeout > .zero, !job.status.isEnded else { return job }
+        return try await waitForEnd(of: job, within: timeout)
+    }
+
+    private func plan(
+        _ request: JobRequest, _ key: String?, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        switch request {
+        case .bootstrap(let manifest):
+            try Self.planBootstrap(manifest, idempotencyKey: key, in: view)
+        case .join(let target): try Self.planJoin(target, idempotencyKey: key, in: view)
+        case .failover(let order): try Self.planFailover(order, idempotencyKey: key, in: view)
+        case .drain(let node): try await planDrain(of: node, idempotencyKey: key, in: view)
+        case .migration(let order): try await planRequest(order, idempotencyKey: key, in: view)
+        case .keyImport(let order): try await planImport(order, idempotencyKey: key)
+        }
+    }
+}

@@ -1,0 +1,129 @@
+// A client names a goal. The moves that reach it are worked out here, on the latest state.
+
+import ClusterEngine
+package import EmberCluster
+
+/// A migration or a rebalance that a client asks for.
+package struct MigrationRequest: Sendable {
+    package enum Goal: Sendable {
+        /// The slots go to one shard. With a source, they must be there or at the target.
+        case move(SlotSet, from: ShardID?, to: ShardID)
+        /// See ``ClusterService/balance(by:of:excluding:tolerance:in:)``. Without a measure the
+        /// number of slots counts.
+        case balance(
+            weights: [ShardID: Int], measure: SlotMeasure?, excluded: Set<ShardID>, tolerance: Int)
+        /// The moves of a dry run, by target. The topology must still have that revision.
+        case reviewed([ShardID: SlotSet], basedOn: Revision)
+    }
+
+    package var goal: Goal
+    /// What differs from the default options.
+    package var options: MigrationOptionsChange?
+    package var condition: Precondition?
+
+    package init(_ goal: Goal) { self.goal = goal }
+
+    /// All slots that the request may move.
+    fileprivate var slots: SlotSet {
+        switch goal {
+        case .move(let slots, _, _): slots
+        case .balance: .all
+        case .reviewed(let slots, _): slots.values.reduce(SlotSet()) { $0.union($1) }
+        }
+    }
+}
+
+/// An operator's order to a migration that runs.
+package enum MigrationControl: Sendable {
+    case steer(MigrationOptionsChange)
+    case cancel
+}
+
+extension ClusterService {
+    /// Starts the migration that reaches the goal, or returns the job of an earlier request with
+    /// the same key.
+    ///
+    /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` when that job is of another request,
+    ///   ``ClusterError/preconditionFailed(expected:actual:)``, and what
+    ///   ``startMigration(_:createdBy:idempotencyKey:expecting:)`` throws.
+    package func migrate(
+        _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
+    ) async throws(ClusterError) -> Job {
+        let conditions = conditions(of: request)
+        let view = try await planningView()
+        // A new plan would lack the slots that the earlier request has moved already.
+        if let earlier = try view.state.migration(repeating: key, of: request.slots) {
+            return earlier
+        }
+        let plan = try await moves(for: request, conditions, in: view)
+        return try await startMigration(
+            plan, createdBy: author, idempotencyKey: key, expecting: conditions.first)
+    }
+
+    /// The plan of ``migrate(_:createdBy:idempotencyKey:)``.
+    func planRequest(
+        _ request: MigrationRequest, idempotencyKey key: String?, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        _ = try view.state.migration(repeating: key, of: request.slots)
+        let plan = try await moves(for: request, conditions(of: request), in: view)
+        return try await planMigration(plan, idempotencyKey: key, in: view)
+    }
+
+    /// - Returns: False if the job is no migration. Then nothing changes.
+    /// - Throws: ``ClusterError/unknownJob(_:)``, ``ClusterError/jobEnded(_:)``.
+    package func controlMigration(
+        _ id: JobID, _ order: MigrationControl
+    ) async throws(ClusterError) -> Bool {
+        guard let job = try await stableState().jobs[id] else { throw .unknownJob(id.description) }
+        guard case .migration = job.kind else { return false }
+        switch order {
+        case .steer(let change): try await steerMigration(id, change)
+        case .cancel: _ = try await cancelJob(id.description)
+        }
+        return true
+    }
+
+    /// All of them are checked here. The log checks the first one again.
+    func conditions(of request: MigrationRequest) -> [Precondition] {
+        let own = request.condition.map { [$0] } ?? []
+        guard case .reviewed(_, let revision) = request.goal else { return own }
+        return [Precondition(cluster: view.state.id, subject: .topology, revisions: [revision])]
+            + own
+    }
+
+    private func moves(
+        for request: MigrationRequest, _ conditions: [Precondition], in view: ClusterView
+    ) async throws(ClusterError) -> MigrationPlan {
+        for condition in conditions {
+            if let refusal = view.state.refusal(of: condition) { throw refusal }
+        }
+        var plan: MigrationPlan
+        switch request.goal {
+        case .move(let slots, let source, let target):
+            plan = try Self.moves(of: slots, from: source, to: target, in: view.state)
+        case .balance(let weights, let measure, let excluded, let tolerance):
+            var load: SlotWeights?
+            if let measure { load = try await weighSlots(measure) }
+            plan = try Self.balance(
+                by: weights, of: load, excluding: excluded, tolerance: tolerance, in: view)
+        case .reviewed(let slots, _): plan = try Self.moves(of: slots, in: view.state)
+        }
+        if let change = request.options { plan.options = change.changed(plan.options) }
+        return plan
+    }
+}
+
+extension ClusterState {
+    /// The migration that an earlier request with the same key has started.
+    ///
+    /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` when it moves other slots than these.
+    fileprivate func migration(
+        repeating key: String?, of slots: SlotSet
+    ) throws(ClusterError) -> Job? {
+        guard let key, let job = jobs.first(where: { $0.idempotencyKey == key }) else { return nil }
+        guard case .migration(let plan) = job.kind, plan.slots.subtracting(slots).isEmpty else {
+            throw .idempotencyKeyReused(key)
+        }
+        return job
+    }
+}

@@ -1,0 +1,88 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Testing
+
+/// The steps that a request takes before its change: dry run, repetition, condition.
+@Suite struct RequestTests {
+    private let control: ScriptedControl
+    private let service: ClusterService
+    private let move = MigrationRequest(.move(slots(0, 9), from: nil, to: shard(2)))
+
+    init() {
+        var draft = ViewDraft.three
+        draft.apply(.raiseLevel(.second, seen: draft.applied))
+        control = ScriptedControl(draft)
+        service = ClusterService(control)
+    }
+
+    private var state: ClusterState { control.published.view.state }
+
+    private func condition(_ revision: Revision) -> Precondition {
+        Precondition(cluster: state.id, subject: .topology, revisions: [revision])
+    }
+
+    @Test func `a repeated migration finds its job after the topology has changed`() async throws {
+        var request = move
+        request.condition = condition(state.revision)
+        request.options = MigrationOptionsChange(priority: 7)
+        let job = try await service.migrate(request, createdBy: "test", idempotencyKey: "k")
+        guard case .migration(let plan) = job.kind else { throw ClusterError.internal("\(job)") }
+        #expect(plan.options.priority == 7)
+        control.publish { $0.finish(job) }
+        let again = try await service.migrate(request, createdBy: "test", idempotencyKey: "k")
+        #expect(again.id == job.id)
+        #expect(state.jobs.count == 1)
+    }
+
+    @Test func `the key of a migration is refused for other slots`() async throws {
+        _ = try await service.migrate(move, createdBy: "test", idempotencyKey: "k")
+        let other = MigrationRequest(.move(slots(20, 29), from: nil, to: shard(2)))
+        for isDryRun in [false, true] {
+            await #expect(throws: ClusterError.idempotencyKeyReused("k")) {
+                try await service.submit(
+                    .migration(other), createdBy: "test", idempotencyKey: "k", isDryRun: isDryRun,
+                    waiting: .zero)
+            }
+        }
+    }
+
+    @Test func `reviewed moves need their revision and the client's condition`() async {
+        let now = state.revision
+        let old: Revision = now - 1
+        let refusal = ClusterError.preconditionFailed(expected: old, actual: now)
+        for (basis, tag) in [(old, now), (now, old)] {
+            var draft = MigrationRequest(.reviewed([shard(2): slots(0, 9)], basedOn: basis))
+            draft.condition = condition(tag)
+            let request = draft
+            await #expect(throws: refusal) { try await service.migrate(request, createdBy: "test") }
+        }
+        #expect(control.calls.isEmpty)
+    }
+
+    @Test func `a dry run without a quorum is local, unless it has a condition`() async throws {
+        var draft = ViewDraft.replicated
+        draft.leader = nil
+        let control = ScriptedControl(draft, reads: [.failure(.noLeader)])
+        let service = ClusterService(control)
+        let change = ChangeRequest.configure(SettingsChange(failsOver: false))
+        let outcome = try await service.perform(change, expecting: nil, isDryRun: true)
+        guard case .planned(let plan, let reading) = outcome else {
+            throw ClusterError.internal("\(outcome)")
+        }
+        #expect(plan.steps == [.configure(draft.state.id)])
+        #expect(reading.consistency == .local)
+        let condition = condition(draft.state.revision)
+        await #expect(throws: ClusterError.noLeader) {
+            try await service.perform(change, expecting: condition, isDryRun: true)
+        }
+        #expect(control.calls.isEmpty)
+    }
+
+    @Test func `another kind of job is not cancelled as a migration`() async throws {
+        let target = try service.joinTarget(host: "h", respPort: 1, busPort: nil)
+        let job = try await service.startJoin(target, createdBy: "test", idempotencyKey: nil)
+        #expect(try await service.controlMigration(job.id, .cancel) == false)
+        #expect(state.jobs[job.id]?.status == .running)
+    }
+}
