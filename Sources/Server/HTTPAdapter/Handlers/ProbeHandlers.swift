@@ -11,7 +11,7 @@ extension ControlHandlers {
     /// A node that must be restarted has a stuck thread, or does not answer at all.
     func getLiveness(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query("verbose").flag("verbose")
-        let threads = ReadinessCheck.threads(service)
+        let threads = service.liveness
         if threads.ok { return Self.liveness }
         return Self.document(HealthReportDocument(status: .failing, checks: [threads]), status: 503)
     }
@@ -21,7 +21,7 @@ extension ControlHandlers {
     func getReadiness(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let query = try request.query("verbose", "exclude")
         let excluded = try excludedChecks(query)
-        let checks = ReadinessCheck.all(service).filter { !excluded.contains($0.name) }
+        let checks = service.readiness.filter { !excluded.contains($0.name) }
         let isReady = checks.allSatisfy { $0.ok || $0.advisory }
         let isVerbose = try query.flag("verbose")
         let report = HealthReportDocument(
@@ -79,6 +79,11 @@ extension ControlHandlers {
 
 extension HealthReportDocument {
     fileprivate init(status: Status, checks: [ReadinessCheck]) {
-        self.init(status: status.rawValue, checks: checks.map(\.document))
+        self.init(
+            status: status.rawValue,
+            checks: checks.map {
+                HealthCheckDocument(
+                    name: $0.name, ok: $0.ok, advisory: $0.advisory, message: $0.message)
+            })
     }
 }

@@ -11,8 +11,7 @@ enum ClusterMetrics {
     static func write(_ service: ClusterService, to page: inout MetricsText) {
         let view = service.view
         let now = service.now()
-        writeNode(
-            view, holdsLease: service.holdsLease, checks: ReadinessCheck.all(service), to: &page)
+        writeNode(view, holdsLease: service.holdsLease, checks: service.readiness, to: &page)
         let writing = view.condition.writingSince?.duration(to: now) ?? .zero
         page.gauge(
             "ember_disk_write_age_seconds", "Age of the oldest unfinished write of the log.",

@@ -1,11 +1,9 @@
-import APIDocuments
 import ClusterEngine
-import ClusterService
 import EmberCluster
 import RaftConsensus
 
 /// A reason why clients should or should not use this node, or a notice for its operator.
-struct ReadinessCheck {
+package struct ReadinessCheck: Sendable {
     private enum Name: String, CaseIterable {
         case joined
         case leaderKnown = "leader_known"
@@ -20,17 +18,18 @@ struct ReadinessCheck {
     }
 
     /// The names of all checks, as `exclude` accepts them.
-    static let names = Name.allCases.map(\.rawValue) + HostCondition.Name.allCases.map(\.rawValue)
+    package static let names =
+        Name.allCases.map(\.rawValue) + HostCondition.Name.allCases.map(\.rawValue)
 
     /// Maximum number of committed entries that a ready node may still have to apply. One round of
     /// replication under load stays below it. A node that returns after an absence is far above it.
     private static let lagLimit: UInt64 = 256
 
-    let name: String
-    let ok: Bool
+    package let name: String
+    package let ok: Bool
     /// The check does not affect readiness: the node serves its slots even if it fails.
-    let advisory: Bool
-    let message: String
+    package let advisory: Bool
+    package let message: String
 
     private init(_ name: Name, _ ok: Bool, advisory: Bool = false, _ message: String) {
         self.name = name.rawValue
@@ -46,11 +45,7 @@ struct ReadinessCheck {
         message = condition.message
     }
 
-    var document: HealthCheckDocument {
-        HealthCheckDocument(name: name, ok: ok, advisory: advisory, message: message)
-    }
-
-    static func all(_ service: ClusterService) -> [ReadinessCheck] {
+    fileprivate static func all(_ service: ClusterService) -> [ReadinessCheck] {
         let view = service.view
         return [
             joined(view), leaderKnown(view), caughtUp(view),
@@ -117,8 +112,7 @@ struct ReadinessCheck {
             isLoading ? "the keys are being read from the disk" : "the keys are in memory")
     }
 
-    /// The only check that a restart mends, so `/livez` has it too.
-    static func threads(_ service: ClusterService) -> ReadinessCheck {
+    fileprivate static func threads(_ service: ClusterService) -> ReadinessCheck {
         let stall = service.threadStall
         return ReadinessCheck(.threads, stall == nil, stall ?? "all threads run")
     }
@@ -180,4 +174,12 @@ struct ReadinessCheck {
                 ? "a write has not ended for \(age.components.seconds) s"
                 : "writes end in time")
     }
+}
+
+extension ClusterService {
+    /// Clients should use this node if each check is ok or advisory.
+    package var readiness: [ReadinessCheck] { ReadinessCheck.all(self) }
+
+    /// The only check that a restart mends: no thread is stuck.
+    package var liveness: ReadinessCheck { ReadinessCheck.threads(self) }
 }
