@@ -38,7 +38,7 @@ extension ClusterService {
         }
     }
 
-    /// Of ``startDrain(of:createdBy:idempotencyKey:)``.
+    /// The plan of ``startDrain(of:createdBy:idempotencyKey:)``.
     package func planDrain(
         of node: NodeID, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {

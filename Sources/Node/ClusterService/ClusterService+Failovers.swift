@@ -23,7 +23,7 @@ extension ClusterService {
             .failover(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
-    /// Of ``startFailover(_:createdBy:idempotencyKey:)``.
+    /// The plan of ``startFailover(_:createdBy:idempotencyKey:)``.
     package static func planFailover(
         _ order: FailoverOrder, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
@@ -61,7 +61,7 @@ package enum Handover: Hashable, Sendable {
 
 extension ClusterService {
     /// Gives this node's shard to a replica, if there is one. Clients wait for some milliseconds,
-    /// and are then told the new primary.
+    /// and are then redirected to the new primary.
     package func handOver(within limit: Duration) async -> Handover {
         let view = view
         guard let shard = view.ownShard, !shard.replicas.isEmpty,

@@ -146,6 +146,7 @@ extension ClusterService {
         return access
     }
 
+    /// Records the phase in the log, unless another process runs the job by now.
     package func note(_ phase: ImportProgress.Phase, of job: JobID) async throws(ClusterError) {
         let phase = phase.rawValue
         try await commit(own(.advance(phase), of: job) ?? .advanceJob(job, phase: phase))
@@ -159,10 +160,12 @@ extension ClusterService {
         return .steerImport(job, runner: view.selfID, view.boot, step)
     }
 
+    /// Records how many keys the job has imported so far, for other nodes to show.
     package func noteKeys(_ count: Int, of job: JobID) async throws(ClusterError) {
         try await commit(.countKeys(job, count))
     }
 
+    /// Replaces the obstacles in the job's record; an empty list clears them.
     package func noteObstacles(
         _ obstacles: [JobObstacle], of job: JobID
     ) async throws(ClusterError) {
@@ -193,7 +196,7 @@ extension ClusterState {
 }
 
 extension ImportError {
-    /// The same for people who look at the job.
+    /// The error as the record of the job keeps it.
     package var clusterError: ClusterError {
         switch self {
         case .notReached(let address, _): .unreachable(address: "\(address)")

@@ -54,6 +54,7 @@ extension ClusterService {
         return BootstrapManifest(nodes: nodes, layout: layout)
     }
 
+    /// - Throws: ``ClusterError/unknownJob(_:)``, also for a text that is no UUID.
     package func job(_ text: String) throws(ClusterError) -> Job {
         guard let id = JobID(text), let job = view.state.jobs[id] else { throw .unknownJob(text) }
         return job

@@ -30,7 +30,8 @@ extension ClusterService {
         try await commit(.steerMigration(id, change))
     }
 
-    /// Of ``startMigration(_:createdBy:idempotencyKey:)``. Asks the primaries whether the keys fit.
+    /// The plan of ``startMigration(_:createdBy:idempotencyKey:expecting:)``. It asks the
+    /// primaries whether the keys fit.
     package func planMigration(
         _ migration: MigrationPlan, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {

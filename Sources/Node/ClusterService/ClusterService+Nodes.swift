@@ -19,7 +19,7 @@ extension ClusterService {
         return node
     }
 
-    /// Removes a node for good; it is told, and goes on as a cluster of one.
+    /// Removes a node for good; it is notified, and goes on as a cluster of one.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas.
     package func removeNode(

@@ -22,7 +22,7 @@ extension ClusterService {
     /// Executes `CLUSTER SETSLOT` as this node. A step that is made already succeeds.
     ///
     /// - Parameter author: Who asks, for the record.
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` in the words of Redis, where
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` with the text of Redis, where
     ///   Redis refuses, too. ``ClusterError/conflictingJob(_:)`` when the slot is on its way to
     ///   another shard.
     package func setSlot(
@@ -195,7 +195,7 @@ extension ClusterState {
         return SlotAssignment(shard: move.target, slots: move.slots)
     }
 
-    /// - Parameter unknown: The words for a name that no member has.
+    /// - Parameter unknown: The error text for a name that no member has.
     fileprivate func shard(ledBy name: String, else unknown: String) throws(ClusterError) -> ShardID
     {
         guard let node = NodeID(name).flatMap({ nodes[$0] }) else {

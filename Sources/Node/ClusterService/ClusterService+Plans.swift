@@ -1,4 +1,4 @@
-// Plans show the effect of a change. A plan applies the very command to a copy of the state in a
+// Plans show what a change would do. A plan applies the very command to a copy of the state in a
 // view, so it cannot disagree with what the log would do at that revision. Nothing here leaves the
 // view.
 
@@ -8,8 +8,7 @@ import GossipProtocol
 package import KeyImport
 import RaftConsensus
 
-/// The effect of a change at one revision. The change would be accepted as long as nothing blocks
-/// it.
+/// What a change would do at one revision. It would be accepted as long as nothing blocks it.
 package struct ChangePlan: Hashable, Sendable {
     package enum Step: Hashable, Sendable {
         case addNode(JoinTarget)
@@ -75,7 +74,7 @@ package struct ChangePlan: Hashable, Sendable {
     }
 
     package var steps: [Step] = []
-    /// With what the change would be refused.
+    /// The errors that the change would be refused with.
     package var blockers: [ClusterError] = []
     package var importBlockers: [ImportBlocker] = []
     package var warnings: [Warning] = []
@@ -83,7 +82,7 @@ package struct ChangePlan: Hashable, Sendable {
 }
 
 extension ClusterService {
-    /// Of ``startJoin(_:createdBy:idempotencyKey:)``.
+    /// The plan of ``startJoin(_:createdBy:idempotencyKey:)``.
     ///
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planJoin(
@@ -99,7 +98,7 @@ extension ClusterService {
         return plan
     }
 
-    /// Of ``startBootstrap(_:createdBy:idempotencyKey:)``.
+    /// The plan of ``startBootstrap(_:createdBy:idempotencyKey:)``.
     ///
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planBootstrap(
@@ -123,7 +122,7 @@ extension ClusterService {
         return plan
     }
 
-    /// Of ``removeNode(_:)``.
+    /// The plan of ``removeNode(_:)``.
     ///
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planRemoval(
@@ -136,7 +135,7 @@ extension ClusterService {
         return plan
     }
 
-    /// Of ``assign(_:)``.
+    /// The plan of ``assign(_:)``.
     ///
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planAssignment(
@@ -155,7 +154,7 @@ extension ClusterService {
         return plan
     }
 
-    /// The plan of ``unassign(_:from:)``.
+    /// The plan of ``unassignSlots(_:from:expecting:isDryRun:)``.
     ///
     /// - Throws: The same errors as the change, when the request itself is wrong.
     package static func planUnassignment(

@@ -31,7 +31,7 @@ extension ClusterService {
         return (leader, term)
     }
 
-    /// Of ``setVoting(of:to:)``.
+    /// The plan of ``setVoting(of:to:)``.
     package static func planVoting(
         of node: NodeID, to preference: VotingPreference, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {

@@ -17,7 +17,7 @@ extension ClusterService {
         try await commit(.replicate(node, shard, expecting: nil).expecting(condition))
     }
 
-    /// Of ``replicate(_:from:expecting:)``.
+    /// The plan of ``replicate(_:from:expecting:)``.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` when the other node is no
     ///   primary.

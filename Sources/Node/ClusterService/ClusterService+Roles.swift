@@ -56,7 +56,7 @@ extension ClusterService {
         guard let shard = view.selfNode.flatMap({ state.shards[$0.shard] }),
             shard.primary == view.selfID
         else { return nil }
-        // The leader tells the others of a full disk later.
+        // This node knows of its full disk before the log does.
         return published.effects.refusesWrites ? .diskFull : state.writeRefusal(of: shard)
     }
 

@@ -1,10 +1,11 @@
-// The use cases of a cluster: the only door for HTTP, RESP and tools. A read is answered from the
+// The use cases of a cluster: the one API behind HTTP, RESP and tools. A read is answered from the
 // view at hand; a change is handed to the engine and returns once it is applied on this node.
 
 package import ClusterEngine
 package import EmberCluster
 import RaftConsensus
 
+/// One function for each use case. It has no state of its own, so any task may call it.
 package struct ClusterService: Sendable {
     let control: any ControlPlane
     package let keys: any SlotKeys
@@ -56,7 +57,7 @@ package struct ClusterService: Sendable {
         }
         // An index of one cluster says nothing about the log of another.
         guard view.state.id == cluster else { return try await linearizableView() }
-        // This node lags behind what it was promised: an older view would be a lie.
+        // This node lags behind what it was promised, and an older view would not be linearizable.
         guard view.raft.applied.rawValue >= index else { throw .outcomeUnknown }
         return view
     }
@@ -129,7 +130,7 @@ package struct ClusterService: Sendable {
         return outcome
     }
 
-    /// The same, repeated while what is in the way goes away by itself, such as a quarantined slot.
+    /// Like ``commit(_:)``, but waits up to five seconds for slots that are in quarantine.
     @discardableResult
     func commitAfterQuarantine(
         _ command: ClusterCommand

@@ -14,7 +14,7 @@ package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     case failing
 }
 
-/// Figures about the cluster, counted from one view.
+/// Counts of the cluster's slots, nodes and shards, from one view.
 package struct ClusterSummary: Hashable, Sendable {
     package let health: ClusterHealth
     package let slotsAssigned: Int
@@ -22,6 +22,7 @@ package struct ClusterSummary: Hashable, Sendable {
     package let slotsServed: Int
     package let slotsSuspect: Int
     package let slotsDead: Int
+    /// Indexed by the raw value of `MemberHealth`.
     package let nodesByHealth: [Int]
     /// Shards that own at least one slot.
     package let shardsWithSlots: Int

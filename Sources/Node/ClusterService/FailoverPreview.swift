@@ -57,7 +57,7 @@ package struct FailoverPreview: Hashable, Sendable {
             let isForbidden = candidates.contains { $0.verdict == .forbidden }
             return noCandidate(isForbidden ? insisting + "ignores the rule" : "")
         }
-        // A replica can still become complete while its primary lives.
+        // A replica can still become complete while its primary is alive.
         if isPrimaryPresent || mode == .unsafe { return nil }
         guard hasFit else {
             return noCandidate(

@@ -1,7 +1,7 @@
 /// A condition of the machine, or of the connection to peers, that the engine does not see.
 ///
-/// The component that detects a change reports it to the board, good or bad, and writes the log
-/// line. `/readyz` and `/metrics` show the latest report.
+/// The component that detects a change reports it to ``PublishedState``, good or bad, and writes
+/// the log line. `/readyz` and `/metrics` show the latest report.
 package struct HostCondition: Hashable, Sendable {
     /// The name of the check in `/readyz`. A new one is also listed in `openapi.json`.
     package enum Name: String, CaseIterable, Sendable {
@@ -13,7 +13,7 @@ package struct HostCondition: Hashable, Sendable {
         case secret
         /// Whether the path still leads to the data directory that the node has open.
         case dataDirectory = "data_directory"
-        /// The process that tells the others if this one dies.
+        /// The process that notifies the others if this one dies.
         case witness
         /// Room for keys below `--max-memory`. Not reported without that limit.
         case memory

@@ -11,7 +11,7 @@ package struct MoveReport: Hashable, Sendable {
     package let isLeaving: Bool
     /// Of this move, which may have ended before its job.
     package let status: Job.Status
-    /// Why it does not go on, or has failed. Empty if there is nothing to tell.
+    /// Why it does not go on, or has failed. Empty while all is well.
     package let message: String
 }
 

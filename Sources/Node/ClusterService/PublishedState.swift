@@ -59,9 +59,9 @@ package final class PublishedState: Sendable {
         host.withLock { $0[name] }
     }
 
-    /// The first view that satisfies the claim, or the one at hand when the time is over. Looked at
-    /// with every publication, of which there are several a second, and under the lock: the claim
-    /// must look at nothing but the view it is given.
+    /// The first view that satisfies the claim, or the one at hand when the time is over. The claim
+    /// is checked under the lock at every publication, several times a second. It must read nothing
+    /// but the view it is given.
     package func view(
         by deadline: Instant, satisfying isSatisfied: @escaping @Sendable (ClusterView) -> Bool
     ) async -> ClusterView {

@@ -1,3 +1,6 @@
+// The checks of `/readyz`. Load balancers act on the verdict, and operators read the messages.
+// `/metrics` has the same checks.
+
 import ClusterEngine
 import EmberCluster
 import RaftConsensus

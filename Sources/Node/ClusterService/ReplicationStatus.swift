@@ -17,6 +17,7 @@ package struct ReplicationStatus: Hashable, Sendable {
         package let link: Link
         /// The replica has executed everything up to here.
         package let offset: UInt64
+        /// Bytes of effects that it lacks.
         package let lagBytes: UInt64
         /// For how long it has missed something.
         package let lag: Duration
@@ -77,7 +78,9 @@ package struct ReplicationStatus: Hashable, Sendable {
     /// The history before it, and where it ended.
     package var formerID: String?
     package var formerEnd: UInt64 = 0
+    /// The end of this node's replication stream, in bytes.
     package var offset: UInt64
+    /// A replica that has everything up to this offset needs no full sync.
     package var backlogStart: UInt64 = 0
     package var backlogByteLimit = 0
     package var backlogByteCount = 0

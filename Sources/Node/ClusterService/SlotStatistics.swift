@@ -3,7 +3,7 @@ package import EmberCluster
 
 /// Keys, memory and traffic of one slot on this node.
 package struct SlotStatistics: Hashable, Sendable {
-    /// A figure that slots can be ordered by.
+    /// A value that slots can be ordered by.
     package enum Metric: Hashable, Sendable {
         case keyCount
         case memoryBytes
@@ -32,7 +32,7 @@ extension ClusterService {
 }
 
 extension [SlotStatistics] {
-    /// Of slots with equal figures, the lower number comes first.
+    /// Of slots with equal values, the lower number comes first.
     package func ordered(
         by metric: SlotStatistics.Metric, ascending: Bool = false
     ) -> [SlotStatistics] {

@@ -70,7 +70,7 @@ package struct SecretFileError: Error, Hashable, CustomStringConvertible {
 
 /// The keys that are derived from one secret. Sent bytes reveal neither the secret nor another key.
 struct BusKey: Equatable, Sendable {
-    /// Tells the receiver which key to take; public.
+    /// Selects the key at the receiver. It is no secret.
     let id: UInt32
     let datagrams: [UInt8]
     let streams: [UInt8]

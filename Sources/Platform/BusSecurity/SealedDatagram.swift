@@ -40,6 +40,7 @@ package struct DatagramSealer: Sendable {
         return (header, ring.primary.datagrams)
     }
 
+    /// The result is ``overheadByteCount`` bytes longer.
     package mutating func seal(_ datagram: [UInt8]) -> [UInt8] {
         let (header, key) = nextSeal()
         let nonce = Array(header.suffix(Sodium.nonceByteCount))
@@ -56,7 +57,7 @@ package struct DatagramSealer: Sendable {
 
 /// Opens what others sent, each datagram once.
 ///
-/// Recognises repeated datagrams as long as this process lives. A datagram that was recorded before
+/// Recognises repeated datagrams as long as this process runs. A datagram that was recorded before
 /// the process started is opened once, and stopped by the order of boot epochs and incarnations in
 /// it.
 package struct DatagramOpener: Sendable {
@@ -65,10 +66,12 @@ package struct DatagramOpener: Sendable {
 
     package init(ring: KeyRing) { self.ring = ring }
 
+    /// Checks only the magic number, and proves nothing about the sender.
     package static func isSealed(_ bytes: UnsafeRawBufferPointer) -> Bool {
         bytes.starts(with: DatagramSealer.magic)
     }
 
+    /// - Throws: For a datagram that is damaged, forged, replayed, or sealed with an unknown key.
     package mutating func open(
         _ bytes: UnsafeRawBufferPointer
     ) throws(BusSecurityError) -> [UInt8] {

@@ -6,7 +6,7 @@ internal import Synchronization
 /// A thread that ends what takes too long.
 ///
 /// It is a thread and not a `Task.sleep`, because the time-outs matter most when the cooperative
-/// pool is stuck. It sleeps until the earliest deadline that it knew when it last looked: entries
+/// pool is stuck. It sleeps until the earliest deadline that it knew when it last woke: entries
 /// come and go without waking it, unless a new one is due before that.
 final class DeadlineWatch: Sendable {
     private struct State {

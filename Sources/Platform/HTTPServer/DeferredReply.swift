@@ -13,7 +13,7 @@ struct SuspendedConnection: @unchecked Sendable {
 }
 
 /// The reply that a suspended connection waits for. Whoever is first answers: the handler's task,
-/// the deadline, or the server's end; the others find it settled.
+/// the deadline, or the server's end; the others find it answered.
 ///
 ///     waiting --(first answer)--> answered --(libmicrohttpd calls again)--> taken
 final class DeferredReply: Sendable {

@@ -49,6 +49,7 @@ package final class HTTPEndpoint: Sendable {
 
     package struct Match: Sendable {
         package var endpoint: HTTPEndpoint
+        /// The texts in the places of the template's `{names}`.
         package var parameters: [String: String]
 
         package init(_ endpoint: HTTPEndpoint, parameters: [String: String] = [:]) {
@@ -113,6 +114,7 @@ package struct AccessRecord: Sendable {
     package var method: HTTPMethod
     /// The path template, so that values of the record are few.
     package var template: String
+    /// Without the query.
     package var path: String
     /// 0 if the request ended without a reply.
     package var status: Int

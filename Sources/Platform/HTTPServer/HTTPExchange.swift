@@ -9,8 +9,8 @@ internal import Synchronization
 /// The normal reply is never queued in the first call: libmicrohttpd then closes the connection,
 /// which costs a poller five sixths of its speed. Replies that refuse a body unread want just that.
 final class HTTPExchange {
-    /// A refused body up to this size is read and dropped, so that the connection lives on and the
-    /// client gets the reply and not a reset. Larger ones are not waited for.
+    /// A refused body up to this size is read and dropped, so that the connection stays open and
+    /// the client gets the reply and not a reset. Larger ones are not waited for.
     static let discardLimit = 64 * 1024
     /// A chunked body that has been refused may go on for this long before it is cut off.
     static let overrunLimit = 1 << 20
@@ -96,7 +96,7 @@ final class HTTPExchange {
     }
 
     /// The reply is out, or the connection is gone.
-    func complete(isComplete: Bool) {
+    func finish(isComplete: Bool) {
         defer { server.inFlightCount.subtract(1, ordering: .releasing) }
         if let stream {
             stream.close()

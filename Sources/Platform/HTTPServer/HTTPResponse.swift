@@ -7,6 +7,7 @@ package struct HTTPResponse: Sendable {
     package var contentType: String?
     /// An entity tag with its quotes, `"88123"` or `W/"88123"`.
     package var etag: String?
+    /// Further fields; not `Content-Type` or `ETag`.
     package var headers: [(name: String, value: String)]
     package var body: ByteBlock?
     /// Takes the place of `body`.

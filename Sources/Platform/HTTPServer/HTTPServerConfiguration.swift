@@ -33,7 +33,7 @@ package struct HTTPServerConfiguration: Sendable {
     /// so that other requests have room. Lower: fewer clients can follow events. Higher: each costs
     /// a connection and up to ``HTTPStream/bufferLimit`` bytes.
     package var streamLimit = 64
-    /// A stream without news sends a sign of life after this time. Lower: more traffic. Higher:
+    /// A stream without news sends a heartbeat after this time. Lower: more traffic. Higher:
     /// proxies close quiet streams (often after 60 s), and vanished clients are noticed later.
     package var heartbeatInterval = Duration.seconds(15)
     /// How long deferred work may take, where the endpoint says nothing else. It should be longer
@@ -50,7 +50,7 @@ package struct HTTPServerConfiguration: Sendable {
     /// Number of streams that may be open at the same time.
     var streamAllowance: Int { max(1, min(streamLimit, connectionLimit / 4)) }
 
-    /// Everything that is wrong with the settings, in words.
+    /// Everything that is wrong with the settings, one sentence each.
     package var problems: [String] {
         let checks: [(Bool, String)] = [
             ((1...64).contains(threads), "threads must be from 1 to 64"),

@@ -180,7 +180,7 @@ package final class HTTPStream: Sendable {
 
     // MARK: The server
 
-    /// Sends a sign of life if nothing else was sent for `interval`.
+    /// Sends a heartbeat if nothing else was sent for `interval`.
     func beat(at now: Instant, every interval: Duration) {
         guard let heartbeat = body.heartbeat else { return }
         let reader = state.withLock { state -> SuspendedConnection? in

@@ -5,6 +5,7 @@ internal import HostSystem
 /// Why the server could not start: one sentence for the operator.
 package struct HTTPServerError: ListenError, Hashable, Sendable, CustomStringConvertible {
     package let description: String
+    /// Another socket has the address, so a later attempt may succeed.
     package var isPortBusy = false
 }
 

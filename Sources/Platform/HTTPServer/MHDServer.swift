@@ -183,7 +183,7 @@ struct MHDDaemon: @unchecked Sendable {
         self.core.release()
     }
 
-    /// Looks every 2 ms: the end of a process is not worth a condition variable in every request.
+    /// Polls every 2 ms: the end of a process is not worth a condition variable in every request.
     private static func wait(atMost limit: Duration, until isDone: () -> Bool) {
         let end = NodeClock.now().advanced(by: limit)
         while !isDone(), NodeClock.now() < end { poll(nil, 0, 2) }
@@ -235,7 +235,7 @@ private let handleCompletion: MHD_RequestCompletedCallback = { _, _, exchangeSlo
     guard let exchange = exchangeSlot?.pointee else { return }
     exchangeSlot?.pointee = nil
     Unmanaged<HTTPExchange>.fromOpaque(exchange).takeRetainedValue()
-        .complete(isComplete: reason == .REQUEST_TERMINATED_COMPLETED_OK)
+        .finish(isComplete: reason == .REQUEST_TERMINATED_COMPLETED_OK)
 }
 
 extension Substring {

@@ -154,11 +154,11 @@ extension JSONIssue {
     /// clients do not know. The position (`near '}'`) is kept.
     private static func reason(for error: json_error_t) -> String {
         var error = error
-        let words = withUnsafeBytes(of: &error.text) { bytes in
+        let text = withUnsafeBytes(of: &error.text) { bytes in
             String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
         }
-        let near = words.indices.first { words[$0...].hasPrefix(" near ") }
-        let place = near.map { String(words[$0...]) } ?? ""
+        let near = text.indices.first { text[$0...].hasPrefix(" near ") }
+        let place = near.map { String(text[$0...]) } ?? ""
         switch json_error_code(&error) {
         case json_error_null_character, json_error_null_byte_in_key:
             return "the character U+0000 is not taken" + place
@@ -168,7 +168,7 @@ extension JSONIssue {
         case json_error_duplicate_key: return "a field is given twice" + place
         case json_error_numeric_overflow: return "a number is too large" + place
         case json_error_out_of_memory: return "the document takes too much memory"
-        default: return words
+        default: return text
         }
     }
 }

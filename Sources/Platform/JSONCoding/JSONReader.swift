@@ -64,7 +64,7 @@ final class JSONReaderNode: Decoder {
     private let parent: JSONReaderNode?
     private let step: JSONStep
     private let policy: JSONReader.UnknownFields
-    /// Keys that no container has declared so far; nil until somebody has looked at the value.
+    /// Keys that no container has declared so far; nil until the value has a container.
     private var unclaimed: [String]?
     /// Nested containers have no end of their own: they are checked with the value they are in.
     private var nested: [JSONReaderNode] = []

@@ -176,7 +176,7 @@ enum JSONScalar {
     }
 
     private static func string(_ value: String) -> JSONPointer {
-        // A Swift string is valid UTF-8, so jansson need not look again.
+        // A Swift string is valid UTF-8, so jansson need not check it.
         allocated(withCharacters(of: value) { json_stringn_nocheck($0, $1) })
     }
 

@@ -5,6 +5,7 @@ public struct PauseRequestDocument: Codable, Hashable, Sendable {
     /// RFC 3339, within a week.
     public var expires_at: String
 
+    /// The body of `PUT /v1/cluster/pauses/{scope}`.
     public init(reason: String, expires_at: String) {
         self.reason = reason
         self.expires_at = expires_at
@@ -13,13 +14,18 @@ public struct PauseRequestDocument: Codable, Hashable, Sendable {
 
 /// An automation of the leader that is paused.
 public struct PauseDocument: Codable, Hashable, Sendable {
+    /// `failover`.
     public var scope: String
+    /// As the operator has written it.
     public var reason: String
+    /// `rest:` and the client's address.
     public var created_by: String
+    /// RFC 3339, by the clock of the node that took the request.
     public var created_at: String
+    /// RFC 3339. The automation resumes by itself then.
     public var expires_at: String
 
-    public init(
+    package init(
         scope: String, reason: String, created_by: String, created_at: String, expires_at: String
     ) {
         self.scope = scope

@@ -1,39 +1,51 @@
 /// The answer to "how is the cluster?", as the node that answers sees it.
 public struct ClusterDocument: Codable, Hashable, Sendable {
+    /// 40 hexadecimal digits, drawn when the cluster was founded.
     public var id: String
     /// `healthy`, `degraded` or `failing`; the contract defines them by ``conditions``.
     public var health: String
+    /// All of them, also those that hold.
     public var conditions: [ClusterConditionDocument]
     /// The node that answers.
     public var self_id: String
     /// Null while no leader is known here.
     @Nullable public var leader_id: String?
+    /// The Raft term. It rises with each election.
     public var term: UInt64
     /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
     /// The node has restarted and shows the last state on its disk.
     public var is_stale: Bool
+    /// The level that every binary must know; see ``FeatureLevelDocument``.
     public var feature_level: Int
     /// `async` or `sync`.
     public var durability: String
+    /// All members, whatever their health.
     public var node_count: Int
+    /// The members by health, as the answering node sees them.
     public var nodes: NodeCountsDocument
+    /// Shards without slots count too.
     public var shard_count: Int
     /// Shards that serve at least one slot.
     public var serving_shard_count: Int
+    /// Slots that a shard owns, of 16,384.
     public var slots_assigned: Int
+    /// Slots that no shard owns. Commands for their keys fail.
     public var slots_unassigned: Int
     /// Slots whose primary is alive.
     public var slots_served: Int
+    /// Slots whose primary is suspected by gossip.
     public var slots_suspect: Int
+    /// Slots that nobody serves.
     public var slots_dead: Int
     /// How many voters may be lost.
     public var failure_tolerance: Int
+    /// The operations that have not ended.
     public var active_operations: [ActiveOperationDocument]
     /// The automations of the leader that are paused now.
     public var pauses: [PauseDocument]
 
-    public init(
+    package init(
         id: String, health: String, conditions: [ClusterConditionDocument], self_id: String,
         leader_id: String?, term: UInt64, revision: UInt64, is_stale: Bool,
         feature_level: Int, durability: String, node_count: Int, nodes: NodeCountsDocument,
@@ -70,11 +82,14 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
 
 /// One claim about the cluster that should hold, and whether it does.
 public struct ClusterConditionDocument: Codable, Hashable, Sendable {
+    /// A stable name, such as `leader_known` or `slots_served`.
     public var type: String
+    /// False means trouble.
     public var holds: Bool
+    /// The finding, often with the remedy. Its text may change.
     public var message: String
 
-    public init(type: String, holds: Bool, message: String) {
+    package init(type: String, holds: Bool, message: String) {
         self.type = type
         self.holds = holds
         self.message = message
@@ -83,12 +98,16 @@ public struct ClusterConditionDocument: Codable, Hashable, Sendable {
 
 /// Number of nodes by health.
 public struct NodeCountsDocument: Codable, Hashable, Sendable {
+    /// Nodes that answer probes.
     public var alive: Int
+    /// Nodes that have missed a probe, and may still refute that.
     public var suspect: Int
+    /// Nodes that have not refuted a suspicion in time, or whose end was reported.
     public var dead: Int
+    /// Nodes that have announced their stop.
     public var left: Int
 
-    public init(alive: Int, suspect: Int, dead: Int, left: Int) {
+    package init(alive: Int, suspect: Int, dead: Int, left: Int) {
         self.alive = alive
         self.suspect = suspect
         self.dead = dead
@@ -98,11 +117,14 @@ public struct NodeCountsDocument: Codable, Hashable, Sendable {
 
 /// An operation that has not ended.
 public struct ActiveOperationDocument: Codable, Hashable, Sendable {
+    /// A UUID, for `GET /v1/operations/{id}`.
     public var id: String
+    /// An ``OperationKind``.
     public var kind: String
+    /// The present step.
     public var phase: String
 
-    public init(id: String, kind: String, phase: String) {
+    package init(id: String, kind: String, phase: String) {
         self.id = id
         self.kind = kind
         self.phase = phase
@@ -111,16 +133,18 @@ public struct ActiveOperationDocument: Codable, Hashable, Sendable {
 
 /// The feature level of the cluster, and what keeps it from rising.
 public struct FeatureLevelDocument: Codable, Hashable, Sendable {
+    /// From 1 on. It never falls.
     public var level: Int
     /// The first release that knows the level.
     public var release: String
     /// The highest level that the answering node knows, if it is above the cluster's.
     @Nullable public var next_level: Int?
+    /// The first release that knows ``next_level``.
     @Nullable public var next_release: String?
     /// The members that do not know ``next_level``, or that did not answer.
     public var held_back_by: [MemberLevelDocument]
 
-    public init(
+    package init(
         level: Int, release: String, next_level: Int?, next_release: String?,
         held_back_by: [MemberLevelDocument]
     ) {
@@ -134,11 +158,12 @@ public struct FeatureLevelDocument: Codable, Hashable, Sendable {
 
 /// The highest feature level that a member's binary knows.
 public struct MemberLevelDocument: Codable, Hashable, Sendable {
+    /// A node id: 40 hexadecimal digits.
     public var node_id: String
     /// Null when the member did not answer.
     @Nullable public var level: Int?
 
-    public init(node_id: String, level: Int?) {
+    package init(node_id: String, level: Int?) {
         self.node_id = node_id
         self.level = level
     }
@@ -146,8 +171,10 @@ public struct MemberLevelDocument: Codable, Hashable, Sendable {
 
 /// Request: the feature level that the cluster should have.
 public struct FeatureLevelRequestDocument: Codable, Hashable, Sendable {
+    /// Not below the present one. Afterwards no member can return to an older binary.
     public var level: Int
 
+    /// The body of `PUT /v1/cluster/feature_level`.
     public init(level: Int) {
         self.level = level
     }
@@ -168,7 +195,7 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
     /// Replicas that a shard keeps when it gives one away.
     public var replica_migration_barrier: Int
 
-    public init(
+    package init(
         durability: String, sync_without_replicas: String, automatic_failover: Bool,
         max_lag_ms: Int64, replica_migration: Bool, replica_migration_barrier: Int
     ) {
@@ -183,13 +210,20 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
 
 /// Request: other settings. What is left out stays as it is.
 public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
+    /// `async` or `sync`.
     public var durability: String?
+    /// `refuse` or `degrade`.
     public var sync_without_replicas: String?
+    /// False: only an operator replaces a primary that is gone.
     public var automatic_failover: Bool?
+    /// From 1,000 to 3,600,000.
     public var max_lag_ms: Int64?
+    /// False: replicas stay in their shards.
     public var replica_migration: Bool?
+    /// From 1 to 255.
     public var replica_migration_barrier: Int?
 
+    /// The body of `PATCH /v1/cluster/config`.
     public init(
         durability: String? = nil, sync_without_replicas: String? = nil,
         automatic_failover: Bool? = nil, max_lag_ms: Int64? = nil, replica_migration: Bool? = nil,
@@ -206,8 +240,10 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
 
 /// Request: the nodes of a cluster to be.
 public struct ClusterManifestDocument: Codable, Hashable, Sendable {
+    /// At least one, and none twice. The slots are split evenly over them.
     public var nodes: [NodeTargetDocument]
 
+    /// The body of `POST /v1/cluster/bootstrap`.
     public init(nodes: [NodeTargetDocument]) {
         self.nodes = nodes
     }
@@ -215,9 +251,12 @@ public struct ClusterManifestDocument: Codable, Hashable, Sendable {
 
 /// Request: a snapshot, and the nodes that are to have its layout.
 public struct RestoreRequestDocument: Codable, Hashable, Sendable {
+    /// As `GET /v1/raft/snapshots/latest` has returned it. It has no keys.
     public var snapshot: SnapshotDocument
+    /// One for each shard of the snapshot that has slots.
     public var nodes: [NodeTargetDocument]
 
+    /// The body of `POST /v1/cluster/restore`.
     public init(snapshot: SnapshotDocument, nodes: [NodeTargetDocument]) {
         self.snapshot = snapshot
         self.nodes = nodes
@@ -226,7 +265,9 @@ public struct RestoreRequestDocument: Codable, Hashable, Sendable {
 
 /// The committed state, to be kept as it is.
 public struct SnapshotDocument: Codable, Hashable, Sendable {
+    /// The cluster that it was taken of.
     public var cluster_id: String
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
     /// Of the state, before base64.
     public var byte_count: Int
@@ -235,7 +276,7 @@ public struct SnapshotDocument: Codable, Hashable, Sendable {
     /// The bytes in base64.
     public var state: String
 
-    public init(
+    package init(
         cluster_id: String, revision: UInt64, byte_count: Int, crc32c: String, state: String
     ) {
         self.cluster_id = cluster_id

@@ -24,6 +24,7 @@ public struct EventDocument: Codable, Hashable, Sendable {
     public var id: String
     /// An ``EventType``.
     public var type: String
+    /// RFC 3339, by the clock of the answering node.
     public var time: String
     /// Of the topology that showed the change.
     public var revision: UInt64
@@ -36,7 +37,7 @@ public struct EventDocument: Codable, Hashable, Sendable {
     /// The slots that changed hands; empty for other events.
     public var slots: [SlotRangeDocument]
 
-    public init(
+    package init(
         id: String, type: String, time: String, revision: UInt64, subject: String?, old: String?,
         new: String?, slots: [SlotRangeDocument]
     ) {

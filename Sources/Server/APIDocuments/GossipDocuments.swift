@@ -2,12 +2,14 @@
 public struct GossipTableDocument: Codable, Hashable, Sendable {
     /// The node whose table this is; it is not in the table.
     public var node_id: String
+    /// Rises with each start of the answering node's process.
     public var boot_epoch: UInt64
     /// Lifeguard's local health: 0 is well.
     public var local_health_score: Int
+    /// All other nodes that gossip knows.
     public var members: [GossipMemberDocument]
 
-    public init(
+    package init(
         node_id: String, boot_epoch: UInt64, local_health_score: Int,
         members: [GossipMemberDocument]
     ) {
@@ -20,25 +22,31 @@ public struct GossipTableDocument: Codable, Hashable, Sendable {
 
 /// One member as SWIM sees it.
 public struct GossipMemberDocument: Codable, Hashable, Sendable {
+    /// A node id: 40 hexadecimal digits.
     public var node_id: String
+    /// `alive`, `suspect`, `dead` or `left`, as gossip on the answering node sees it.
     public var health: String
+    /// Time since `health` last changed.
     public var health_age_ms: Int64
     /// Null until the member has been heard of.
     @Nullable public var boot_epoch: UInt64?
+    /// The member raises it to refute a suspicion (SWIM, section 4.2).
     public var incarnation: UInt64
+    /// Time since its last message; null if none has come.
     @Nullable public var last_heard_age_ms: Int64?
     /// Smoothed over the probes that it answered directly. Microseconds: on one site a
     /// millisecond is long.
     @Nullable public var round_trip_us: Int64?
     /// `direct`, `helper` or `stream`.
     @Nullable public var reached_by: String?
+    /// The nodes that suspect it independently. More of them shorten the suspicion (Lifeguard).
     public var accuser_ids: [String]
     /// Until it is declared dead here; null unless it is suspect.
     @Nullable public var suspicion_remaining_ms: Int64?
     /// Where it says it is, as `host:port` of the bus, if it has said so.
     @Nullable public var heard_bus_address: String?
 
-    public init(
+    package init(
         node_id: String, health: String, health_age_ms: Int64, boot_epoch: UInt64?,
         incarnation: UInt64, last_heard_age_ms: Int64?, round_trip_us: Int64?, reached_by: String?,
         accuser_ids: [String], suspicion_remaining_ms: Int64?, heard_bus_address: String?

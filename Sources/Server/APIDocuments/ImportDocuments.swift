@@ -4,13 +4,16 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     public var source: String?
     /// Name of an RDB file in the data directory of the node that gets the request.
     public var file: String?
+    /// An ACL user of the source. It needs `password`.
     public var username: String?
+    /// Stays in memory only. It crosses the bus, which is encrypted only with a cluster secret.
     public var password: String?
     /// The cluster may have keys already.
     public var merge: Bool?
     /// Leaves out what this cluster does not store.
     public var partial: Bool?
 
+    /// The body of `POST /v1/cluster/import`.
     public init(
         source: String? = nil, file: String? = nil, username: String? = nil,
         password: String? = nil, merge: Bool? = nil, partial: Bool? = nil
@@ -30,28 +33,35 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     public var id: String
     /// An ``OperationState``.
     public var state: String
+    /// `copying`, `following`, `cutting over` or `cancelling`; at the end `done`, or where it
+    /// failed.
     public var phase: String
     /// `host:port`, or the name of a file.
     public var source: String
-    /// The node that runs it, and the base URL of its API.
+    /// The node that runs it.
     public var node_id: String
+    /// Base URL of that node's API, which knows all fields.
     @Nullable public var node_url: String?
     /// Keys that this cluster has taken.
     public var keys: Int
     /// Null on other nodes than the one that runs the import, as are the fields below.
     @Nullable public var keys_total: Int?
+    /// Share of the copy that is done, from 0 to 100.
     @Nullable public var percent: Double?
+    /// Read from the source so far.
     @Nullable public var bytes: Int?
+    /// On average while keys are copied.
     @Nullable public var keys_per_second: Int?
+    /// Estimated time until all keys are copied.
     @Nullable public var eta_ms: Int64?
     /// Keys that were read or have changed, and that this cluster does not have yet.
     @Nullable public var keys_behind: Int?
-    /// Why some keys are not taken at the moment, or why the import has failed. All nodes tell.
+    /// Why some keys are not taken at the moment, or why the import has failed. All nodes know it.
     @Nullable public var trouble: String?
     /// Things that this cluster does not store, with an example each.
     @Nullable public var left_out: [String]?
 
-    public init(
+    package init(
         id: String, state: String, phase: String, source: String, node_id: String,
         node_url: String?, keys: Int, keys_total: Int? = nil, percent: Double? = nil,
         bytes: Int? = nil, keys_per_second: Int? = nil, eta_ms: Int64? = nil,

@@ -1,11 +1,15 @@
 /// Request: slots that go to another shard, with their keys.
 public struct MigrationRequestDocument: Codable, Hashable, Sendable {
+    /// At least one range. Slots that the target has already are skipped.
     public var slots: [SlotRangeInput]
+    /// The shard that gets the slots.
     public var target_shard_id: ShardReference
     /// If given, the slots must be of this shard.
     public var source_shard_id: ShardReference?
+    /// Rate, priority and cut-over; the defaults when left out.
     public var options: MigrationOptionsDocument?
 
+    /// The body of `POST /v1/migrations`.
     public init(
         slots: [SlotRangeInput], target_shard_id: ShardReference,
         source_shard_id: ShardReference? = nil, options: MigrationOptionsDocument? = nil
@@ -35,8 +39,10 @@ public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
     public var priority: Int?
     /// A ``CutOver``.
     public var cutover: String?
+    /// RFC 3339. It implies the cut-over `scheduled`, and goes with no other.
     public var cutover_at: String?
 
+    /// The body of `PATCH /v1/migrations/{id}`, or a part of a request that starts one.
     public init(
         bytes_per_second: UInt64? = nil, priority: Int? = nil, cutover: String? = nil,
         cutover_at: String? = nil
@@ -58,9 +64,13 @@ public enum MigrationAction: String, Hashable, Sendable, CaseIterable {
 
 /// A rebalance spreads this evenly over the shards.
 public enum RebalanceStrategy: String, Hashable, Sendable, CaseIterable {
+    /// The number of slots. Only this one works while a node runs an older version.
     case slots
+    /// The number of keys.
     case keys
+    /// The bytes of keys, values and tables.
     case memory
+    /// The bytes that clients send and receive, averaged over about a minute.
     case traffic
 }
 
@@ -77,9 +87,12 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
     /// Exactly these moves, as a dry run has shown them. Goes with `based_on_revision`, and with
     /// none of the fields above.
     public var plan: [PlanStepDocument]?
+    /// That of the dry run. The request fails with 412 if the topology has changed since.
     public var based_on_revision: UInt64?
+    /// Rate, priority and cut-over; the defaults when left out.
     public var options: MigrationOptionsDocument?
 
+    /// The body of `POST /v1/rebalances`.
     public init(
         strategy: String? = nil, excluded_shard_ids: [ShardReference]? = nil,
         weights: [ShardWeightDocument]? = nil, threshold_percent: Int? = nil,
@@ -98,21 +111,26 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
 
 /// A shard with weight 2 gets twice as much as one with weight 1.
 public struct ShardWeightDocument: Codable, Hashable, Sendable {
+    /// A shard id: 40 hexadecimal digits.
     public var shard_id: ShardReference
+    /// From 0 to 1,000. With 0 the shard gives all its slots away.
     public var weight: Int
 
+    /// An item of `weights` in a rebalance.
     public init(shard_id: ShardReference, weight: Int) {
         self.shard_id = shard_id
         self.weight = weight
     }
 }
 
-/// The newest first.
+/// A page of migrations, the newest first.
 public struct MigrationListDocument: Codable, Hashable, Sendable {
+    /// At most `page_size`, without the live progress of their moves.
     public var migrations: [MigrationDocument]
+    /// The `page_token` for the next page; null on the last one.
     @Nullable public var next_page_token: String?
 
-    public init(migrations: [MigrationDocument], next_page_token: String?) {
+    package init(migrations: [MigrationDocument], next_page_token: String?) {
         self.migrations = migrations
         self.next_page_token = next_page_token
     }
@@ -126,14 +144,19 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
     public var state: String
     /// `ready` when only the cut-over is missing.
     public var phase: String
+    /// An operator has paused it. `state` stays `running`.
     public var paused: Bool
+    /// Those in force now.
     public var options: MigrationOptionsDocument
     /// Migrations that go first; null unless it may go on.
     @Nullable public var queue_position: Int?
+    /// Of all its moves.
     public var slots_total: Int
+    /// Slots that have left their source.
     public var slots_moved: Int
+    /// Keys of the slots that have changed hands.
     public var keys_moved: Int
-    /// Of the slots.
+    /// Share of the slots that have moved, from 0 to 100.
     public var percent: Double
     /// On average since the start; null before the first slots have moved.
     @Nullable public var keys_per_second: Int?
@@ -141,9 +164,10 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
     @Nullable public var eta_ms: Int64?
     /// The reason why it does not go on, or has failed.
     @Nullable public var trouble: String?
+    /// One for each pair of source and target.
     public var moves: [SlotMoveDocument]
 
-    public init(
+    package init(
         id: String, state: String, phase: String, paused: Bool, options: MigrationOptionsDocument,
         queue_position: Int?, slots_total: Int, slots_moved: Int, keys_moved: Int,
         percent: Double, keys_per_second: Int?, eta_ms: Int64?, trouble: String?,
@@ -168,14 +192,17 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
 
 /// The slots that one shard gives to another.
 public struct SlotMoveDocument: Codable, Hashable, Sendable {
+    /// The shard that gives the slots.
     public var source_shard_id: String
+    /// The shard that gets the slots.
     public var target_shard_id: String
+    /// The slots that the source still owns.
     public var remaining_slots: [SlotRangeDocument]
     /// Live progress of the source. Only `GET /v1/migrations/{id}` asks for it. Null after the end,
     /// and if the source does not answer.
     @Nullable public var progress: MoveProgressDocument?
 
-    public init(
+    package init(
         source_shard_id: String, target_shard_id: String, remaining_slots: [SlotRangeDocument],
         progress: MoveProgressDocument? = nil
     ) {
@@ -188,9 +215,10 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
 
 /// The slots of a migration, ascending.
 public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
+    /// They do not overlap.
     public var ranges: [MigrationSlotsDocument]
 
-    public init(ranges: [MigrationSlotsDocument]) { self.ranges = ranges }
+    package init(ranges: [MigrationSlotsDocument]) { self.ranges = ranges }
 }
 
 /// Consecutive slots of one move that are equally far.
@@ -205,14 +233,18 @@ public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
         case elsewhere
     }
 
+    /// The first slot, from 0 to 16383.
     public var start: Int
+    /// The last slot, included.
     public var end: Int
     /// A ``State``.
     public var state: String
+    /// The shard that gives the slots.
     public var source_shard_id: String
+    /// The shard that gets the slots.
     public var target_shard_id: String
 
-    public init(
+    package init(
         start: Int, end: Int, state: String, source_shard_id: String, target_shard_id: String
     ) {
         self.start = start
@@ -240,6 +272,7 @@ public enum MovePhase: String, Hashable, Sendable, CaseIterable {
 public struct MoveProgressDocument: Codable, Hashable, Sendable {
     /// A ``MovePhase``.
     public var phase: String
+    /// What was copied again counts again.
     public var bytes_copied: Int64
     /// Over the last second; null if nothing is copied, or has been for a shorter time.
     @Nullable public var bytes_per_second: Int64?
@@ -249,12 +282,14 @@ public struct MoveProgressDocument: Codable, Hashable, Sendable {
     public var backlog_bytes: Int64
     /// How often clients had to wait for slots that changed hands.
     public var pauses: Int64
+    /// The sum of these waits.
     public var paused_ms: Int64
     /// Connections to the target that have ended too early.
     public var retries: Int64
+    /// RFC 3339, by the clock of the answering node.
     public var observed_at: String
 
-    public init(
+    package init(
         phase: String, bytes_copied: Int64, bytes_per_second: Int64?, bytes_left: Int64,
         backlog_bytes: Int64, pauses: Int64, paused_ms: Int64, retries: Int64, observed_at: String
     ) {

@@ -1,8 +1,10 @@
 /// One member, with what the node that answers observes of it.
 public struct NodeDocument: Codable, Hashable, Sendable {
+    /// 40 hexadecimal digits, as in `CLUSTER MYID`.
     public var id: String
     /// Where Redis clients connect, as `host:port`.
     public var address: String
+    /// The name or IP address that the node announces.
     public var host: String
     /// Redis clients.
     public var resp_port: UInt16
@@ -10,8 +12,11 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var http_port: UInt16
     /// Gossip and Raft.
     public var bus_port: UInt16
+    /// A shard id: 40 hexadecimal digits.
     public var shard_id: String
+    /// `primary` or `replica`.
     public var role: String
+    /// `alive`, `suspect`, `dead` or `left`, as gossip on the answering node sees it.
     public var health: String
     /// Number of slots that the node serves as primary.
     public var slot_count: Int
@@ -23,13 +28,15 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     public var is_self: Bool
     /// Empty when nobody has said where it stands.
     public var zone: String
+    /// `neutral`, `prefer`, `prefer_not` or `must_not`. The first three decide only between
+    /// replicas with the same data.
     public var promotion_rule: String
     /// Null until the node has been heard of.
     @Nullable public var boot_epoch: UInt64?
     /// Of the last change to this record; `If-Match` compares it.
     public var revision: UInt64
 
-    public init(
+    package init(
         id: String, address: String, host: String, resp_port: UInt16, http_port: UInt16,
         bus_port: UInt16, shard_id: String, role: String, health: String, slot_count: Int,
         raft_role: String, is_leader: Bool, is_self: Bool,
@@ -57,10 +64,12 @@ public struct NodeDocument: Codable, Hashable, Sendable {
 
 /// All members at one revision.
 public struct NodeListDocument: Codable, Hashable, Sendable {
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
+    /// Whatever their health.
     public var nodes: [NodeDocument]
 
-    public init(revision: UInt64, nodes: [NodeDocument]) {
+    package init(revision: UInt64, nodes: [NodeDocument]) {
         self.revision = revision
         self.nodes = nodes
     }
@@ -73,6 +82,7 @@ public struct NodeTargetDocument: Codable, Hashable, Sendable {
     /// Where it is not 10,000 above the port in `address`.
     public var bus_port: Int?
 
+    /// An item of `nodes` in a bootstrap or a restore.
     public init(address: String, bus_port: Int? = nil) {
         self.address = address
         self.bus_port = bus_port
@@ -88,6 +98,7 @@ public struct NodeAdditionDocument: Codable, Hashable, Sendable {
     /// The node takes the address of a member that is no longer there.
     public var take_over_address: Bool?
 
+    /// The body of `POST /v1/nodes`.
     public init(address: String, bus_port: Int? = nil, take_over_address: Bool? = nil) {
         self.address = address
         self.bus_port = bus_port
@@ -102,6 +113,7 @@ public struct NodeDescriptionDocument: Codable, Hashable, Sendable {
     /// `neutral`, `prefer`, `prefer_not` or `must_not`.
     public var promotion_rule: String?
 
+    /// The body of `PATCH /v1/nodes/{id}`.
     public init(zone: String? = nil, promotion_rule: String? = nil) {
         self.zone = zone
         self.promotion_rule = promotion_rule
@@ -110,8 +122,10 @@ public struct NodeDescriptionDocument: Codable, Hashable, Sendable {
 
 /// Request: whom a node replicates.
 public struct ReplicationDocument: Codable, Hashable, Sendable {
+    /// The primary whose shard the node joins.
     public var primary_id: String
 
+    /// The body of `PUT /v1/nodes/{id}/replication`.
     public init(primary_id: String) {
         self.primary_id = primary_id
     }

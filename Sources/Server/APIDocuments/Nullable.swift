@@ -5,17 +5,21 @@
 /// and nullable. Reading accepts `null` and absence alike for both.
 @propertyWrapper
 public struct Nullable<Wrapped: Codable>: Codable {
+    /// Nil is `null` in the JSON.
     public var wrappedValue: Wrapped?
 
+    /// Swift calls this for the default value of a property.
     public init(wrappedValue: Wrapped?) {
         self.wrappedValue = wrappedValue
     }
 
+    /// Reads `null` as nil.
     public init(from decoder: any Decoder) throws {
         let container = try decoder.singleValueContainer()
         self.wrappedValue = container.decodeNil() ? nil : try container.decode(Wrapped.self)
     }
 
+    /// Writes nil as `null`.
     public func encode(to encoder: any Encoder) throws {
         var container = encoder.singleValueContainer()
         if let wrappedValue {

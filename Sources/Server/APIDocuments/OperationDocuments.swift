@@ -17,6 +17,7 @@ public enum OperationState: String, Hashable, Sendable, CaseIterable {
 
 /// A long action. It is on record in the log, so it survives the node that began it.
 public struct OperationDocument: Codable, Hashable, Sendable {
+    /// A UUID. Ids sort by the time of creation.
     public var id: String
     /// An ``OperationKind``.
     public var kind: String
@@ -26,6 +27,7 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var phase: String
     /// The object of the operation, as `kind:id`; null for the cluster as a whole.
     @Nullable public var subject: String?
+    /// Empty for other kinds than `bootstrap` and `join`.
     public var params: OperationParamsDocument
     /// `rest:` or `resp:` and the client's address.
     public var created_by: String
@@ -37,10 +39,12 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Why it failed; null unless it did.
     @Nullable public var last_error: OperationErrorDocument?
+    /// What it waits for while it runs, or what it has failed on.
     public var blockers: [BlockerDocument]
+    /// True until it has ended.
     public var cancellable: Bool
 
-    public init(
+    package init(
         id: String, kind: String, state: String, phase: String, subject: String?,
         params: OperationParamsDocument, created_by: String, created_at: String, ended_at: String?,
         revision: UInt64, last_error: OperationErrorDocument?, blockers: [BlockerDocument],
@@ -67,22 +71,27 @@ public struct OperationParamsDocument: Codable, Hashable, Sendable {
     /// A join has exactly one.
     public var nodes: [NodeTargetDocument]
 
-    public init(nodes: [NodeTargetDocument]) {
+    package init(nodes: [NodeTargetDocument]) {
         self.nodes = nodes
     }
 }
 
 /// Why an operation failed: the members of a problem that belong to no request.
 public struct OperationErrorDocument: Codable, Hashable, Sendable {
+    /// `urn:ember-cluster:problem:` and the code.
     public var type: String
+    /// The same for every problem of that code.
     public var title: String
+    /// The HTTP status that a request would get for it.
     public var status: Int
+    /// This case, in one or two sentences.
     public var detail: String
     /// A ``ProblemCode``.
     public var code: String
+    /// Whether the same request may succeed later.
     public var retryable: Bool
 
-    public init(
+    package init(
         type: String, title: String, status: Int, detail: String, code: String, retryable: Bool
     ) {
         self.type = type
@@ -96,11 +105,12 @@ public struct OperationErrorDocument: Codable, Hashable, Sendable {
 
 /// A page of operations, the newest first.
 public struct OperationListDocument: Codable, Hashable, Sendable {
+    /// At most `page_size`.
     public var operations: [OperationDocument]
     /// Null on the last page.
     @Nullable public var next_page_token: String?
 
-    public init(operations: [OperationDocument], next_page_token: String?) {
+    package init(operations: [OperationDocument], next_page_token: String?) {
         self.operations = operations
         self.next_page_token = next_page_token
     }
@@ -109,13 +119,16 @@ public struct OperationListDocument: Codable, Hashable, Sendable {
 /// The reply to `?dry_run=true`: what a change would do. It would be accepted as long as there is
 /// no blocker.
 public struct PlanDocument: Codable, Hashable, Sendable {
+    /// Empty if nothing would change.
     public var plan: [PlanStepDocument]
+    /// The change would be refused, or fail, with these.
     public var blockers: [BlockerDocument]
+    /// Clauses for people. They do not stop the change.
     public var warnings: [String]
     /// Repeat the request with `If-Match` set to this to insist on it.
     public var based_on_revision: UInt64
 
-    public init(
+    package init(
         plan: [PlanStepDocument], blockers: [BlockerDocument], warnings: [String],
         based_on_revision: UInt64
     ) {
@@ -128,6 +141,7 @@ public struct PlanDocument: Codable, Hashable, Sendable {
 
 /// One step of a planned change.
 public struct PlanStepDocument: Codable, Hashable, Sendable {
+    /// The kinds of step that this version knows.
     public enum Action: String, Sendable, CaseIterable {
         case addNode = "add_node"
         case removeNode = "remove_node"
@@ -148,8 +162,10 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
     public var action: String
     /// The changed object, as `address:`, `node:` or `shard:` and its id.
     public var subject: String
+    /// Empty unless the action is about slots.
     public var slots: [SlotRangeDocument]
 
+    /// An item of `plan` in a rebalance.
     public init(action: String, subject: String, slots: [SlotRangeDocument]) {
         self.action = action
         self.subject = subject

@@ -1,5 +1,6 @@
 /// The answer of `/livez` and `/readyz`.
 public struct HealthReportDocument: Codable, Hashable, Sendable {
+    /// `ok` comes with status 200, `failing` with 503.
     public enum Status: String, Sendable, CaseIterable {
         case ok
         case failing
@@ -10,7 +11,7 @@ public struct HealthReportDocument: Codable, Hashable, Sendable {
     /// Those that fail; with `?verbose` all of them.
     public var checks: [HealthCheckDocument]
 
-    public init(status: String, checks: [HealthCheckDocument]) {
+    package init(status: String, checks: [HealthCheckDocument]) {
         self.status = status
         self.checks = checks
     }
@@ -18,13 +19,16 @@ public struct HealthReportDocument: Codable, Hashable, Sendable {
 
 /// A reason why clients should or should not use the node, or a notice for its operator.
 public struct HealthCheckDocument: Codable, Hashable, Sendable {
+    /// A stable name, such as `caught_up` or `lease`. `?exclude=` accepts it.
     public var name: String
+    /// False makes `/readyz` answer 503, unless the check is advisory.
     public var ok: Bool
     /// The check does not affect readiness: the node serves its slots even if it fails.
     public var advisory: Bool
+    /// One clause for people. Its text may change.
     public var message: String
 
-    public init(name: String, ok: Bool, advisory: Bool, message: String) {
+    package init(name: String, ok: Bool, advisory: Bool, message: String) {
         self.name = name
         self.ok = ok
         self.advisory = advisory
@@ -34,11 +38,14 @@ public struct HealthCheckDocument: Codable, Hashable, Sendable {
 
 /// Whether the node has a role now. The status of the reply says the same.
 public struct RoleDocument: Codable, Hashable, Sendable {
+    /// `primary`, `replica` or `leader`.
     public var role: String
+    /// True with status 200, false with 503.
     public var holds: Bool
+    /// One clause for people. Its text may change.
     public var message: String
 
-    public init(role: String, holds: Bool, message: String) {
+    package init(role: String, holds: Bool, message: String) {
         self.role = role
         self.holds = holds
         self.message = message
@@ -47,12 +54,16 @@ public struct RoleDocument: Codable, Hashable, Sendable {
 
 /// Which program answers.
 public struct VersionDocument: Codable, Hashable, Sendable {
+    /// Always `ember-cluster`.
     public var name: String
+    /// The release of the binary.
     public var version: String
+    /// The prefix of the paths: `v1`.
     public var api_version: String
+    /// The Git commit of the build; null if it is not known.
     @Nullable public var commit: String?
 
-    public init(name: String, version: String, api_version: String, commit: String?) {
+    package init(name: String, version: String, api_version: String, commit: String?) {
         self.name = name
         self.version = version
         self.api_version = api_version

@@ -1,43 +1,88 @@
-/// The stable words that scripts branch on. Each stands in the OpenAPI document.
+/// The stable codes that scripts branch on. Each stands in the OpenAPI document.
+///
+/// ``summary`` says what a code means, and its docstring what to do. A test copies both into
+/// `deploy/docs/reference/problems.md`.
 public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
+    /// Correct the request. `errors` names each wrong field or parameter.
     case invalidArgument = "invalid_argument"
+    /// Send one JSON document in UTF-8, with no field twice. `errors` says what is wrong.
     case malformedJSON = "malformed_json"
+    /// Reserved. This version does not send it.
     case unauthenticated
+    /// Reserved. This version does not send it.
     case forbidden
+    /// Use the node's address, or start it with the name in `--http-hosts`.
     case hostNotAllowed = "host_not_allowed"
+    /// Check the path and the id. Only the latest operations and failovers are kept.
     case notFound = "not_found"
+    /// Ask the node that `detail` names.
     case slotServedElsewhere = "slot_served_elsewhere"
+    /// Use a method that the field `Allow` lists.
     case methodNotAllowed = "method_not_allowed"
+    /// Accept one of the media types that `detail` lists.
     case notAcceptable = "not_acceptable"
+    /// Read the operation that `blockers` names. If it still runs, wait for its end or cancel it.
     case conflictingOperation = "conflicting_operation"
+    /// Read the owner again. To move the slot with its keys, use `POST /v1/migrations`.
     case slotBusy = "slot_busy"
+    /// Form the cluster with `POST /v1/cluster/bootstrap`, or use `PUT /v1/slots/assignments`.
     case slotUnassigned = "slot_unassigned"
+    /// Repeat after `Retry-After`. The slot is free when its former owner has certainly stopped
+    /// serving it.
     case slotQuarantined = "slot_quarantined"
+    /// Reserved. This version does not send it.
     case paused
+    /// Reserved. This version does not send it.
     case gone
+    /// Reserved. This version does not send it.
     case revisionCompacted = "revision_compacted"
+    /// Read the object again, check that the change still makes sense, and send the new `ETag` or
+    /// revision.
     case preconditionFailed = "precondition_failed"
+    /// Send less. `detail` has the limit.
     case payloadTooLarge = "payload_too_large"
+    /// Send `Content-Type: application/json`.
     case unsupportedMediaType = "unsupported_media_type"
+    /// Reserved. This version does not send it.
     case notLeader = "not_leader"
+    /// Remove what `blockers` lists. `?dry_run=true` shows what is left.
     case blockedByGuard = "blocked_by_guard"
+    /// Take the slots from one side, with `CLUSTER DELSLOTSRANGE` or `DELETE
+    /// /v1/slots/assignments`.
     case slotsOverlap = "slots_overlap"
+    /// Reset the nodes of one cluster with `CLUSTER RESET`, and add them one by one.
     case bothHaveSeveralNodes = "both_have_several_nodes"
+    /// Join the cluster that `blockers` names, or send `DELETE /v1/cluster/join` to the other node.
     case peerJoiningElsewhere = "peer_joining_elsewhere"
+    /// Give each node a data directory of its own, and never a copy of one.
     case duplicateNode = "duplicate_node"
+    /// Remove a node first.
     case clusterFull = "cluster_full"
+    /// Install the cluster's release of ember-node on the joining node.
     case protocolVersion = "protocol_version"
+    /// Use a new key for each new request.
     case idempotencyKeyReused = "idempotency_key_reused"
+    /// Reserved. This version does not send it.
     case preconditionRequired = "precondition_required"
+    /// Repeat after `Retry-After`.
     case rateLimited = "rate_limited"
+    /// Report it, with `detail`, `instance` and the node's log.
     case internalError = "internal"
+    /// Repeat after `Retry-After`. If it lasts, start the missing voters; `GET /v1/raft` lists the
+    /// members.
     case noQuorum = "no_quorum"
+    /// Repeat after a moment. `detail` says what the node waits for.
     case notReady = "not_ready"
+    /// Repeat when the node has joined, or take the join back with `DELETE /v1/cluster/join`.
     case nodeJoining = "node_joining"
+    /// Ask another node.
     case shuttingDown = "shutting_down"
+    /// Repeat the read. It has changed nothing.
     case deadlineExceeded = "deadline_exceeded"
+    /// Check that the node runs, and that both bus ports can be reached from the other side.
     case nodeUnreachable = "node_unreachable"
-    /// The change may or may not take effect: ask again with the same Idempotency-Key.
+    /// The change may still take effect. Repeat it, with the same `Idempotency-Key` if it starts an
+    /// operation.
     case outcomeUnknown = "outcome_unknown"
 
     /// The HTTP status and the summary, which is the same for every problem of a code.

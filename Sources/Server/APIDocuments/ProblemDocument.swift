@@ -2,8 +2,11 @@
 // what they write. A schema `Node` of `openapi/openapi.json` is the type `NodeDocument` here, and
 // its members have the names that stand in the JSON.
 //
-// Words such as a node's health are strings, so that a client also reads the words of later
-// versions. The enums beside the documents list the words that this version knows.
+// Values such as a node's health are strings, so that a client also reads the values of later
+// versions. The enums beside the documents list the values that this version knows.
+//
+// Only the server makes replies, so their initialisers are not public. A field that ends in `_ms`
+// is in milliseconds.
 
 /// A refusal, as `application/problem+json` (RFC 9457). Members that say nothing are left out.
 public struct ProblemDocument: Codable, Hashable, Sendable {
@@ -32,7 +35,7 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
     /// The obstacles.
     public var blockers: [BlockerDocument]?
 
-    public init(
+    package init(
         type: String, title: String, status: Int, detail: String, instance: String, code: String,
         retryable: Bool, retry_after_ms: Int64?, revision: UInt64?, leader: String?,
         errors: [FaultDocument]?, blockers: [BlockerDocument]?
@@ -58,18 +61,20 @@ public struct FaultDocument: Codable, Hashable, Sendable {
     public var pointer: String?
     /// Name of a query or path parameter, or of a header field.
     public var parameter: String?
+    /// A stable name, such as `invalid_value` or `unknown_field`.
     public var code: String
+    /// One clause for people. Its text may change.
     public var message: String
 
     /// A fault of the body.
-    public init(pointer: String, code: String, message: String) {
+    package init(pointer: String, code: String, message: String) {
         self.pointer = pointer
         self.code = code
         self.message = message
     }
 
     /// A fault of a parameter or of a header field.
-    public init(parameter: String, code: String, message: String) {
+    package init(parameter: String, code: String, message: String) {
         self.parameter = parameter
         self.code = code
         self.message = message
@@ -82,11 +87,12 @@ public struct BlockerDocument: Codable, Hashable, Sendable {
     public var code: String
     /// The protected object, as `kind:id`.
     public var subject: String
+    /// One clause for people. Its text may change.
     public var message: String
     /// The request field that would lift it; null if nothing does.
     @Nullable public var override: String?
 
-    public init(code: String, subject: String, message: String, override: String? = nil) {
+    package init(code: String, subject: String, message: String, override: String? = nil) {
         self.code = code
         self.subject = subject
         self.message = message

@@ -1,23 +1,34 @@
 /// The Raft group as the node that answers sees it.
 public struct RaftDocument: Codable, Hashable, Sendable {
+    /// The node that answers.
     public var node_id: String
+    /// The number of the member in the Raft group. It is never used again.
     public var raft_id: UInt64
-    /// observer: not a member; the topology is learned from other nodes.
+    /// The Raft role, such as `leader` or `follower`. An `observer` is not in the group, and learns
+    /// the topology from other nodes.
     public var role: String
+    /// The Raft term. It rises with each election.
     public var term: UInt64
+    /// The Raft leader; null while none is known here.
     @Nullable public var leader_id: String?
+    /// The last entry that this node knows to be committed.
     public var commit_index: UInt64
+    /// The last entry that this node has applied; at most `commit_index`.
     public var applied_index: UInt64
+    /// The last entry of this node's log, committed or not.
     public var last_log_index: UInt64
+    /// The last entry that this node's snapshot covers.
     public var snapshot_index: UInt64
     /// Whether the group is between two configurations (Raft thesis, 4.3).
     public var is_joint: Bool
     /// How many voters may be lost.
     public var failure_tolerance: Int
+    /// The state of the automatic choice of voters.
     public var autopilot: AutopilotDocument
+    /// Voters and learners. Other nodes are not in the group.
     public var members: [RaftMemberDocument]
 
-    public init(
+    package init(
         node_id: String, raft_id: UInt64, role: String, term: UInt64, leader_id: String?,
         commit_index: UInt64, applied_index: UInt64, last_log_index: UInt64,
         snapshot_index: UInt64, is_joint: Bool, failure_tolerance: Int,
@@ -41,6 +52,7 @@ public struct RaftDocument: Codable, Hashable, Sendable {
 
 /// One member of the Raft group.
 public struct RaftMemberDocument: Codable, Hashable, Sendable {
+    /// The number of the member in the Raft group. It is never used again.
     public var raft_id: UInt64
     /// Null while the member's node is not known here yet.
     @Nullable public var node_id: String?
@@ -50,14 +62,17 @@ public struct RaftMemberDocument: Codable, Hashable, Sendable {
     @Nullable public var voting: String?
     /// Empty without a label.
     @Nullable public var zone: String?
+    /// As far as the answering node knows.
     public var is_leader: Bool
     /// Last entry that the member is known to have. Only the leader knows this and what follows;
     /// elsewhere it is null.
     @Nullable public var match_index: UInt64?
+    /// Entries of the leader's log that the member has not confirmed.
     @Nullable public var lag_entries: UInt64?
+    /// Time since the member last answered the leader.
     @Nullable public var last_contact_age_ms: Int64?
 
-    public init(
+    package init(
         raft_id: UInt64, node_id: String?, role: String, voting: String?, zone: String?,
         is_leader: Bool, match_index: UInt64?, lag_entries: UInt64?, last_contact_age_ms: Int64?
     ) {
@@ -75,7 +90,9 @@ public struct RaftMemberDocument: Codable, Hashable, Sendable {
 
 /// How far the group is from what a cluster of this size should have.
 public struct AutopilotDocument: Codable, Hashable, Sendable {
+    /// The number of voters that the autopilot aims at.
     public var voter_target: Int
+    /// Voters now, alive or not.
     public var voter_count: Int
     /// Learners that are kept caught up.
     public var standby_count: Int
@@ -83,7 +100,7 @@ public struct AutopilotDocument: Codable, Hashable, Sendable {
     /// empty.
     public var waits: [AutopilotWaitDocument]
 
-    public init(
+    package init(
         voter_target: Int, voter_count: Int, standby_count: Int, waits: [AutopilotWaitDocument]
     ) {
         self.voter_target = voter_target
@@ -95,11 +112,17 @@ public struct AutopilotDocument: Codable, Hashable, Sendable {
 
 /// One thing that the next change of the group waits for.
 public struct AutopilotWaitDocument: Codable, Hashable, Sendable {
+    /// The conditions that this version knows.
     public enum Reason: String, Sendable, CaseIterable {
+        /// A learner does not have all of the log yet.
         case catchUp = "catch_up"
+        /// A learner must stay alive for longer.
         case stability
+        /// A voter is dead, and no node can take its place.
         case replacement
+        /// Too few voters are alive for any change.
         case quorum
+        /// The last change is not committed yet.
         case change
     }
 
@@ -110,7 +133,7 @@ public struct AutopilotWaitDocument: Codable, Hashable, Sendable {
     /// How long at least; null when that is not known.
     @Nullable public var remaining_ms: Int64?
 
-    public init(reason: String, raft_id: UInt64?, remaining_ms: Int64?) {
+    package init(reason: String, raft_id: UInt64?, remaining_ms: Int64?) {
         self.reason = reason
         self.raft_id = raft_id
         self.remaining_ms = remaining_ms
@@ -119,8 +142,10 @@ public struct AutopilotWaitDocument: Codable, Hashable, Sendable {
 
 /// Request: whether a node should vote.
 public struct VotingDocument: Codable, Hashable, Sendable {
+    /// `auto`, `prefer` or `never`.
     public var preference: String
 
+    /// The body of `PUT /v1/raft/members/{id}/voting`.
     public init(preference: String) {
         self.preference = preference
     }
@@ -128,8 +153,10 @@ public struct VotingDocument: Codable, Hashable, Sendable {
 
 /// Request: who should lead. Without a target the leader chooses.
 public struct LeaderTransferDocument: Codable, Hashable, Sendable {
+    /// The node id of a voter.
     public var target_id: String?
 
+    /// The body of `POST /v1/raft/leader_transfers`.
     public init(target_id: String? = nil) {
         self.target_id = target_id
     }
@@ -137,10 +164,12 @@ public struct LeaderTransferDocument: Codable, Hashable, Sendable {
 
 /// The present leader.
 public struct LeaderDocument: Codable, Hashable, Sendable {
+    /// The node that leads after the transfer.
     public var leader_id: String
+    /// The Raft term in which it leads.
     public var term: UInt64
 
-    public init(leader_id: String, term: UInt64) {
+    package init(leader_id: String, term: UInt64) {
         self.leader_id = leader_id
         self.term = term
     }

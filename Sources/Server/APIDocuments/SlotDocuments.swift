@@ -1,8 +1,11 @@
 /// `{"start":0,"end":5460}`, both ends included.
 public struct SlotRangeDocument: Codable, Hashable, Sendable {
+    /// The first slot, from 0 to 16383.
     public var start: Int
+    /// The last slot, included.
     public var end: Int
 
+    /// The server checks the range, this initialiser does not.
     public init(start: Int, end: Int) {
         self.start = start
         self.end = end
@@ -17,12 +20,16 @@ public enum SlotStateName: String, Hashable, Sendable, CaseIterable {
 
 /// The whole map, as ranges with one owner.
 public struct SlotListDocument: Codable, Hashable, Sendable {
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
+    /// Slots that a shard owns, of 16,384.
     public var slots_assigned: Int
+    /// Slots that no shard owns. Commands for their keys fail.
     public var slots_unassigned: Int
+    /// Ascending. `?state=` leaves the others out.
     public var ranges: [SlotOwnerRangeDocument]
 
-    public init(
+    package init(
         revision: UInt64, slots_assigned: Int, slots_unassigned: Int,
         ranges: [SlotOwnerRangeDocument]
     ) {
@@ -35,16 +42,20 @@ public struct SlotListDocument: Codable, Hashable, Sendable {
 
 /// Neighbouring slots with the same owner, or without one.
 public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
+    /// The first slot, from 0 to 16383.
     public var start: Int
+    /// The last slot, included.
     public var end: Int
     /// A ``SlotStateName``.
     public var state: String
+    /// Null for unassigned slots.
     @Nullable public var shard_id: String?
+    /// The node that serves them; null for unassigned slots.
     @Nullable public var primary_id: String?
     /// The former owner of unassigned slots, while it may still serve them.
     @Nullable public var quarantine_shard_id: String?
 
-    public init(
+    package init(
         start: Int, end: Int, state: String, shard_id: String?, primary_id: String?,
         quarantine_shard_id: String?
     ) {
@@ -59,21 +70,26 @@ public struct SlotOwnerRangeDocument: Codable, Hashable, Sendable {
 
 /// One slot, with what the node that answers stores of it.
 public struct SlotDocument: Codable, Hashable, Sendable {
+    /// From 0 to 16383.
     public var slot: Int
     /// A ``SlotStateName``.
     public var state: String
+    /// Null for an unassigned slot.
     @Nullable public var shard_id: String?
+    /// The node that serves it; null for an unassigned slot.
     @Nullable public var primary_id: String?
     /// `host:port` of the primary for Redis clients.
     @Nullable public var primary_address: String?
+    /// The former owner of an unassigned slot, while it may still serve it.
     @Nullable public var quarantine_shard_id: String?
     /// Whether the answering node is its primary.
     public var is_owned_here: Bool
     /// Keys of the slot in this node's store, whoever owns the slot.
     public var key_count_here: Int
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
 
-    public init(
+    package init(
         slot: Int, state: String, shard_id: String?, primary_id: String?, primary_address: String?,
         quarantine_shard_id: String?, is_owned_here: Bool, key_count_here: Int, revision: UInt64
     ) {
@@ -91,15 +107,18 @@ public struct SlotDocument: Codable, Hashable, Sendable {
 
 /// Keys of one slot.
 public struct SlotKeyListDocument: Codable, Hashable, Sendable {
+    /// From 0 to 16383.
     public var slot: Int
+    /// The node that answers, which serves the slot.
     public var node_id: String
+    /// All keys of the slot, also those beyond `?limit=`.
     public var key_count: Int
     /// In no order.
     public var keys: [SlotKeyDocument]
     /// Whether these are all.
     public var is_complete: Bool
 
-    public init(
+    package init(
         slot: Int, node_id: String, key_count: Int, keys: [SlotKeyDocument], is_complete: Bool
     ) {
         self.slot = slot
@@ -112,6 +131,7 @@ public struct SlotKeyListDocument: Codable, Hashable, Sendable {
 
 /// A key: as it is where it is text, else in Base64. Keys are bytes, and JSON strings are not.
 public struct SlotKeyDocument: Codable, Hashable, Sendable {
+    /// `text` is valid UTF-8 without NUL; every other key is `base64`.
     public enum Encoding: String, Sendable, CaseIterable {
         case text
         case base64
@@ -122,7 +142,7 @@ public struct SlotKeyDocument: Codable, Hashable, Sendable {
     /// An ``Encoding``.
     public var encoding: String
 
-    public init(key: String, encoding: String) {
+    package init(key: String, encoding: String) {
         self.key = key
         self.encoding = encoding
     }
@@ -133,13 +153,16 @@ public struct KeySlotDocument: Codable, Hashable, Sendable {
     /// The key as the server decoded it, because `+` and `%` in a query are easily misread. Null if
     /// it is not text.
     @Nullable public var key: String?
+    /// CRC16 of the key or of its hash tag, modulo 16,384.
     public var slot: Int
+    /// Null for an unassigned slot.
     @Nullable public var shard_id: String?
+    /// The node that serves the slot; null for an unassigned slot.
     @Nullable public var primary_id: String?
     /// `host:port` for Redis clients; an IPv6 address in brackets.
     @Nullable public var primary_address: String?
 
-    public init(
+    package init(
         key: String?, slot: Int, shard_id: String?, primary_id: String?, primary_address: String?
     ) {
         self.key = key
@@ -152,13 +175,18 @@ public struct KeySlotDocument: Codable, Hashable, Sendable {
 
 /// The shards that gained or lost slots, in their new state.
 public struct AssignedSlotsDocument: Codable, Hashable, Sendable {
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
+    /// Slots that a shard owns, of 16,384.
     public var slots_assigned: Int
+    /// Slots that no shard owns. Commands for their keys fail.
     public var slots_unassigned: Int
+    /// Each with all its slots, not only the changed ones.
     public var assignments: [AssignedShardDocument]
+    /// An assignment moves no keys. These are out of reach now.
     public var left_behind: [LeftBehindDocument]
 
-    public init(
+    package init(
         revision: UInt64, slots_assigned: Int, slots_unassigned: Int,
         assignments: [AssignedShardDocument], left_behind: [LeftBehindDocument]
     ) {
@@ -172,11 +200,14 @@ public struct AssignedSlotsDocument: Codable, Hashable, Sendable {
 
 /// One shard after a change of its slots.
 public struct AssignedShardDocument: Codable, Hashable, Sendable {
+    /// A shard id: 40 hexadecimal digits.
     public var shard_id: String
+    /// For `expected_shard_epoch` of a later assignment.
     public var shard_epoch: UInt64
+    /// Ascending.
     public var slots: [SlotRangeDocument]
 
-    public init(shard_id: String, shard_epoch: UInt64, slots: [SlotRangeDocument]) {
+    package init(shard_id: String, shard_epoch: UInt64, slots: [SlotRangeDocument]) {
         self.shard_id = shard_id
         self.shard_epoch = shard_epoch
         self.slots = slots
@@ -185,13 +216,16 @@ public struct AssignedShardDocument: Codable, Hashable, Sendable {
 
 /// Keys that stay on a node after their slots have moved.
 public struct LeftBehindDocument: Codable, Hashable, Sendable {
+    /// The shard that served the slots last.
     public var shard_id: String
+    /// The node that has the keys.
     public var node_id: String
+    /// Ascending.
     public var slots: [SlotRangeDocument]
-    /// Known if that node answers; else null, and its log tells.
+    /// Null unless that node is the one that answers. Its log has the number.
     @Nullable public var key_count: Int?
 
-    public init(shard_id: String, node_id: String, slots: [SlotRangeDocument], key_count: Int?) {
+    package init(shard_id: String, node_id: String, slots: [SlotRangeDocument], key_count: Int?) {
         self.shard_id = shard_id
         self.node_id = node_id
         self.slots = slots
@@ -201,16 +235,18 @@ public struct LeftBehindDocument: Codable, Hashable, Sendable {
 
 /// Keys, memory and traffic of the slots that a node's shard has.
 public struct SlotStatisticsListDocument: Codable, Hashable, Sendable {
+    /// The node that answers. All numbers are its own.
     public var node_id: String
+    /// In the ``SlotOrder`` of `?order_by=`, and at most `?limit=`.
     public var slots: [SlotStatisticsDocument]
 
-    public init(node_id: String, slots: [SlotStatisticsDocument]) {
+    package init(node_id: String, slots: [SlotStatisticsDocument]) {
         self.node_id = node_id
         self.slots = slots
     }
 }
 
-/// An order of slots. All but the first put the highest figures first.
+/// An order of slots. All but the first put the highest values first.
 public enum SlotOrder: String, Hashable, Sendable, CaseIterable {
     case slot
     case keyCount = "key_count"
@@ -224,17 +260,20 @@ public enum SlotOrder: String, Hashable, Sendable, CaseIterable {
 
 /// Keys, memory and traffic of one slot on the node.
 public struct SlotStatisticsDocument: Codable, Hashable, Sendable {
+    /// From 0 to 16383.
     public var slot: Int
+    /// In the store of the answering node.
     public var key_count: Int
     /// Of keys, values and tables.
     public var memory_bytes: Int
     /// Of requests for the slot's keys.
     public var received_bytes: UInt64
+    /// Of the replies to these requests.
     public var sent_bytes: UInt64
     /// In both directions, on average over about a minute.
     public var bytes_per_second: UInt64
 
-    public init(
+    package init(
         slot: Int, key_count: Int, memory_bytes: Int, received_bytes: UInt64, sent_bytes: UInt64,
         bytes_per_second: UInt64
     ) {

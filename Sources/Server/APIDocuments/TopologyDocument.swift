@@ -1,14 +1,21 @@
 /// Nodes, shards and slots at one revision.
 public struct TopologyDocument: Codable, Hashable, Sendable {
+    /// 40 hexadecimal digits, drawn when the cluster was founded.
     public var cluster_id: String
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
+    /// The Raft leader; null while none is known here.
     @Nullable public var leader_id: String?
+    /// Whatever their health.
     public var nodes: [TopologyNodeDocument]
+    /// Shards without slots too.
     public var shards: [ShardDocument]
+    /// Slots that a shard owns, of 16,384.
     public var slots_assigned: Int
+    /// Ascending; empty when every slot has an owner.
     public var unassigned_slots: [SlotRangeDocument]
 
-    public init(
+    package init(
         cluster_id: String, revision: UInt64, leader_id: String?, nodes: [TopologyNodeDocument],
         shards: [ShardDocument], slots_assigned: Int, unassigned_slots: [SlotRangeDocument]
     ) {
@@ -24,7 +31,9 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
 
 /// A node as the topology shows it.
 public struct TopologyNodeDocument: Codable, Hashable, Sendable {
+    /// 40 hexadecimal digits, as in `CLUSTER MYID`.
     public var id: String
+    /// The name or IP address that the node announces.
     public var host: String
     /// Redis clients.
     public var resp_port: UInt16
@@ -32,12 +41,16 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
     public var http_port: UInt16
     /// Gossip and Raft.
     public var bus_port: UInt16
+    /// A shard id: 40 hexadecimal digits.
     public var shard_id: String
+    /// `primary` or `replica`.
     public var role: String
+    /// `alive`, `suspect`, `dead` or `left`, as gossip on the answering node sees it.
     public var health: String
+    /// Log index of the last change to this record.
     public var revision: UInt64
 
-    public init(
+    package init(
         id: String, host: String, resp_port: UInt16, http_port: UInt16, bus_port: UInt16,
         shard_id: String, role: String, health: String, revision: UInt64
     ) {
@@ -55,22 +68,28 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
 
 /// A primary, its replicas, and the slots they serve.
 public struct ShardDocument: Codable, Hashable, Sendable {
+    /// 40 hexadecimal digits. It stays the same in a failover.
     public var id: String
     /// Counts changes of the primary or the membership; slot moves do not raise it.
     public var epoch: UInt64
     /// Revision at which the primary was set.
     public var config_epoch: UInt64
+    /// The node that takes the shard's writes.
     public var primary_id: String
     /// Of the primary, as the node that answers observes it.
     public var health: String
+    /// In sync or not.
     public var replica_ids: [String]
     /// The replicas that the log lists as in sync.
     public var in_sync_replica_ids: [String]
+    /// From 0 to 16,384.
     public var slot_count: Int
+    /// Ascending.
     public var slots: [SlotRangeDocument]
+    /// Log index of the last change to this record.
     public var revision: UInt64
 
-    public init(
+    package init(
         id: String, epoch: UInt64, config_epoch: UInt64, primary_id: String, health: String,
         replica_ids: [String], in_sync_replica_ids: [String], slot_count: Int,
         slots: [SlotRangeDocument], revision: UInt64
@@ -90,10 +109,12 @@ public struct ShardDocument: Codable, Hashable, Sendable {
 
 /// All shards at one revision.
 public struct ShardListDocument: Codable, Hashable, Sendable {
+    /// Log index of the last change of nodes, shards or slots.
     public var revision: UInt64
+    /// Shards without slots too.
     public var shards: [ShardDocument]
 
-    public init(revision: UInt64, shards: [ShardDocument]) {
+    package init(revision: UInt64, shards: [ShardDocument]) {
         self.revision = revision
         self.shards = shards
     }

@@ -1,3 +1,6 @@
+// The entry to this target. `ember-node` knows only this type and the metrics page; the contract
+// that it serves is `openapi/openapi.json`.
+
 import APIDocuments
 import ClusterEngine
 package import ClusterService
@@ -28,7 +31,7 @@ package final class ControlAPI: Sendable {
 
         package var about: About
         package var server: HTTPServerConfiguration
-        /// Hears of every served request, behind the metrics.
+        /// Gets every served request, after the metrics have counted it.
         package var observer: HTTPServerObserver
         /// Further names that requests may have in `Host`, and changes in `Origin`.
         package var allowedHosts: [String] = []
@@ -55,7 +58,7 @@ package final class ControlAPI: Sendable {
         gate = ServiceGate(HostPolicy(allowed: settings.allowedHosts, own: settings.ownHosts))
     }
 
-    /// Listens.
+    /// Binds the port. Until ``open(_:metrics:)``, every path but `/livez` answers 503.
     /// - Returns: The port, which matters where the settings leave it open.
     @discardableResult
     package func start() throws(HTTPServerError) -> UInt16 {
@@ -106,7 +109,7 @@ package final class ControlAPI: Sendable {
 }
 
 /// The application of the listener. Until the service is there, it only says that the process
-/// lives.
+/// is alive.
 private final class ServiceGate: HTTPApplication {
     private final class Opened: Sendable {
         let router: Router
@@ -120,7 +123,7 @@ private final class ServiceGate: HTTPApplication {
 
     private let hosts: HostPolicy
 
-    /// Set once, and then owned by this object. Every request looks here. An `AtomicLazyReference`
+    /// Set once, and then owned by this object. Every request reads it. An `AtomicLazyReference`
     /// would cost 2 % of its time.
     private let opened = Atomic<Unmanaged<Opened>?>(nil)
 

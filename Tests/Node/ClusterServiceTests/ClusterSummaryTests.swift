@@ -52,7 +52,7 @@ import Testing
         #expect(summary(draft).servingShards == 2)
     }
 
-    @Test func `a primary that lives and serves nothing is a failure`() throws {
+    @Test func `a primary that is alive and serves nothing is a failure`() throws {
         var draft = ViewDraft.replicated
         draft.synchronize()
         let record = try #require(draft.state.shards[shard(1)])

@@ -46,7 +46,7 @@ import Testing
     @Test func `a node that changes clusters meanwhile is waited for no longer`() async throws {
         let control = ScriptedControl(draft, answers: [.success(decided())])
         let service = ClusterService(control)
-        // The clock stands still, so only the other cluster can end the wait.
+        // The clock is stopped, so only the other cluster can end the wait.
         _ = try await ticking {
             if control.calls.count == 1 {
                 control.publish { $0.state = ClusterState(id: seal.target) }
@@ -96,7 +96,7 @@ import Testing
         }
     }
 
-    // MARK: Patience
+    // MARK: Quarantine
 
     private let quarantined = ClusterError.slotQuarantined(slot(3), shard: shard(2))
     private let assignment = [SlotAssignment(shard: shard(1), slots: slots(3, 3))]
@@ -112,7 +112,7 @@ import Testing
                 .success(.applied(.changed, revision: draft.applied)),
             ])
         let service = ClusterService(control)
-        // The clock stands still, so only applied entries can end the wait.
+        // The clock is stopped, so only applied entries can end the wait.
         try await ticking {
             control.publish { $0.applied += 1 }
         } during: { [assignment] in
@@ -121,7 +121,7 @@ import Testing
         #expect(control.calls == Array(repeating: .propose(.assignSlots(assignment)), count: 3))
     }
 
-    @Test func `patience with a quarantine ends after five seconds`() async {
+    @Test func `the wait for a quarantine ends after five seconds`() async {
         let refused = EngineAnswer.applied(.refused(quarantined), revision: 1)
         let control = ScriptedControl(
             draft, answers: Array(repeating: .success(refused), count: 9))
@@ -159,7 +159,7 @@ import Testing
         #expect(control.calls.count == 1)
     }
 
-    @Test func `there is no patience with anything else`() async {
+    @Test func `no other refusal is waited out`() async {
         for error in someErrors {
             let control = ScriptedControl(draft, answers: [.failure(error)])
             await #expect(throws: error) {

@@ -11,7 +11,7 @@ import Testing
         return ClusterEvent.Change.all(from: ViewDraft.three.view, to: draft.view)
     }
 
-    @Test func `a change of the topology is told in the order in which it can be followed`() {
+    @Test func `a change of the topology is reported in the order in which it can be followed`() {
         #expect(changes { _ in } == [])
         let admission = NodeAdmission(
             id: node(4), address: address(4), slots: SlotSet(), nonce: 1)
@@ -28,7 +28,7 @@ import Testing
             ])
     }
 
-    @Test func `leaders, health and jobs are told`() {
+    @Test func `leaders, health and jobs are reported`() {
         let seen = changes {
             $0.leader = nil
             $0.health[2] = .suspect

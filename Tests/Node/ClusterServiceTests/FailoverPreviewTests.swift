@@ -3,7 +3,7 @@ import EmberCluster
 import GossipProtocol
 import Testing
 
-/// What an order for a failover is told before it interrupts anybody.
+/// An order for a failover is checked before it interrupts any client.
 @Suite struct FailoverPreviewTests {
     private typealias Mode = FailoverAccount.Mode
 

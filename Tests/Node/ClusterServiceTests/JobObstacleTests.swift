@@ -4,7 +4,7 @@ import EmberCluster
 import GossipProtocol
 import Testing
 
-/// A migration that cannot go on tells its user why.
+/// A migration that cannot go on reports why.
 @Suite struct JobObstacleTests {
     /// A job that moves a slot of the first shard to the second one.
     private func trouble(_ change: (inout ViewDraft) -> Void) throws -> String? {

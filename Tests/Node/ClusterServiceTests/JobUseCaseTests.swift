@@ -101,7 +101,7 @@ import Testing
     @Test func `an import is cancelled when its node has written the last key`() async throws {
         let (service, job) = (service, try importing())
         let steps = Mutex(0)
-        // The clock stands still, so only the node can end the wait.
+        // The clock is stopped, so only the node can end the wait.
         let ended = try await ticking { [control] in
             guard control.published.view.state.jobs[job.id]?.phase == ImportOrder.cancelPhase else {
                 return
@@ -140,7 +140,7 @@ import Testing
     @Test func `whoever waits for a job gets it when it has ended`() async throws {
         let begun = try await join(3)
         let service = service
-        // The clock stands still, so only the end of the job can end the wait.
+        // The clock is stopped, so only the end of the job can end the wait.
         let job = try await ticking { [control] in
             control.publish { $0.apply(.endJob(begun.id, .succeeded, at: 9)) }
         } during: {

@@ -7,7 +7,7 @@ import Testing
     private let control = ScriptedControl(
         ViewDraft.two, answers: [.success(.met(node(5)))])
 
-    @Test func `a meeting goes to the bus of the node, by convention or as told`() async throws {
+    @Test func `a meeting goes to the bus of the node, by convention or as given`() async throws {
         let service = ClusterService(control)
         #expect(try await service.meet(host: "10.0.0.5", respPort: 7_005) == node(5))
         let other = ScriptedControl(ViewDraft.two, answers: [.success(.met(node(6)))])
@@ -134,7 +134,7 @@ import Testing
                 .success(.applied(.changed, revision: draft.applied)),
             ])
         let service = ClusterService(control)
-        // The clock stands still, so only the new cluster can end the wait for it.
+        // The clock is stopped, so only the new cluster can end the wait for it.
         let cluster = try await ticking {
             if control.calls.count == 2 {
                 control.publish { $0.state = ClusterState(id: seal.target) }

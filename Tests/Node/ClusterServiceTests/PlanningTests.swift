@@ -107,7 +107,7 @@ import Testing
         #expect(plan.blockers.count == 1)
     }
 
-    @Test func `a dry run says that a target has not told its memory`() async throws {
+    @Test func `a dry run says that a target has not reported its memory`() async throws {
         #expect(try await dryRun(room: [], in: three).warnings == [.roomUnknown(shard(2))])
     }
 }

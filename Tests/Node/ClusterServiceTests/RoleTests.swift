@@ -4,7 +4,7 @@ import DataPath
 import EmberCluster
 import Testing
 
-/// What load balancers are told about the roles of a node.
+/// The roles of a node, as load balancers read them.
 @Suite struct RoleTests {
     private struct FixedReplicas: ShardReplicas {
         var status: ReplicationStatus?

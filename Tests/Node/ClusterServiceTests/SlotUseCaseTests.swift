@@ -50,7 +50,7 @@ import Testing
         #expect(control.calls.count == 1)
     }
 
-    @Test func `a bumped epoch is told, with whether it moved`() async throws {
+    @Test func `a bumped epoch is returned, with whether it moved`() async throws {
         let raised = try await service.bumpEpochHere()
         #expect(raised.isRaised)
         #expect(raised.epoch == service.view.raft.applied.rawValue)

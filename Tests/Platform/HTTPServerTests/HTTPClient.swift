@@ -26,7 +26,7 @@ final class HTTPClient: @unchecked Sendable {
     private let descriptor: Int32
     private var pending: [UInt8] = []
 
-    /// Connects over loopback, IPv4 unless told otherwise.
+    /// Connects over loopback, IPv4 by default.
     init(port: UInt16, isIPv6: Bool = false) throws {
         descriptor = socket(isIPv6 ? AF_INET6 : AF_INET, Int32(SOCK_STREAM.rawValue), 0)
         var limit = timeval(tv_sec: 10, tv_usec: 0)

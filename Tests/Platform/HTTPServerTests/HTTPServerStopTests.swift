@@ -67,7 +67,7 @@ private func gatedServer(_ gate: Gate) throws -> MHDServer {
         #expect(server.requestsInFlight == 0 && server.connections == 0)
     }
 
-    @Test func `a request that does not end is told so`() async throws {
+    @Test func `a request that does not end in time gets an error`() async throws {
         let gate = Gate()
         let server = try gatedServer(gate)
         let reader = try HTTPClient(port: server.port)

@@ -137,7 +137,8 @@ private func withServer(
         }
     }
 
-    @Test func `unknown paths and methods are problems, and the connection lives on`() async throws
+    @Test func `unknown paths and methods are problems, and the connection stays open`()
+        async throws
     {
         try await withServer { server in
             let client = try HTTPClient(port: server.port)

@@ -85,7 +85,7 @@ private final class Producers: Sendable {
         }
     }
 
-    @Test func `a stream arrives whole, and the connection lives on`() async throws {
+    @Test func `a stream arrives whole, and the connection stays open`() async throws {
         try await withServer { server, _ in
             let client = try HTTPClient(port: server.port)
             let expected = (1...100).map { "\($0)\n" }.joined()
@@ -110,7 +110,7 @@ private final class Producers: Sendable {
         }
     }
 
-    @Test func `a quiet stream shows signs of life`() async throws {
+    @Test func `a quiet stream sends heartbeats`() async throws {
         try await withServer({ $0.heartbeatInterval = .seconds(1) }) { server, _ in
             let client = try HTTPClient(port: server.port)
             _ = try await client.get("/quiet")

@@ -273,7 +273,7 @@ import Testing
         if let key { #expect(found["slot"]?.integer == Int64(keySlot(key).index)) }
     }
 
-    @Test func `the words of the JSON parser stay inside`() async throws {
+    @Test func `the messages of the JSON parser do not reach clients`() async throws {
         let refused = try await reply(.post("/v1/nodes", #"{"address":"a\u0000"}"#))
         try expectProblem(refused, 400, "malformed_json", at: "")
         #expect(refused.text.contains("U+0000"))
@@ -316,7 +316,7 @@ import Testing
 
     // MARK: Dry runs
 
-    @Test func `a dry run tells blockers and changes nothing`() async throws {
+    @Test func `a dry run lists blockers and changes nothing`() async throws {
         try await RunningAPI.run { api in
             let before = api.cluster.published.view.state
             let body = Exchanges.assignment(#"["5461-5470","16300"]"#)
@@ -428,7 +428,7 @@ import Testing
         }
     }
 
-    @Test func `before the service is there, the node lives and is not ready`() async throws {
+    @Test func `before the service is there, the node is alive and is not ready`() async throws {
         let api = ControlAPI(ControlAPI.Settings(about: RunningAPI.about))
         let port = try api.start()
         let alive = try await Client.send(.get("/livez"), to: port)

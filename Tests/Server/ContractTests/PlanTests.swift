@@ -3,7 +3,7 @@ import ClusterService
 import EmberCluster
 import Testing
 
-/// What dry runs tell, over the stub's view: three shards own slots 0-15999, 16300-16383 are in
+/// The dry runs, over the stub's view: three shards own slots 0-15999, 16300-16383 are in
 /// quarantine, and the fourth node is dead and serves nothing.
 struct PlanTests {
     private let view = StubCluster().published.view
@@ -64,7 +64,7 @@ struct PlanTests {
         #expect(idle.warnings == [.nodeIsAbsent])
     }
 
-    @Test func `an assignment plans what is new, and tells what is in the way`() throws {
+    @Test func `an assignment plans what is new, and lists what is in the way`() throws {
         let repeated = try ClusterService.planAssignment(
             [
                 StubCluster.assignment(0, 0, 9), StubCluster.assignment(1, 10_922, 10_922),

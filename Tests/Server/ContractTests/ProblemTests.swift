@@ -88,7 +88,7 @@ import Testing
         #expect(contract.enumeration("FaultCode") == Set(faults))
     }
 
-    @Test func `the contract tells status, title and retryability of each code`() throws {
+    @Test func `the contract has status, title and retryability of each code`() throws {
         let contract = try Contract.load()
         let table = contract.resolved(contract.schema("ProblemCode"))["x-ember-problems"]
         for code in ProblemCode.allCases {
@@ -99,7 +99,7 @@ import Testing
         }
     }
 
-    @Test func `the words of enums in the contract are those of the code`() throws {
+    @Test func `the values of enums in the contract are those of the code`() throws {
         let contract = try Contract.load()
         #expect(
             contract.enumeration("OperationKind") == Set(OperationKind.allCases.map(\.rawValue)))
@@ -117,7 +117,7 @@ import Testing
                 == Set(Consistency.allCases.map(\.rawValue)))
     }
 
-    @Test func `errors speak in words, in logs and in problems`() {
+    @Test func `errors are sentences, in logs and in problems`() {
         for error in Self.errors {
             for text in ["\(error)", Problem(error).detail] {
                 #expect(!text.contains("EmberCluster."), "\(text)")

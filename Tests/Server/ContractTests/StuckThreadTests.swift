@@ -3,7 +3,7 @@ import Testing
 
 @Suite struct StuckThreadTests {
     @Test(arguments: WatchedThread.allCases)
-    func `the probes tell of a stuck thread`(thread: WatchedThread) async throws {
+    func `the probes report a stuck thread`(thread: WatchedThread) async throws {
         let contract = try Contract.load()
         try await RunningAPI.run { api in
             for stuck in [thread, nil] {

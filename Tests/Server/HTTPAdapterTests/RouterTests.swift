@@ -68,7 +68,7 @@ private func answer(_ router: Router, _ method: HTTPMethod, _ path: String) -> (
         #expect(table.routes[8].template.parameterNames == ["x", "y"])
     }
 
-    @Test func `operations that cannot be told apart are a bug`() async {
+    @Test func `two operations with the same route are a bug`() async {
         await #expect(processExitsWith: .failure) {
             _ = router((.get, "/a", "one"), (.get, "/a", "two"))
         }

@@ -124,6 +124,7 @@ extension ClusterService {
     /// The changes that this node sees, from the first call of ``keepEvents()`` on.
     package var events: EventJournal { control.published.events }
 
+    /// Starts the journal. A node without a REST API, as in the simulator, keeps no events.
     package func keepEvents() {
         let control = control
         control.published.events.begin(with: control.published.view) { control.wallMilliseconds() }

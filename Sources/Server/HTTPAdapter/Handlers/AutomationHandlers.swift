@@ -1,3 +1,6 @@
+// `/v1/cluster/pauses`: operators stop automatic failovers for maintenance. Every pause has an end,
+// so that none is forgotten.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// The reasons behind the health in `/v1/cluster`. A message names the request that mends the
+// trouble, so the texts belong to this API and not to the service.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

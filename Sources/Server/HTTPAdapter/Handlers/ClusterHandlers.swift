@@ -1,3 +1,6 @@
+// `/v1/cluster`: the summary of the whole cluster, its creation from a manifest or a backup, and
+// its feature level.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// `/v1/cluster/config`: the settings that the Raft log holds, and their names in JSON. The settings
+// of a single node are not part of the API.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService
@@ -39,7 +42,8 @@ extension ClusterConfigDocument {
 extension ClusterConfigChangeDocument {
     fileprivate var change: SettingsChange {
         get throws(Problem) {
-            SettingsChange(
+            let lagRange = ClusterSettings.lagMaxRange
+            return SettingsChange(
                 durability: try durability?.choice(
                     \ClusterSettings.Durability.name, at: "/durability"),
                 withoutReplicas: try sync_without_replicas?.choice(
@@ -48,7 +52,7 @@ extension ClusterConfigChangeDocument {
                 replicaMigrationBarrier: try replica_migration_barrier?.limited(
                     to: ClusterSettings.replicaMigrationBarrierRange,
                     at: "/replica_migration_barrier"),
-                lagMax: (try max_lag_ms?.limited(to: ClusterSettings.lagMaxRange, at: "/max_lag_ms"))
+                lagMax: (try max_lag_ms?.limited(to: lagRange, at: "/max_lag_ms"))
                     .map { .milliseconds($0) })
         }
     }

@@ -15,7 +15,7 @@ struct ControlHandlers: Sendable {
     let topology: PreparedTopology
     let metrics: MetricsCollector
 
-    /// Long polls end before the connection's deadline, and before common proxies lose patience.
+    /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
     private static let waitDeadline = Duration.seconds(75)
     /// Ten thousand nodes are a megabyte or two of state; base64 takes a third more.

@@ -1,3 +1,5 @@
+// `ETag` and `If-Match`: they let two operators change the cluster without overwriting each other.
+
 import APIDocuments
 import EmberCluster
 import HTTPServer

@@ -1,3 +1,6 @@
+// `/v1/events`: a stream of changes, so that clients need not poll. A client that reconnects goes
+// on from `Last-Event-ID`, or is notified of a gap.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService
@@ -152,7 +155,7 @@ private struct EventReader: Sendable {
     }
 }
 
-/// A change in the words of the contract.
+/// A change as the fields of an ``EventDocument``.
 private struct EventDetail {
     let type: EventType
     var subject: String?

@@ -1,3 +1,6 @@
+// Failovers over REST: order one, preview one, and read or acknowledge those on record. The names
+// of their modes, causes and verdicts in JSON are here too.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// `/v1/gossip/members`: this node's own SWIM table, for finding out why it suspects a member. Each
+// node has another one.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// Imports: the cluster copies the keys of a Redis server or an RDB file, and follows a server until
+// the cut-over.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// `/v1/migrations` and drains: start, watch and steer the operations that move slots with their
+// keys.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,9 +1,12 @@
+// The details of a running migration that its job record lacks: the live progress that the sources
+// report, and where each slot is.
+
 import APIDocuments
 import EmberCluster
 import HostSystem
 
 extension MigrationDocument {
-    /// Adds the answers of the sources, and estimates the end if the log does not tell enough.
+    /// Adds the answers of the sources, and estimates the end from their present rates.
     mutating func add(_ statuses: [MoveStatus], observedAt time: Int64) {
         for status in statuses {
             let index = moves.firstIndex {
@@ -22,7 +25,7 @@ extension MigrationDocument {
                 $0.source_shard_id == move.source_shard_id
                     && $0.progress?.phase == MovePhase.copying.rawValue
             }?.progress?.bytes_per_second
-            // The log tells how fast slots have moved so far.
+            // Without a rate, the estimate from the log stays.
             guard let rate, rate > 0 else { return }
             let time = Double(progress.bytes_left) * 1_000 / Double(rate)
             times[move.source_shard_id, default: 0] += time

@@ -1,3 +1,5 @@
+// `/v1/nodes`: list, add, describe and remove members, and make one a replica.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// `/v1/operations`: every long change is an operation that clients can list, wait for and cancel on
+// any node. The service calls it a job.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,4 +1,4 @@
-// Replies for people who look at an operation with `watch curl -H "Accept: text/plain"`.
+// Replies for people who follow an operation with `watch curl -H "Accept: text/plain"`.
 
 import ClusterService
 import HTTPServer

@@ -1,3 +1,6 @@
+// The paths outside `/v1` that supervisors and monitoring call. They read only local state, so they
+// answer without a quorum.
+
 import APIDocuments
 import CContract
 import ClusterEngine

@@ -1,3 +1,6 @@
+// `/v1/raft`: the Raft group as this node sees it, and the two things that operators may ask of it:
+// who should vote, and who should lead.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

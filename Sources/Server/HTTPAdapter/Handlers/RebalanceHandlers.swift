@@ -1,3 +1,6 @@
+// `/v1/rebalances`: a migration whose moves the cluster works out. The request names a strategy, or
+// the moves of a dry run that an operator has reviewed.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// The lag of a shard's replicas, and the comparison of their keys. Only the primary knows them;
+// other nodes refer the client to it.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// `/v1/set_aside`: key files that this node no longer uses, and keeps because they may be the only
+// copy. An operator inspects and deletes them.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,5 @@
+// `/v1/shards`: the shards of the log, with the health that this node observes.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

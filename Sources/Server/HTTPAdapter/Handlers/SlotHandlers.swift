@@ -1,3 +1,6 @@
+// `/v1/slots` and `/v1/keyslot`: who owns a slot, and changes of owner that move no keys. For those
+// that do, see `MigrationHandlers.swift`.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,5 @@
+// The keys and the load of slots. Both come from this node's store, not from the log.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// The slot map goes from slots to shards. Lists of nodes and shards need the other direction, and
+// would otherwise walk the map once for each row.
+
 import APIDocuments
 import EmberCluster
 

@@ -1,3 +1,6 @@
+// The backup of the cluster's layout, as JSON that `POST /v1/cluster/restore` reads again. It has
+// no keys.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

@@ -1,3 +1,6 @@
+// `/v1/topology`: all that a client needs for routing, in one reply. Clients poll it, so the reply
+// is rendered once and cached.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService
@@ -17,7 +20,7 @@ extension ControlHandlers {
         return response
     }
 
-    /// The hot read, of the view at hand. Whatever goes wrong is told by ``getTopology(_:_:)``.
+    /// The hot read, of the view at hand. After an error, ``getTopology(_:_:)`` reports it.
     func preparedTopology() -> HTTPResponse? {
         let generation = service.published.viewGeneration
         if let response = topology.response(of: generation) { return response }

@@ -1,3 +1,5 @@
+// Joins the server and the JSON coder, which do not know each other.
+
 package import HTTPServer
 package import JSONCoding
 

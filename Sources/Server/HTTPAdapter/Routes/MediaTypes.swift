@@ -1,3 +1,5 @@
+// Content negotiation, for the event stream, which has two formats.
+
 import HTTPServer
 
 extension HTTPRequest {

@@ -1,3 +1,6 @@
+// The server refuses some requests before a handler runs. Clients get these refusals in the same
+// form as all other errors.
+
 import APIDocuments
 package import HTTPServer
 

@@ -1,3 +1,6 @@
+// The one form of every error of the API. `HTTPErrorTable.swift` and `Problem+Refusals.swift` make
+// problems of the errors of the service and of the server.
+
 package import APIDocuments
 internal import EmberCluster
 package import HTTPServer

@@ -1,3 +1,6 @@
+// Reads the query, the path and the body of a request. An unknown parameter is refused, because a
+// misspelt `dry_run` would otherwise make the change.
+
 internal import APIDocuments
 package import HTTPServer
 internal import JSONCoding
@@ -6,7 +9,7 @@ internal import JSONCoding
 package struct QueryParameters: Sendable {
     private let items: [HTTPRequest.QueryItem]
 
-    /// Names are not looked at: see `HTTPRequest.query`.
+    /// Does not check the names: see `HTTPRequest.query`.
     init(_ items: [HTTPRequest.QueryItem]) {
         self.items = items
     }

@@ -40,7 +40,7 @@ struct ViewDraft {
                 }))
     }
 
-    // Made once: an assignment looks at every slot.
+    // Made once: an assignment visits every slot.
     static let one = ViewDraft(nodes: 1)
     static let two = ViewDraft(nodes: 2)
     static let three = ViewDraft(nodes: 3)

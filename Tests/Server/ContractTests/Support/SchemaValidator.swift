@@ -2,7 +2,7 @@
 /// outside of it is an issue, so that none is ignored in silence.
 ///
 /// Objects are closed: a member that the schema does not name is an issue, although clients are
-/// asked to ignore such members. What the server sends, the contract must tell.
+/// asked to ignore such members. What the server sends, the contract must describe.
 struct SchemaValidator {
     let contract: Contract
 

@@ -103,7 +103,7 @@ final class StubCluster: ControlPlane {
         }
     }
 
-    /// What the engine does several times a second: jobs go on, and waiters are looked at.
+    /// What the engine does several times a second: jobs go on, and waiters are checked.
     func tick() {
         let (view, script) = state.withLock { ($0.view, $0.script) }
         if !script.holdsJobs {

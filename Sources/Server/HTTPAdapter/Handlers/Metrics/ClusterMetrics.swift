@@ -1,3 +1,6 @@
+// The state of the node, the cluster, Raft and gossip. It is read from the view at each scrape, so
+// the engine knows nothing of Prometheus.
+
 import APIDocuments
 import ClusterEngine
 import ClusterService

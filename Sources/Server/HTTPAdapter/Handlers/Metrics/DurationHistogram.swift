@@ -1,3 +1,5 @@
+// The histogram of the metrics that count records of the log, which give times in milliseconds.
+
 /// Counts durations for a histogram of Prometheus.
 struct DurationHistogram {
     private let bounds: [Double]

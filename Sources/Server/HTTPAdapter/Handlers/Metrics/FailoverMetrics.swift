@@ -1,3 +1,5 @@
+// Lets alerts find shards without a primary or a successor, and shows what failovers cost.
+
 import ClusterEngine
 import ClusterService
 import EmberCluster

@@ -1,3 +1,6 @@
+// Rate, errors and duration of the API itself. Labels are route templates and not paths, so clients
+// cannot add series.
+
 import HTTPServer
 import Synchronization
 
@@ -90,7 +93,7 @@ final class HTTPMetrics: Sendable {
         }
     }
 
-    /// Methods are the client's words: only those of HTTP become labels, so that series stay few.
+    /// A client can send any method. Only the standard ones become labels, so that series stay few.
     private static func label(_ method: HTTPMethod) -> String {
         switch method {
         case .get, .head, .post, .put, .patch, .delete, .options: method.rawValue

@@ -1,3 +1,5 @@
+// Other targets count too, and this one cannot import them. They add a `MetricsSource` here.
+
 import ClusterEngine
 import ClusterService
 import HTTPServer

@@ -1,3 +1,7 @@
+// A scrape needs only this text format, so no metrics library is linked. A test makes
+// `deploy/docs/reference/metrics.md` from the calls of this type: write names, help texts and label
+// names as literals.
+
 /// Builds a page in Prometheus' text exposition format 0.0.4.
 ///
 /// Samples of one family stand together, under its help and type; a family without samples is left

@@ -1,3 +1,5 @@
+// Lets alerts find operations that fail or hang, and migrations that do not advance.
+
 import APIDocuments
 import EmberCluster
 import Synchronization

@@ -1,3 +1,5 @@
+// These metrics have the standard names, so that existing dashboards work with a node.
+
 internal import Glibc
 
 /// The metrics that every Prometheus client library has about its process, out of `/proc`
