@@ -238,7 +238,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
-            "HTTPAdapter",
+            "HTTPAdapter", "RESPAdapter",
         ]),
     Layer.server.tests(
         "NodeTests",
