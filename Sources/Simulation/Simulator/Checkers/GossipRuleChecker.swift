@@ -7,7 +7,7 @@ import GossipProtocol
 import WireCodec
 
 final class GossipRuleChecker: Checker {
-    private struct Run: Hashable {
+    private struct BootID: Hashable {
         let node: NodeID
         let boot: Boot
     }
@@ -23,9 +23,9 @@ final class GossipRuleChecker: Checker {
     /// Each node's beliefs about the others, where they are not *alive*.
     private var beliefs: [Int: [NodeID: MemberHealth]] = [:]
     /// The highest incarnation that each process has claimed for itself.
-    private var announced: [Run: Incarnation] = [:]
+    private var announced: [BootID: Incarnation] = [:]
     /// The deaths that each node has been told of by a rumor, and the last sending time of each.
-    private var reportedDead: [Int: [Run: Int64]] = [:]
+    private var reportedDead: [Int: [BootID: Int64]] = [:]
     /// The last step of each node.
     private var lastSteps: [Int: Step] = [:]
     private var stallsBefore: [Int: UInt64] = [:]
@@ -118,10 +118,10 @@ final class GossipRuleChecker: Checker {
     private func checkRumors(_ rumors: [GossipRumor], from node: SimNode, in world: World) {
         let own = node.process?.summary.identity.node
         for rumor in rumors {
-            let run = Run(node: rumor.subject, boot: rumor.boot)
-            let known = announced[run] ?? .zero
+            let bootID = BootID(node: rumor.subject, boot: rumor.boot)
+            let known = announced[bootID] ?? .zero
             if rumor.subject == own {
-                announced[run] = max(known, rumor.incarnation)
+                announced[bootID] = max(known, rumor.incarnation)
             } else if rumor.incarnation > known {
                 world.fail(
                     "S8",
@@ -149,8 +149,8 @@ final class GossipRuleChecker: Checker {
 
     private func noteDeaths(in rumors: [GossipRumor], to receiver: Int, at time: Int64) {
         for rumor in rumors where rumor.health == .dead {
-            let run = Run(node: rumor.subject, boot: rumor.boot)
-            reportedDead[receiver, default: [:]][run] = time
+            let bootID = BootID(node: rumor.subject, boot: rumor.boot)
+            reportedDead[receiver, default: [:]][bootID] = time
         }
     }
 
@@ -163,29 +163,29 @@ final class GossipRuleChecker: Checker {
         guard new == .dead, let report = node.process?.engine.gossipReport(of: subject),
             report.health == .dead
         else { return }
-        let run = Run(node: subject, boot: report.boot)
-        checkOrigin(of: run, from: old, at: node, in: world)
-        checkTruth(of: run, at: node, in: world)
+        let bootID = BootID(node: subject, boot: report.boot)
+        checkOrigin(of: bootID, from: old, at: node, in: world)
+        checkTruth(of: bootID, at: node, in: world)
     }
 
     /// S13: nobody is dead before it was suspected here, or a rumor has said that its time to
     /// refute ran out elsewhere. The full state of a peer is no such rumor.
     private func checkOrigin(
-        of run: Run, from old: MemberHealth, at node: SimNode, in world: World
+        of bootID: BootID, from old: MemberHealth, at node: SimNode, in world: World
     ) {
-        guard old == .alive, reportedDead[node.index]?[run] == nil else { return }
+        guard old == .alive, reportedDead[node.index]?[bootID] == nil else { return }
         world.fail(
             "S13",
-            "\(world.describe(node)) holds \(run.node.short) for dead, which nobody has said in a "
+            "\(world.describe(node)) holds \(bootID.node.short) for dead, which nobody has said in a "
                 + "rumor")
     }
 
     /// S7: who was well for a long time, in a network that was, is not dead, however unwell the
     /// node is that says so.
-    private func checkTruth(of run: Run, at node: SimNode, in world: World) {
+    private func checkTruth(of bootID: BootID, at node: SimNode, in world: World) {
         guard
             let subject = world.nodes.first(where: {
-                $0.process?.engine.identity.node == run.node
+                $0.process?.engine.identity.node == bootID.node
             }
             )
         else { return }

@@ -74,8 +74,8 @@ final class LeaseChecker: Checker {
     func served(_ slot: HashSlot, by node: SimNode, in world: World) {
         let cluster = node.process?.published.view.state.id
         for other in world.nodes where other !== node {
-            guard let secondLeader = grants[other.index], secondLeader.cluster == cluster,
-                secondLeader.slots.contains(slot), isHeld(secondLeader, by: other, in: world)
+            guard let theirs = grants[other.index], theirs.cluster == cluster,
+                theirs.slots.contains(slot), isHeld(theirs, by: other, in: world)
             else { continue }
             world.fail("I12", "n\(node.index) serves slot \(slot), which n\(other.index) has")
         }
@@ -84,15 +84,15 @@ final class LeaseChecker: Checker {
     private func compare(_ node: SimNode, in world: World) {
         guard let grant = grants[node.index], isHeld(grant, by: node, in: world) else { return }
         for other in world.nodes where other !== node {
-            guard let secondLeader = grants[other.index], secondLeader.cluster == grant.cluster,
-                isHeld(secondLeader, by: other, in: world)
+            guard let theirs = grants[other.index], theirs.cluster == grant.cluster,
+                isHeld(theirs, by: other, in: world)
             else { continue }
-            if secondLeader.shard == grant.shard {
+            if theirs.shard == grant.shard {
                 world.fail(
                     "I12",
                     "n\(node.index) and n\(other.index) both hold the lease of \(grant.shard)")
             }
-            let shared = secondLeader.slots.intersection(grant.slots)
+            let shared = theirs.slots.intersection(grant.slots)
             if !shared.isEmpty {
                 world.fail("I12", "n\(node.index) and n\(other.index) both serve \(shared)")
             }

@@ -9,7 +9,7 @@ import WireCodec
 
 final class RaftRuleChecker: Checker {
     /// A node as it was after its last step.
-    private struct Sight {
+    private struct Sample {
         let bootCount: Int
         let generation: UInt64
         let term: Term
@@ -42,7 +42,7 @@ final class RaftRuleChecker: Checker {
         let peer: PeerIdentity
     }
 
-    private var sights: [Int: Sight] = [:]
+    private var samples: [Int: Sample] = [:]
     /// How often each process has been elected.
     private var reigns: [Int: Int] = [:]
     /// Requests for a pre-vote that came to a node too soon after its leader spoke.
@@ -124,10 +124,11 @@ final class RaftRuleChecker: Checker {
         if process.queue.isEmpty, process.underWay.isEmpty { held[node.index] = nil }
         let summary = process.summary
         let now = node.clock.now(at: world.time)
-        let before = sights[node.index].flatMap { sight in
+        let before = samples[node.index].flatMap { sample in
             let isSame =
-                sight.bootCount == node.bootCount && sight.generation == summary.identity.generation
-            return isSame ? sight : nil
+                sample.bootCount == node.bootCount
+                && sample.generation == summary.identity.generation
+            return isSame ? sample : nil
         }
         let isLeader = summary.isLeader
         let term = summary.term
@@ -135,7 +136,7 @@ final class RaftRuleChecker: Checker {
         let configuration = summary.raftConfiguration
         let hasOthers = before.map { $0.configuration != configuration } ?? true
         let hasSlept = before.map { $0.at.duration(to: now) > .milliseconds(150) } ?? true
-        let sight = Sight(
+        let sample = Sample(
             bootCount: node.bootCount, generation: summary.identity.generation, term: term,
             isLeader: isLeader, commit: summary.commitIndex,
             configuration: configuration, at: now,
@@ -145,26 +146,26 @@ final class RaftRuleChecker: Checker {
                 before?.configuration ?? configuration, configuration,
             ]
         }
-        sights[node.index] = sight
+        samples[node.index] = sample
         if before == nil { reigns[node.index] = 0 }
         if isElected { reigns[node.index, default: 0] += 1 }
         if isElected { checkElection(of: node, process.engine, in: world) }
         if isLeader, !isElected, !process.isAdopting, let before {
-            checkCommit(from: before, to: sight, of: node, process, in: world)
-            checkChange(from: before, to: sight, of: node, process, in: world)
-            checkQuorum(of: sight, node, process, in: world)
+            checkCommit(from: before, to: sample, of: node, process, in: world)
+            checkChange(from: before, to: sample, of: node, process, in: world)
+            checkQuorum(of: sample, node, process, in: world)
         }
-        noteCommit(sight, process)
+        noteCommit(sample, process)
         checkAnswer(of: node, process, in: world)
     }
 
-    private func noteCommit(_ sight: Sight, _ process: SimProcess) {
+    private func noteCommit(_ sample: Sample, _ process: SimProcess) {
         let cluster = process.summary.identity.cluster
-        guard sight.commit > committed[cluster]?.index ?? .zero,
-            let term = Self.term(at: sight.commit, of: process.engine)
+        guard sample.commit > committed[cluster]?.index ?? .zero,
+            let term = Self.term(at: sample.commit, of: process.engine)
         else { return }
         committed[cluster] = Committed(
-            index: sight.commit, term: term, inTerm: sight.term)
+            index: sample.commit, term: term, inTerm: sample.term)
     }
 
     private static func term(at index: LogIndex, of engine: ClusterEngine) -> Term? {
@@ -287,30 +288,30 @@ final class RaftRuleChecker: Checker {
     }
 
     private func checkCommit(
-        from before: Sight, to sight: Sight, of node: SimNode, _ process: SimProcess,
+        from before: Sample, to sample: Sample, of node: SimNode, _ process: SimProcess,
         in world: World
     ) {
-        guard sight.commit > before.commit,
-            let term = Self.term(at: sight.commit, of: process.engine),
-            term != sight.term
+        guard sample.commit > before.commit,
+            let term = Self.term(at: sample.commit, of: process.engine),
+            term != sample.term
         else { return }
         world.fail(
             "R7",
-            "\(world.describe(node)) leads \(sight.term) and commits \(sight.commit) of \(term)")
+            "\(world.describe(node)) leads \(sample.term) and commits \(sample.commit) of \(term)")
     }
 
     private func checkChange(
-        from before: Sight, to sight: Sight, of node: SimNode, _ process: SimProcess,
+        from before: Sample, to sample: Sample, of node: SimNode, _ process: SimProcess,
         in world: World
     ) {
         let old = before.configuration
-        let new = sight.configuration
+        let new = sample.configuration
         guard old != new else { return }
-        if let term = Self.term(at: sight.commit, of: process.engine), term < sight.term {
+        if let term = Self.term(at: sample.commit, of: process.engine), term < sample.term {
             world.fail(
                 "R17",
                 "\(world.describe(node)) changes the members before it has committed in "
-                    + "\(sight.term)")
+                    + "\(sample.term)")
         }
         let entersJoint = new.isJoint && new.outgoingVoters == old.voters
         let leavesJoint = old.isJoint && !new.isJoint && new.voters == old.voters
@@ -322,25 +323,25 @@ final class RaftRuleChecker: Checker {
 
     /// A leader that has not heard a quorum for twice the time-out leads no more.
     private func checkQuorum(
-        of sight: Sight, _ node: SimNode, _ process: SimProcess, in world: World
+        of sample: Sample, _ node: SimNode, _ process: SimProcess, in world: World
     ) {
-        guard nextQuorumCheck[node.index, default: .zero] <= sight.at else { return }
-        nextQuorumCheck[node.index] = sight.at.advanced(by: .milliseconds(20))
+        guard nextQuorumCheck[node.index, default: .zero] <= sample.at else { return }
+        nextQuorumCheck[node.index] = sample.at.advanced(by: .milliseconds(20))
         let status = process.engine.raftStatus
         let limit = world.plan.settings.raft.electionTimeout * 2
         for half in [status.configuration.voters, status.configuration.outgoingVoters] {
             let contacts = half.map { voter -> Instant in
-                if voter == status.id { return sight.at }
+                if voter == status.id { return sample.at }
                 let heard = status.peers.first { $0.id == voter }?.lastContact
-                return max(heard ?? sight.graceStart, sight.graceStart)
+                return max(heard ?? sample.graceStart, sample.graceStart)
             }.sorted()
             guard !contacts.isEmpty else { continue }
             let contact = contacts[(contacts.count - 1) / 2]
-            if contact.advanced(by: limit) < sight.at {
+            if contact.advanced(by: limit) < sample.at {
                 world.fail(
                     "R5",
-                    "\(world.describe(node)) leads \(sight.term) without having heard a quorum "
-                        + "since \(contact.duration(to: sight.at))")
+                    "\(world.describe(node)) leads \(sample.term) without having heard a quorum "
+                        + "since \(contact.duration(to: sample.at))")
             }
         }
     }

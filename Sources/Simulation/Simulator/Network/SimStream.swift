@@ -7,8 +7,8 @@ final class SimLink {
     let from: Int
     let to: Int
     /// Which lives of the two processes it connects.
-    let fromRun: Int
-    var toRun = 0
+    let fromBootCount: Int
+    var toBootCount = 0
     /// Sent, and not read by the receiver yet.
     var inFlight: [(arrival: Int64, frame: [UInt8])] = []
     var lastArrival: Int64 = 0
@@ -31,11 +31,11 @@ final class SimLink {
     // The receiver's side, as `BusStreamHandler` keeps it.
     var reader = BusStreamReader(level: FeatureLevel.highest.number)
 
-    init(id: UInt64, from: Int, to: Int, fromRun: Int) {
+    init(id: UInt64, from: Int, to: Int, fromBootCount: Int) {
         self.id = id
         self.from = from
         self.to = to
-        self.fromRun = fromRun
+        self.fromBootCount = fromBootCount
     }
 }
 

@@ -30,12 +30,11 @@ extension World {
 
     private func connect(_ stream: SimStream, of node: SimNode, _ process: SimProcess) {
         guard let target = index(of: stream.address) else {
-            return schedule(
-                .connected(stream, nil, node: node.index, bootCount: node.bootCount),
-                at: time + SimStream.connectTimeout)
+            return schedule(.connected(stream, nil), for: node, at: time + SimStream.connectTimeout)
         }
         lastLink += 1
-        let link = SimLink(id: lastLink, from: node.index, to: target, fromRun: node.bootCount)
+        let link = SimLink(
+            id: lastLink, from: node.index, to: target, fromBootCount: node.bootCount)
         stream.state = .connecting(link)
         let isBlocked =
             network.isBlocked(node.index, target) || network.isBlocked(target, node.index)
@@ -44,7 +43,7 @@ extension World {
             ? SimStream.connectTimeout : drawLatency() + drawLatency() + drawRetransmissions()
         let isRefused = isBlocked || delay > SimStream.connectTimeout
         schedule(
-            .connected(stream, isRefused ? nil : link, node: node.index, bootCount: node.bootCount),
+            .connected(stream, isRefused ? nil : link), for: node,
             at: time + min(delay, SimStream.connectTimeout))
     }
 
@@ -54,7 +53,7 @@ extension World {
             return
         }
         guard let link, nodes[link.to].process != nil else { return broke(stream, of: node) }
-        link.toRun = nodes[link.to].bootCount
+        link.toBootCount = nodes[link.to].bootCount
         link.reader = BusStreamReader(level: nodes[link.to].highestLevel.number)
         stream.state = .open(link)
         stream.openedAt = time
@@ -116,7 +115,7 @@ extension World {
         link.isWakeScheduled = false
         guard !link.isBroken else { return }
         let node = nodes[link.to]
-        guard node.process != nil, node.bootCount == link.toRun else { return end(link) }
+        guard node.process != nil, node.bootCount == link.toBootCount else { return end(link) }
         if network.isBlocked(link.from, link.to) { return retransmit(link) }
         link.backoff = 200_000_000
         if network.isBlocked(link.to, link.from) {
@@ -214,7 +213,8 @@ extension World {
             return schedule(.linkEnded(link), at: time + 500_000_000)
         }
         let node = nodes[link.from]
-        guard !link.isReported, let process = node.process, node.bootCount == link.fromRun else {
+        guard !link.isReported, let process = node.process, node.bootCount == link.fromBootCount
+        else {
             return
         }
         if node.isPaused { return node.backlog.append(.linkEnded(link)) }

@@ -54,6 +54,9 @@ package final class SimNode {
         self.random = random
     }
 
+    /// The ID of the running process, or of the next one while the node is down.
+    var processID: ProcessID { ProcessID(node: index, bootCount: bootCount) }
+
     package var isUp: Bool { process != nil }
 
     /// Whether what it had acknowledged may be gone from its disk.

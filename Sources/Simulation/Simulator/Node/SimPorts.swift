@@ -77,7 +77,7 @@ struct SimPorts: NodePorts {
     }
 
     func probe(_ thread: WatchedThread) {
-        world.schedule(ThreadTask.probe(thread), of: node, at: world.time + 10_000)
+        world.schedule(.thread(.probe(thread)), for: node, at: world.time + 10_000)
     }
 
     func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
@@ -101,10 +101,10 @@ struct SimPorts: NodePorts {
         if case .cloneFound = event {
             process.absence = 100_000_000
             node.isClone = true
-            world.schedule(.stop(node: node.index, bootCount: node.bootCount), at: world.time)
+            world.schedule(.stop, for: node, at: world.time)
         }
         if case .leaveFinished = event, process.absence != nil {
-            world.schedule(.stop(node: node.index, bootCount: node.bootCount), at: world.time)
+            world.schedule(.stop, for: node, at: world.time)
         }
     }
 
@@ -115,8 +115,6 @@ struct SimPorts: NodePorts {
         process.timer = (deadline, process.lastTimer)
         let wake = node.clock.trueTime(of: deadline)
         guard wake < .max else { return }
-        world.schedule(
-            .timer(node: node.index, bootCount: node.bootCount, number: process.lastTimer),
-            at: max(world.time, wake) + 10_000)
+        world.schedule(.timer(process.lastTimer), for: node, at: max(world.time, wake) + 10_000)
     }
 }

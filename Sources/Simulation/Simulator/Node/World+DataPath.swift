@@ -93,11 +93,10 @@ extension World {
         refresh(node, process)
         if mustWait(request, process.gate) { return postpone(request, at: node) }
         let duration = drawCommandTime()
-        guard duration > 0 else { return execute(request, at: node, bootCount: node.bootCount) }
+        guard duration > 0 else { return execute(request, at: node) }
         process.busyUntil = time + duration
         if threadRandom.chance(500) { process.lockedUntil = process.busyUntil }
-        schedule(
-            .command(request, node: node.index, bootCount: node.bootCount), at: time + duration)
+        schedule(.command(request), for: node, at: time + duration)
     }
 
     /// For a lease, for a slot that changes hands, or for links that have too much to send.
@@ -124,8 +123,8 @@ extension World {
     }
 
     /// A command has its effect at this moment, with the topology of its beginning.
-    func execute(_ request: DataRequest, at node: SimNode, bootCount: Int) {
-        guard let process = node.process, node.bootCount == bootCount, process.isOpen else {
+    func execute(_ request: DataRequest, at node: SimNode) {
+        guard let process = node.process, process.isOpen else {
             return answer(request, .notServed)
         }
         if !process.gate.holdsLease(at: node.clock.now(at: time)) {
@@ -153,18 +152,16 @@ extension World {
         }
         let written = WrittenReply(
             request: request, reply: reply, lease: process.gate.replyLease, written: place)
-        guard flushRandom.chance(10) else { return flush(written, of: node, bootCount: bootCount) }
+        guard flushRandom.chance(10) else { return flush(written, of: node) }
         // The thread does not run for a while.
         let duration = flushRandom.exponential(mean: 1_000_000_000)
         process.busyUntil = time + duration
-        schedule(.flush(written, node: node.index, bootCount: bootCount), at: time + duration)
+        schedule(.flush(written), for: node, at: time + duration)
     }
 
     /// The reply leaves, if it may.
-    func flush(_ written: WrittenReply, of node: SimNode, bootCount: Int) {
-        guard let process = node.process, node.bootCount == bootCount else {
-            return answer(written.request, .closed)
-        }
+    func flush(_ written: WrittenReply, of node: SimNode) {
+        guard let process = node.process else { return answer(written.request, .closed) }
         guard isKept(written.written, by: process) else { return answer(written.request, .closed) }
         guard let lease = written.lease else { return answer(written.request, written.reply) }
         if !process.gate.mayRelease(lease, at: node.clock.now(at: time)) { refresh(node, process) }
@@ -215,7 +212,7 @@ extension World {
             process.published.readers.oldest != process.published.view.topologyVersion
         else { return }
         process.isTurnDue = true
-        schedule(.turnOf(node: node.index, bootCount: node.bootCount), at: time + 20_000)
+        schedule(.turn, for: node, at: time + 20_000)
     }
 
     func answer(_ request: DataRequest, _ reply: DataReply) {
@@ -225,7 +222,7 @@ extension World {
     /// An idle thread looks within microseconds, a busy one when its command has ended.
     func wakeThread(of node: SimNode, _ process: SimProcess) {
         schedule(
-            .refresh(node: node.index, bootCount: node.bootCount),
+            .refresh, for: node,
             at: max(time, process.busyUntil) + 1_000 + Int64(threadRandom.below(50_000)))
     }
 
@@ -305,13 +302,13 @@ extension World {
                 watch.session.watch($0, thread(of: node, process), into: &reply)
             }
             if reply.bytes.first == UInt8(ascii: "+") {
-                watch.process = (node.index, node.bootCount)
+                watch.process = node.processID
             }
         } else {
             // A client that is redirected or refused has lost its watch.
             request.watch = nil
         }
-        return watch.process.map { $0 == (node.index, node.bootCount) } == true ? watch : nil
+        return watch.process == node.processID ? watch : nil
     }
 
     /// `MULTI`, the commands and `EXEC` come in one batch.
@@ -414,7 +411,7 @@ extension World {
         let offset = process.published.effects.writtenOffset
         let mean: Int64 = releaseRandom.chance(50) ? 1_500_000_000 : 3_000_000
         schedule(
-            .released(node: node.index, bootCount: node.bootCount, offset: offset),
+            .released(offset: offset), for: node,
             at: time + releaseRandom.exponential(mean: mean))
     }
 
@@ -433,7 +430,7 @@ extension World {
         let effects = process.published.effects
         let safeOffset = effects.safeOffset
         refresh(node, process)
-        resuming: while true {
+        draining: while true {
             let step = process.held.next(
                 safeOffset: safeOffset, abandonedAfter: effects.abandonedAfter,
                 handedOverOffset: effects.handedOverOffset,
@@ -449,7 +446,7 @@ extension World {
             case .close(let held), .write(let held):
                 effects.noteWaiting(-1)
                 answer(held.request, .closed)
-            case .wait: break resuming
+            case .wait: break draining
             }
         }
         guard !process.held.isEmpty else { return }
@@ -459,6 +456,6 @@ extension World {
     private func checkHeld(_ node: SimNode, _ process: SimProcess, at time: Int64) {
         guard process.nextHeldCheck ?? .max > time else { return }
         process.nextHeldCheck = time
-        schedule(.heldCheck(node: node.index, bootCount: node.bootCount), at: time)
+        schedule(.heldCheck, for: node, at: time)
     }
 }

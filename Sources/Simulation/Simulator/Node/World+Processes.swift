@@ -48,7 +48,7 @@ extension World {
             if isSynchronous { attachReplicas(to: process) }
             node.process = process
             observeBacklog(of: node, process)
-            schedule(ThreadTask.expire, of: node, at: time)
+            schedule(.thread(.expire), for: node, at: time)
             node.identity = stored.identity
             trace(.started, node, stored.boot.epoch) {
                 "started, boot \(stored.boot), \(opened.recovered.repairs)"
@@ -65,6 +65,12 @@ extension World {
         } catch {
             couldNotStart(node, error)
         }
+    }
+
+    /// Starts the next process after the delay, in nanoseconds, unless another has run by then. The
+    /// default is the delay of a supervisor.
+    func scheduleStart(of node: SimNode, after delay: Int64 = 500_000_000) {
+        schedule(.start(node.processID), at: time + delay)
     }
 
     /// The state in the snapshot, as the process understands it.
@@ -87,14 +93,13 @@ extension World {
         case .damaged where node.hadKeyDamage, .missing where node.hadKeyDamage:
             // The operator reads the message.
             node.acceptsKeyLoss = true
-            return schedule(
-                .start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
+            return scheduleStart(of: node)
         default: break
         }
         switch cause {
         case .diskFull, .disk:
             // A supervisor tries again, and the device may have recovered.
-            schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
+            scheduleStart(of: node)
         case .unknownLevel where attacker != nil:
             // Members that lie can have the level raised early. An older binary refuses to start
             // then, as it should.
@@ -139,9 +144,8 @@ extension World {
         node.backlog = []
         for event in backlog {
             switch event {
-            case .call(_, _, _, _, let answer): answer.resume(returning: Self.gone)
-            case .request(let request, _), .command(let request, _, _): answer(request, .notServed)
-            case .flush(let written, _, _): answer(written.request, .closed)
+            case .process(_, let event): abandon(event)
+            case .request(let request, _): answer(request, .notServed)
             default: break
             }
         }
@@ -160,8 +164,7 @@ extension World {
             for checker in checkers {
                 checker.deathReported(packet, to: receiver, byWitnessOf: node, in: self)
             }
-            send(
-                packet, from: node, to: receiver, in: process.engine.identity.cluster)
+            send(packet, from: node, to: receiver, in: process.engine.identity.cluster)
         }
     }
 
@@ -196,9 +199,7 @@ extension World {
         guard !process.isTurnDue else { return }
         guard turnRandom.chance(250) else { return takeTurn(of: node) }
         process.isTurnDue = true
-        schedule(
-            .turnOf(node: node.index, bootCount: node.bootCount),
-            at: time + Int64(turnRandom.below(Self.turnLength)))
+        schedule(.turn, for: node, at: time + Int64(turnRandom.below(Self.turnLength)))
     }
 
     /// Inputs within this time share a turn, as in a busy event loop; in nanoseconds.
@@ -225,8 +226,7 @@ extension World {
         _ answer: SimProcess.CallAnswer
     ) {
         guard node.process === process else { return answer.resume(returning: Self.gone) }
-        schedule(
-            .call(call, in: cluster, node: node.index, bootCount: node.bootCount, answer), at: time)
+        schedule(.call(call, in: cluster, answer), for: node, at: time)
     }
 
     func begin(
@@ -253,7 +253,7 @@ extension World {
         process.underWay = process.queue
         process.queue = []
         schedule(
-            .disk(node: node.index, bootCount: node.bootCount), at: time + drawDiskLatency(of: node)
+            .disk, for: node, at: time + drawDiskLatency(of: node)
         )
     }
 
@@ -270,14 +270,14 @@ extension World {
             try process.store.perform(process.isDiskFull ? [] : tasks)
         } catch {
             if error.isRetryable {
-                schedule(.disk(node: node.index, bootCount: node.bootCount), at: time + 200_000_000)
+                schedule(.disk, for: node, at: time + 200_000_000)
                 return setDisk(isFull: true, of: node, process)
             }
             trace(.disk, node, 1) { "the log cannot be written: \(error)" }
             process.underWay = []
             process.queue = []
             end(node, .killed)
-            schedule(.start(node: node.index, bootCount: node.bootCount), at: time + 500_000_000)
+            scheduleStart(of: node)
             return
         }
         trace(.disk, node, UInt64(tasks.count)) { "\(tasks.count) tasks durable" }

@@ -17,19 +17,15 @@ extension World {
     /// few keys use up a budget.
     private static let expiryRoundTime: Int64 = 400_000
 
-    func schedule(_ task: ThreadTask, of node: SimNode, at time: Int64) {
-        schedule(.thread(task, node: node.index, bootCount: node.bootCount), at: time)
-    }
-
     func carryOut(_ task: ThreadTask, at node: SimNode) {
         guard let process = node.process else { return }
         var thread = WatchedThread.io
         if case .probe(let probed) = task { thread = probed }
         let end = process.endOfWork(of: thread)
-        guard time > end else { return schedule(task, of: node, at: end + 1_000) }
+        guard time > end else { return schedule(.thread(task), for: node, at: end + 1_000) }
         switch task {
         case .probe: process.engine.threadAnswered(thread)
-        case .expire: schedule(task, of: node, at: time + expireKeys(at: node, process))
+        case .expire: schedule(.thread(task), for: node, at: time + expireKeys(at: node, process))
         }
     }
 

@@ -4,9 +4,10 @@ import NodeDriver
 final class SimDataLink {
     /// A process, with its name for the link.
     struct End: Equatable {
-        let node: Int
-        let bootCount: Int
+        let process: ProcessID
         let link: DataLink
+
+        var node: Int { process.node }
     }
 
     enum Side: Int {
@@ -53,9 +54,7 @@ final class SimDataLink {
     }
 
     func side(of node: SimNode) -> Side? {
-        [.opener, .listener].first {
-            self[$0].node == node.index && self[$0].bootCount == node.bootCount
-        }
+        [.opener, .listener].first { self[$0].process == node.processID }
     }
 
     /// Neither side can hear the other any more.

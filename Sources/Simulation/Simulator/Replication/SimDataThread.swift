@@ -29,7 +29,7 @@ enum DataWork {
 final class SimDataThread: DataPorts {
     private unowned let world: World
     private unowned let node: SimNode
-    private let bootCount: Int
+    private let id: ProcessID
     /// When the last task begins.
     var lastTask: Int64 = 0
     /// The number of the timer that is set.
@@ -38,13 +38,13 @@ final class SimDataThread: DataPorts {
     init(of node: SimNode, in world: World) {
         self.world = world
         self.node = node
-        bootCount = node.bootCount
+        id = node.processID
     }
 
-    private var process: SimProcess? { node.bootCount == bootCount ? node.process : nil }
+    private var process: SimProcess? { world.process(id) }
 
     private func end(of link: DataLink) -> (link: SimDataLink, side: SimDataLink.Side)? {
-        world.connection(at: SimDataLink.End(node: node.index, bootCount: bootCount, link: link))
+        world.connection(at: SimDataLink.End(process: id, link: link))
     }
 
     // MARK: Links
@@ -82,7 +82,7 @@ final class SimDataThread: DataPorts {
     func setTimer(to deadline: Instant) {
         timer += 1
         let due = max(world.time, node.clock.trueTime(of: deadline)) + 10_000
-        world.schedule(.dataWork(.timer(timer), node: node.index, bootCount: bootCount), at: due)
+        world.schedule(.process(id, .dataWork(.timer(timer))), at: due)
     }
 
     var wallMilliseconds: Int64 { node.clock.wallMilliseconds(at: world.time) }
@@ -105,8 +105,7 @@ final class SimDataThread: DataPorts {
             process.reported = stream
             for checker in world.checkers { checker.reported(stream, by: node, in: world) }
         }
-        world.schedule(
-            .dataReport(report, node: node.index, bootCount: bootCount), at: world.time + 20_000)
+        world.schedule(.process(id, .dataReport(report)), at: world.time + 20_000)
     }
 
     func note(_ event: DataEvent) {
@@ -140,11 +139,10 @@ struct SimAssignmentPorts: AssignmentPorts {
     }
 
     func send(afterThreadsPolled task: DataTask) {
-        let (index, bootCount) = (node.index, node.bootCount)
+        let id = node.processID
         published.readers.whenAllHaveRefreshed { [world] in
-            let node = world.nodes[index]
-            guard node.bootCount == bootCount, let process = node.process else { return }
-            world.hand(.task(task), to: process, of: node)
+            guard let process = world.process(id) else { return }
+            world.hand(.task(task), to: process, of: world.nodes[id.node])
         }
         world.wakeThread(of: node, process)
     }
@@ -165,7 +163,7 @@ extension World {
         let thread = process.dataThread
         thread.lastTask = max(thread.lastTask + 1, due)
         process.dataQueue.append(work)
-        schedule(.dataWork(nil, node: node.index, bootCount: node.bootCount), at: thread.lastTask)
+        schedule(.dataWork(nil), for: node, at: thread.lastTask)
     }
 
     /// - Parameter work: Nil for the first of the queue.
@@ -173,9 +171,7 @@ extension World {
         guard let process = node.process else { return }
         // The thread waits for a command that holds the lock of its partition.
         guard time > process.lockedUntil else {
-            return schedule(
-                .dataWork(work, node: node.index, bootCount: node.bootCount),
-                at: process.lockedUntil + 1)
+            return schedule(.dataWork(work), for: node, at: process.lockedUntil + 1)
         }
         let now = node.clock.now(at: time)
         switch work ?? process.dataQueue.removeFirst() {
@@ -195,13 +191,10 @@ extension World {
 
     private func began(_ assignment: ReplicationAssignment, at node: SimNode, _ process: SimProcess)
     {
-        trace(.replication, node, assignment.since) {
-            "\(assignment.role) since \(assignment.since)"
-        }
-        // Nobody listens, but for the replicas that a run without real ones pretends to have.
-        guard assignment.role == .primary(isFollowed: false), let replicas = process.replicas else {
-            return
-        }
+        let (role, since) = (assignment.role, assignment.since)
+        trace(.replication, node, since) { "\(role) since \(since)" }
+        // A run without real replicas sends the effects to pretended ones.
+        guard role == .primary(isFollowed: false), let replicas = process.replicas else { return }
         process.keyspace.setSink(replicas)
     }
 
@@ -215,14 +208,12 @@ extension World {
 
     /// The data thread asks for a change, and hears what became of it.
     func propose(_ command: ClusterCommand, byDataOf node: SimNode) {
-        let (index, bootCount) = (node.index, node.bootCount)
+        let id = node.processID
         spawn(on: node) { [self] api in
             let answer = try? await api.control.call(.propose(command))
-            guard nodes[index].bootCount == bootCount, let process = nodes[index].process else {
-                return
-            }
+            guard let process = self.process(id) else { return }
             let task = DataTask.proposalEnded(command, isDecided: answer != nil)
-            hand(.task(task), to: process, of: nodes[index])
+            hand(.task(task), to: process, of: nodes[id.node])
         }
     }
 

@@ -18,7 +18,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     private unowned let world: World
     private unowned let node: SimNode
     private unowned let store: SimStore
-    private let bootCount: Int
+    private let id: ProcessID
     private let signature: JournalWriter
     private var writer: KeyLogWriter<SimDisk>
     private var state = KeyDiskState()
@@ -50,9 +50,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         in world: World
     ) throws(KeyLogError) {
         (self.flushing, self.store, self.node, self.world) = (flushing, store, node, world)
-        (disk, journal, bootCount, flushedTime) = (
-            node.volume.keys, store.log, node.bootCount, world.time
-        )
+        (disk, journal, id, flushedTime) = (node.volume.keys, store.log, node.processID, world.time)
         signature = JournalWriter(place: node.place, flushesFirst: flushing == .always)
         store.keyspace.takeRecovered(in: nil)
         let log = try Self.recover(store, from: disk, as: signature, node.acceptsKeyLoss)
@@ -71,7 +69,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         return recovered.log
     }
 
-    private var process: SimProcess? { node.bootCount == bootCount ? node.process : nil }
+    private var process: SimProcess? { world.process(id) }
 
     // MARK: KeyLogHost
 
@@ -107,8 +105,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     func scheduleFlush() {
         guard !isFlushPlanned else { return }
         isFlushPlanned = true
-        world.schedule(
-            .keys(.flush, node: node.index, bootCount: bootCount), at: world.time + 10_000)
+        world.schedule(.process(id, .keys(.flush)), at: world.time + 10_000)
     }
 
     func didSetAside(_ id: SetAsideID) { world.trace(.disk, node, 5) { "set aside: \(id)" } }
@@ -139,7 +136,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         // Writes wait for a rewrite on a small disk.
         let mean = disk.capacity == nil ? rewritePauseMean : min(rewritePauseMean, 2_000_000)
         world.schedule(
-            .dataWork(.task(.disk(.rewriteMayContinue)), node: node.index, bootCount: bootCount),
+            .process(id, .dataWork(.task(.disk(.rewriteMayContinue)))),
             at: world.time + world.copyRandom.exponential(mean: mean))
     }
 
@@ -159,8 +156,7 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
         // The operator reads the message.
         if store.isDamaged { node.acceptsKeyLoss = true }
         world.end(node, .killed)
-        world.schedule(
-            .start(node: node.index, bootCount: node.bootCount), at: world.time + 500_000_000)
+        world.scheduleStart(of: node)
     }
 
     // MARK: The device

@@ -11,7 +11,7 @@ extension World {
 
     func connectData(_ link: DataLink, to target: NodeID, from node: SimNode, _ process: SimProcess)
     {
-        let end = SimDataLink.End(node: node.index, bootCount: node.bootCount, link: link)
+        let end = SimDataLink.End(process: node.processID, link: link)
         let address = process.published.view.state.nodes[target]?.address
         let delay = drawLatency() + drawLatency() + drawRetransmissions()
         guard let other = address.flatMap({ index(of: $0) }), delay < SimStream.connectTimeout,
@@ -23,15 +23,12 @@ extension World {
     }
 
     func acceptData(_ end: SimDataLink.End, at node: SimNode) {
-        let asker = nodes[end.node]
-        guard asker.bootCount == end.bootCount, let asking = asker.process,
-            asking.driver.wants(end.link)
-        else { return }
+        guard let asking = self.process(end.process), asking.driver.wants(end.link) else { return }
         guard let process = node.process,
             process.engine.identity.cluster == asking.engine.identity.cluster,
             let accepted = process.driver.accept(end.link.kind, at: node.clock.now(at: time))
         else { return schedule(.dataRefused(end), at: time + drawLatency()) }
-        let listener = SimDataLink.End(node: node.index, bootCount: node.bootCount, link: accepted)
+        let listener = SimDataLink.End(process: node.processID, link: accepted)
         dataLinks.removeAll(where: \.isOver)
         dataLinks.append(SimDataLink(from: end, to: listener))
         schedule(.dataWritable(end), at: time)
@@ -48,13 +45,13 @@ extension World {
 
     func noteWritable(_ end: SimDataLink.End) {
         let node = nodes[end.node]
-        guard node.bootCount == end.bootCount, let process = node.process else { return }
+        guard let process = self.process(end.process) else { return }
         process.driver.becameWritable(end.link, at: node.clock.now(at: time))
     }
 
     func refuseData(_ end: SimDataLink.End) {
         let node = nodes[end.node]
-        guard node.bootCount == end.bootCount, let process = node.process else { return }
+        guard let process = self.process(end.process) else { return }
         process.driver.closed(end.link, "refused", at: node.clock.now(at: time))
     }
 
@@ -144,7 +141,7 @@ extension World {
             return retransmit(link, to: side)
         }
         link.update(to: side) { $0.blockedSince = nil }
-        guard node.bootCount == end.bootCount, let process = node.process else {
+        guard let process = self.process(end.process) else {
             // The kernel knows of no such connection.
             if !link.way(to: side).isUnread { link.update(to: side) { $0.isUnread = true } }
             return reset(link, for: side.other)

@@ -48,9 +48,8 @@ extension World {
         process.published.effects.load(true)
         let end = time + 100_000 + promiseRandom.exponential(mean: 50_000_000)
         process.dataThread.lastTask = end
-        schedule(.keys(.loaded, node: node.index, bootCount: node.bootCount), at: end)
-        schedule(
-            .keys(.tick, node: node.index, bootCount: node.bootCount), at: end + Self.keyInterval)
+        schedule(.keys(.loaded), for: node, at: end)
+        schedule(.keys(.tick), for: node, at: end + Self.keyInterval)
         if keyDisk.flushing == .always {
             process.published.effects.flush(through: process.replicator.store.offset)
         }
@@ -67,20 +66,17 @@ extension World {
             guard keyDisk.startFlush() else { return }
             let latency = 100_000 + promiseRandom.exponential(mean: plan.diskLatencyMean)
             schedule(
-                .keys(.flushed(keyDisk.flushNumber), node: node.index, bootCount: node.bootCount),
+                .keys(.flushed(keyDisk.flushNumber)), for: node,
                 at: time + latency + node.extraDiskLatency)
         case .flushed(let number):
             guard number == keyDisk.flushNumber else { return }
             if let hang = node.keyHang, time < hang.upperBound {
-                return schedule(
-                    .keys(task, node: node.index, bootCount: node.bootCount), at: hang.upperBound)
+                return schedule(.keys(task), for: node, at: hang.upperBound)
             }
             keyDisk.endFlush()
             checkHeld(node)
         case .tick:
-            schedule(
-                .keys(.tick, node: node.index, bootCount: node.bootCount),
-                at: time + Self.keyInterval)
+            schedule(.keys(.tick), for: node, at: time + Self.keyInterval)
             keyDisk.tick()
             checkHeld(node)
         }

@@ -11,7 +11,7 @@ package final class ClientWatch {
     let key: [UInt8]
     let session = ClientSession()
     /// The process that has accepted the `WATCH`; nil before that.
-    var process: (node: Int, bootCount: Int)?
+    var process: ProcessID?
 
     init(_ key: [UInt8], at place: Int) {
         self.key = key

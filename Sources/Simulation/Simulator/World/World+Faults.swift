@@ -125,7 +125,7 @@ extension World {
         for pass in 0..<2 {
             for event in backlog {
                 var isTimer = false
-                if case .timer = event { isTimer = true }
+                if case .process(_, .timer) = event { isTimer = true }
                 if (isTimer && isTimerLast) == (pass == 1) { schedule(event, at: time) }
             }
         }
@@ -136,7 +136,7 @@ extension World {
         guard let process = node.process, !node.isPaused else { return }
         process.absence = duration
         // As `NodeRuntime.stop`: a farewell that cannot be told is not waited for.
-        schedule(.stop(node: node.index, bootCount: node.bootCount), at: time + 1_500_000_000)
+        schedule(.stop, for: node, at: time + 1_500_000_000)
         input(node) { engine, now in engine.leave(at: now) }
     }
 
@@ -146,7 +146,7 @@ extension World {
         end(node, .stopped)
         // The process ran on a copy of another node's disk, so it gets a new disk.
         if node.isClone { node.replaceDisk() }
-        schedule(.start(node: node.index, bootCount: node.bootCount), at: time + absence)
+        scheduleStart(of: node, after: absence)
     }
 
     private func setDrift(_ node: SimNode, _ partsPerMillion: Int) {

@@ -39,30 +39,13 @@ package struct RunCounters: Hashable, Sendable {
 /// Confined to the thread that runs it, which is why clients may hold on to it from their tasks.
 package final class World: @unchecked Sendable {
     enum Event {
-        case timer(node: Int, bootCount: Int, number: UInt64)
+        /// It reaches only this process, and no later one of the node.
+        case process(ProcessID, ProcessEvent)
         case datagram(to: Int, [UInt8])
-        case connected(SimStream, SimLink?, node: Int, bootCount: Int)
         case link(SimLink)
         case linkEnded(SimLink)
-        case disk(node: Int, bootCount: Int)
-        case call(EngineCall, in: ClusterID?, node: Int, bootCount: Int, SimProcess.CallAnswer)
         case request(DataRequest, node: Int)
-        /// A long command ends.
-        case command(DataRequest, node: Int, bootCount: Int)
-        /// The thread sends what it has composed.
-        case flush(WrittenReply, node: Int, bootCount: Int)
         case reply(DataRequest, DataReply)
-        /// Replicas have all effects up to this offset.
-        case released(node: Int, bootCount: Int, offset: UInt64)
-        case heldCheck(node: Int, bootCount: Int)
-        case thread(ThreadTask, node: Int, bootCount: Int)
-        /// The thread has been woken, because the topology has changed.
-        case refresh(node: Int, bootCount: Int)
-        /// The data thread answers the control thread.
-        case dataReport(DataReport, node: Int, bootCount: Int)
-        /// Nil: the next task of the data thread's queue.
-        case dataWork(DataWork?, node: Int, bootCount: Int)
-        case keys(KeyTask, node: Int, bootCount: Int)
         /// A replica's connection has reached this node.
         case dataAccept(SimDataLink.End, node: Int)
         /// It could not be opened.
@@ -70,13 +53,10 @@ package final class World: @unchecked Sendable {
         /// It is open, or takes more again.
         case dataWritable(SimDataLink.End)
         case data(SimDataLink, to: SimDataLink.Side)
-        /// The next turn of a node that has new inputs.
-        case turnOf(node: Int, bootCount: Int)
         case turn(DataClient)
         case wake(UnsafeContinuation<Void, Never>)
-        case start(node: Int, bootCount: Int)
+        case start(ProcessID)
         case ambushed(Fault)
-        case stop(node: Int, bootCount: Int)
         case fault(Int)
         case faultEnd(Int)
     }
@@ -195,6 +175,11 @@ package final class World: @unchecked Sendable {
     /// The node that listens at an address now; nil when nobody does.
     func index(of address: NodeAddress) -> Int? { nodeOfPort[address.busPort] }
 
+    /// Nil when the process has ended.
+    func process(_ id: ProcessID) -> SimProcess? {
+        nodes[id.node].processID == id ? nodes[id.node].process : nil
+    }
+
     /// By `host:port` of the RESP listener, as a redirect names it.
     func index(ofRESP text: [UInt8]) -> Int? {
         nodes.first { Array($0.address.resp.utf8) == text }?.index
@@ -212,6 +197,11 @@ package final class World: @unchecked Sendable {
 
     func schedule(_ event: Event, at time: Int64) {
         queue.schedule(event, at: time)
+    }
+
+    /// Schedules an event for the process that the node runs now.
+    func schedule(_ event: ProcessEvent, for node: SimNode, at time: Int64) {
+        schedule(.process(node.processID, event), at: time)
     }
 
     /// Runs until the claim holds, a checker objects, or the time is over.
@@ -242,70 +232,26 @@ package final class World: @unchecked Sendable {
     }
 
     private func dispatch(_ event: Event) {
-        if let node = target(of: event), node.isPaused { return defer_(event, node) }
+        if let node = target(of: event), node.isPaused { return addToBacklog(event, node) }
         if let end = endOfDataStall(before: event) { return schedule(event, at: end + 1) }
         switch event {
-        case .timer(let index, let bootCount, let number):
-            let node = nodes[index]
-            guard node.bootCount == bootCount, let process = node.process,
-                process.timer?.number == number
-            else { return }
-            process.timer = nil
-            trace(.timer, node, 0) { "tick" }
-            tick(node)
+        case .process(let id, let event):
+            let node = nodes[id.node]
+            if node.processID == id { dispatch(event, at: node) } else { abandon(event) }
         case .datagram(let index, let bytes): receiveDatagram(bytes, at: nodes[index])
-        case .connected(let stream, let link, let index, let bootCount):
-            guard nodes[index].bootCount == bootCount else { return }
-            finishConnecting(stream, link, of: nodes[index])
         case .link(let link): advance(link)
         case .linkEnded(let link): reportEnd(of: link)
-        case .disk(let index, let bootCount):
-            if nodes[index].bootCount == bootCount { finishDisk(of: nodes[index]) }
-        case .call(let call, let cluster, let index, let bootCount, let answer):
-            guard nodes[index].bootCount == bootCount else {
-                return answer.resume(returning: Self.gone)
-            }
-            begin(call, in: cluster, at: nodes[index], answer)
         case .request(let request, let index): receive(request, at: nodes[index])
-        case .command(let request, let index, let bootCount):
-            execute(request, at: nodes[index], bootCount: bootCount)
-        case .flush(let written, let index, let bootCount):
-            flush(written, of: nodes[index], bootCount: bootCount)
         case .reply(let request, let reply): receive(reply, to: request)
-        case .released(let index, let bootCount, let offset):
-            if nodes[index].bootCount == bootCount { release(through: offset, at: nodes[index]) }
-        case .heldCheck(let index, let bootCount):
-            guard nodes[index].bootCount == bootCount, nodes[index].process?.nextHeldCheck == time
-            else { return }
-            nodes[index].process?.nextHeldCheck = nil
-            checkHeld(nodes[index])
-        case .thread(let task, let index, let bootCount):
-            if nodes[index].bootCount == bootCount { carryOut(task, at: nodes[index]) }
-        case .refresh(let index, let bootCount):
-            if nodes[index].bootCount == bootCount { refreshGate(nodes[index]) }
-        case .dataReport(let report, let index, let bootCount):
-            guard nodes[index].bootCount == bootCount, let process = nodes[index].process else {
-                return
-            }
-            input(nodes[index]) { process.dispatcher.receive(report, for: &$0, at: $1) }
-        case .dataWork(let work, let index, let bootCount):
-            if nodes[index].bootCount == bootCount { carryOut(work, at: nodes[index]) }
-        case .keys(let task, let index, let bootCount):
-            if nodes[index].bootCount == bootCount { carryOut(task, at: nodes[index]) }
         case .dataAccept(let end, let index): acceptData(end, at: nodes[index])
         case .dataRefused(let end): refuseData(end)
         case .dataWritable(let end): noteWritable(end)
         case .data(let link, let side): deliver(link, to: side)
-        case .turnOf(let index, let bootCount):
-            if nodes[index].bootCount == bootCount { takeTurn(of: nodes[index]) }
         case .turn(let client): takeTurn(client)
         case .wake(let continuation): continuation.resume()
-        case .start(let index, let bootCount):
-            if nodes[index].bootCount == bootCount { start(nodes[index]) }
+        case .start(let id): if nodes[id.node].processID == id { start(nodes[id.node]) }
         case .ambushed(let fault):
             begin(fault, number: plan.schedule.faults.count + counters.faults)
-        case .stop(let index, let bootCount):
-            if nodes[index].bootCount == bootCount { stop(nodes[index]) }
         case .fault(let index): begin(plan.schedule.faults[index], number: index)
         case .faultEnd(let index): end(faultNumber: index)
         }
@@ -314,13 +260,8 @@ package final class World: @unchecked Sendable {
     /// The node whose process must run for the event.
     private func target(of event: Event) -> SimNode? {
         switch event {
-        case .timer(let index, _, _), .datagram(let index, _), .connected(_, _, let index, _),
-            .disk(let index, _), .call(_, _, let index, _, _), .request(_, let index),
-            .stop(let index, _), .turnOf(let index, _), .released(let index, _, _),
-            .thread(_, let index, _),
-            .heldCheck(let index, _), .refresh(let index, _), .command(_, let index, _),
-            .flush(_, let index, _), .dataReport(_, let index, _),
-            .dataWork(_, let index, _), .dataAccept(_, let index), .keys(_, let index, _):
+        case .process(let id, _): nodes[id.node]
+        case .datagram(let index, _), .request(_, let index), .dataAccept(_, let index):
             nodes[index]
         case .dataRefused(let end), .dataWritable(let end): nodes[end.node]
         case .data(let link, let side): nodes[link[side].node]
@@ -331,7 +272,7 @@ package final class World: @unchecked Sendable {
     /// Nil unless the event is for a data thread that is stuck.
     private func endOfDataStall(before event: Event) -> Int64? {
         switch event {
-        case .dataWork, .dataAccept, .dataRefused, .data:
+        case .process(_, .dataWork), .dataAccept, .dataRefused, .data:
             target(of: event)?.process.flatMap { time <= $0.dataBusyUntil ? $0.dataBusyUntil : nil }
         default: nil
         }
@@ -339,7 +280,7 @@ package final class World: @unchecked Sendable {
 
     /// A stopped process finds everything when it goes on, but for datagrams that its socket's
     /// buffer had no room for.
-    private func defer_(_ event: Event, _ node: SimNode) {
+    private func addToBacklog(_ event: Event, _ node: SimNode) {
         if case .datagram = event, node.backlog.count > 512 { return }
         node.backlog.append(event)
     }
@@ -374,7 +315,7 @@ package final class World: @unchecked Sendable {
         while let (_, event) = queue.next() {
             switch event {
             case .wake(let continuation): continuation.resume()
-            case .call(_, _, _, _, let answer): answer.resume(returning: Self.gone)
+            case .process(_, .call(_, _, let answer)): answer.resume(returning: Self.gone)
             default: break
             }
             executor.drain()

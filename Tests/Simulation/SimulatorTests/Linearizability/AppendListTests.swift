@@ -73,17 +73,17 @@ import Testing
     /// Appends and reads of a list whose effects come between call and answer, apart from some that
     /// come a little late.
     private func drawHistory(using random: inout SplitMix64) -> [ListRecord] {
-        var draft: [(call: Int64, answer: Int64, action: Int64, element: Int?)] = []
+        var draft: [(call: Int64, answer: Int64, instant: Int64, element: Int?)] = []
         for number in 0..<7 {
             let call = Int64.random(in: 0..<40, using: &random)
             let answer = call + Int64.random(in: 1..<15, using: &random)
             let late: Int64 = Int.random(in: 0..<12, using: &random) == 0 ? 12 : 0
-            let action = Int64.random(in: call...answer, using: &random) + late
-            draft.append((call, answer, action, number < 4 ? number : nil))
+            let instant = Int64.random(in: call...answer, using: &random) + late
+            draft.append((call, answer, instant, number < 4 ? number : nil))
         }
         var list: [Int] = []
         var outcomes: [Int: AppendListModel.Outcome] = [:]
-        for index in draft.indices.sorted(by: { draft[$0].action < draft[$1].action }) {
+        for index in draft.indices.sorted(by: { draft[$0].instant < draft[$1].instant }) {
             if let element = draft[index].element {
                 list.append(element)
                 outcomes[index] = .appended

@@ -39,10 +39,10 @@ import Testing
                 time = end + Int64.random(in: 1..<10, using: &random)
             }
         }
-        let actions = draft.map { Int64.random(in: $0.call...$0.answer, using: &random) }
+        let instants = draft.map { Int64.random(in: $0.call...$0.answer, using: &random) }
         var outcomes: [Int: Register.Outcome] = [:]
         var value: Int?
-        for index in draft.indices.sorted(by: { actions[$0] < actions[$1] }) {
+        for index in draft.indices.sorted(by: { instants[$0] < instants[$1] }) {
             let outcome = outcome(of: draft[index].operation, on: value)
             outcomes[index] = outcome
             value = Register().state(after: draft[index].operation, with: outcome, in: value) ?? nil

@@ -29,30 +29,6 @@ package struct RecordedOperation<Operation, Outcome> {
     }
 }
 
-/// Gathers a history while it happens.
-package struct HistoryRecorder<Operation, Outcome> {
-    private var records: [RecordedOperation<Operation, Outcome>?] = []
-
-    package init() {}
-
-    /// - Returns: The number under which the answer is reported.
-    package mutating func called(_ operation: Operation, by client: Int, at now: Instant) -> Int {
-        records.append(
-            RecordedOperation(client: client, operation: operation, calledAt: now))
-        return records.count - 1
-    }
-
-    package mutating func answered(_ number: Int, _ outcome: Outcome, at now: Instant) {
-        records[number]?.answer = .init(at: now, outcome: outcome)
-    }
-
-    /// The operation certainly had no effect and never will, so that the history is as if it had
-    /// not been called. Must not be said of a time-out.
-    package mutating func failed(_ number: Int) { records[number] = nil }
-
-    package var history: [RecordedOperation<Operation, Outcome>] { records.compactMap { $0 } }
-}
-
 extension RecordedOperation: CustomStringConvertible {
     /// `client 2  1.250000…1.255000  write(5) → done`, times in seconds.
     package var description: String {
