@@ -179,10 +179,10 @@ class Table:
             *self.verdict(bar, middle >= bar, "≥", unit)))
 
     @staticmethod
-    def verdict(bar, is_met, sign, unit):
+    def verdict(bar, is_met, relation, unit):
         if bar is None:
             return "", ""
-        return f"{sign} {bar:,g}{unit}", "PASS" if is_met else "MISS"
+        return f"{relation} {bar:,g}{unit}", "PASS" if is_met else "MISS"
 
     def show(self):
         rows = [self.HEADER, *self.rows]
@@ -235,7 +235,7 @@ class Cluster:
                 for i in range(len(self.ports))]
 
     def restart(self, node, pause, ending=signal.SIGKILL):
-        """Ends a node, with -9 unless told otherwise, and starts it again so many seconds later."""
+        """Ends a node, with -9 by default, and starts it again so many seconds later."""
         self.end([node], ending)
         time.sleep(pause)
         self.start_again(node)

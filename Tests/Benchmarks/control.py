@@ -34,7 +34,7 @@ HISTORY_SECONDS = 60
 HISTORY_CLIENTS = 8
 HISTORY_SLOTS = 16
 # Longer than the node itself waits for the outcome of a change.
-HISTORY_PATIENCE = 7
+HISTORY_TIMEOUT = 7
 
 
 # --- commits ----------------------------------------------------------------------------------
@@ -330,7 +330,7 @@ def kill_leaders(cluster, writers, program, directory):
 
 
 def measure_rolling(program, table, directory):
-    """As an upgrade does it: one after the other, each with a word of farewell."""
+    """As an upgrade does it: one after the other, each with a clean stop."""
     with Cluster(program, directory, shards=5) as cluster:
         wait_until(
             lambda: sum(m["role"] == "voter" for m in cluster.get("/v1/raft")["members"]) == 5,
@@ -409,12 +409,12 @@ class Historian(threading.Thread):
     def read(self, node, slot):
         url = (f"http://127.0.0.1:{self.cluster.ports[node] + 1_000}"
                f"/v1/slots/{slot}?consistency=linearizable")
-        with urllib.request.urlopen(url, timeout=HISTORY_PATIENCE) as reply:
+        with urllib.request.urlopen(url, timeout=HISTORY_TIMEOUT) as reply:
             slot = json.load(reply)
             return f"{slot['shard_id'] or 'none'} {reply.headers['X-Revision']}"
 
     def change(self, node, slot, kind):
-        connection = Connection(self.cluster.ports[node], timeout=HISTORY_PATIENCE)
+        connection = Connection(self.cluster.ports[node], timeout=HISTORY_TIMEOUT)
         try:
             command = "ADDSLOTS" if kind == "assign" else "DELSLOTS"
             reply = connection.ask(b"CLUSTER %s %d" % (command.encode(), slot))

@@ -20,7 +20,7 @@ from bench import Server, Trouble, acknowledge_failovers, report, run, wait_unti
 PORT = 7_501
 NETWORK_NAMESPACE = 0x40000000  # CLONE_NEWNET
 # How long a client waits for a reply before it asks another node.
-PATIENCE = 0.1
+TIMEOUT = 0.1
 
 
 def ip(*words):
@@ -62,7 +62,7 @@ class Hosts:
                 wait_until(lambda: self.is_alive(address), f"{address} answers")
             run("redis-cli", "--cluster", "create", *[f"{each}:{PORT}" for each in self.addresses],
                 "--cluster-replicas", 1, "--cluster-yes")
-            self.settle()
+            self.await_health()
         except BaseException:
             self.ending.close()
             raise
@@ -108,7 +108,7 @@ class Hosts:
         except OSError:
             return False
 
-    def settle(self):
+    def await_health(self):
         def is_whole():
             try:
                 return all(self.get(each, "/v1/cluster")["health"] == "healthy"
@@ -145,7 +145,7 @@ class Client(threading.Thread):
             sent = time.monotonic()
             try:
                 if connection is None:
-                    connection = socket.create_connection((address, PORT), PATIENCE)
+                    connection = socket.create_connection((address, PORT), TIMEOUT)
                 connection.sendall(self.line)
                 reply = connection.recv(4_096)
             except OSError:
@@ -206,7 +206,7 @@ def measure_cuts(arguments, directory, table, keys):
             outage, is_double = cut(hosts, keys[turn % len(keys)])
             outages.append(outage)
             doubles += is_double
-            hosts.settle()
+            hosts.await_health()
             acknowledge_failovers(hosts.addresses[0], PORT)
     table.limit("primary cut off by its link: all", outages, " ms", 3_000)
     table.limit("  two nodes that took writes at one time", [doubles], "", 0)

@@ -21,7 +21,7 @@ PONG_MS_MAX = 200.0
 REQUESTS = {1: 80_000, 16: 800_000}
 HTTP_SECONDS = 3
 IDLE_SECONDS = 30
-SETTLE_SECONDS = 5
+REST_SECONDS = 5
 STARTS = 7
 EXPIRING_WRITES = 3_000_000
 EXPIRY_SECONDS_MAX = 2.0
@@ -42,8 +42,8 @@ def measure_resp(program, rounds, table, directory):
          "--cluster-enabled", "yes", "--save", "", "--appendonly", "no"], directory)
     results = {}
     with node, redis:
-        doors = [(node, ours), (redis, theirs)]
-        for server, port in doors:
+        targets = [(node, ours), (redis, theirs)]
+        for server, port in targets:
             wait_until(lambda: ask(port, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
                        .startswith((b"+OK", b"-ERR Slot 0 is already busy")),
                        f"{server.name} takes all slots", server=server)
@@ -54,9 +54,9 @@ def measure_resp(program, rounds, table, directory):
             report(f"resp: round {turn + 1} of {rounds}")
             for pipeline in REQUESTS:
                 for command in ("get", "set"):
-                    for server, port in doors[::1 if turn % 2 == 0 else -1]:
-                        figures = redis_benchmark(server, port, command, pipeline)
-                        results.setdefault((command, pipeline, server), []).append(figures)
+                    for server, port in targets[::1 if turn % 2 == 0 else -1]:
+                        measurement = redis_benchmark(server, port, command, pipeline)
+                        results.setdefault((command, pipeline, server), []).append(measurement)
     for pipeline in REQUESTS:
         for command in ("get", "set"):
             mine, other = (zip(*results[command, pipeline, server]) for server in (node, redis))
@@ -83,7 +83,7 @@ def compare_doors(table, what, bar, our_rates, our_costs, their_rates, their_cos
 
 def measure_idle(cluster, table):
     report(f"idle: {IDLE_SECONDS} s of nothing")
-    time.sleep(SETTLE_SECONDS)
+    time.sleep(REST_SECONDS)
     pids = cluster.pids()
     start = time.monotonic()
     before = [cpu_seconds(pid) for pid in pids]
@@ -156,14 +156,14 @@ def measure_http(cluster, rounds, table, directory):
     with Server("nginx", words, directory) as nginx:
         wait_until(lambda: urllib.request.urlopen(url).read() == body, "nginx serves the body",
                    server=nginx)
-        doors = [(Node(cluster.pids()[0]), cluster.topology_url), (nginx, url)]
-        for server, address in doors:
+        targets = [(Node(cluster.pids()[0]), cluster.topology_url), (nginx, url)]
+        for server, address in targets:
             wrk(server, address, 1)
         for turn in range(rounds):
             report(f"http: round {turn + 1} of {rounds}")
-            for server, address in doors[::1 if turn % 2 == 0 else -1]:
+            for server, address in targets[::1 if turn % 2 == 0 else -1]:
                 results.setdefault(server, []).append(wrk(server, address, HTTP_SECONDS))
-    ours, theirs = (zip(*results[server]) for server, _ in doors)
+    ours, theirs = (zip(*results[server]) for server, _ in targets)
     what = f"GET /v1/topology ({len(body):,} B), 64 connections"
     compare_doors(table, what, HTTP_RATIO_MIN, *ours, *theirs)
 

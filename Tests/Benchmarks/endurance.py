@@ -11,11 +11,11 @@ import threading
 import time
 
 from bench import Cluster, Trouble, ask, cpu_seconds, main, report, run, wait_until
-from failovers import KEYS, SHARDS, Writer, replicated, settle, writers
+from failovers import KEYS, SHARDS, Writer, await_health, replicated, writers
 from resize import measure_resize
 from steps import measure_steps
 
-# How long a stopped process stands still.
+# How long a process stays stopped.
 STOP_SECONDS = 2
 # Seconds that a report to the leader, or a reply to a client, may be on its way.
 DELAY = 0.02
@@ -33,7 +33,7 @@ class Ledger(Writer):
     """Appends the next number to its key again and again, each number once."""
 
     def __init__(self, ports, key):
-        super().__init__(ports, key, pause=0.002, patience=0.5)
+        super().__init__(ports, key, pause=0.002, timeout=0.5)
         self.key = key
         self.count = 0
         # When each number was acknowledged.
@@ -96,7 +96,7 @@ def measure_losses(arguments, directory, table, durability):
                 if turn % 20 == 0:
                     report(f"{durability}: round {turn} of {arguments.rounds}")
                 trouble(cluster, random.randrange(len(cluster.ports)))
-                settle(cluster)
+                await_health(cluster)
         finally:
             for ledger in ledgers:
                 ledger.stop()
@@ -118,13 +118,13 @@ def measure_losses(arguments, directory, table, durability):
 
 def measure_restart(arguments, directory, table):
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        settle(cluster)
+        await_health(cluster)
         fillers = [threading.Thread(target=fill, args=(cluster.ports, [key])) for key in KEYS]
         for filler in fillers:
             filler.start()
         for filler in fillers:
             filler.join()
-        settle(cluster)
+        await_health(cluster)
         everybody = range(len(cluster.ports))
         cluster.end(everybody)
         begin = time.monotonic()
@@ -136,7 +136,7 @@ def measure_restart(arguments, directory, table):
             writable = time.monotonic() - begin
         for starter in starters:
             starter.join()
-        settle(cluster)
+        await_health(cluster)
         reading = max(recoveries(cluster, node)[-1][1] for node in everybody)
         keys = sum(int(ask(port, "DBSIZE")[1:]) for port in cluster.ports) // 2
         expected = SHARDS * (KEYS_PER_SHARD + 1)  # The tag is a key too.
@@ -187,7 +187,7 @@ def fill(ports, tags):
 def measure_saturated(arguments, directory, table):
     seconds = min(SATURATED_SECONDS, 3 * arguments.rounds)
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
-        settle(cluster)
+        await_health(cluster)
         term = cluster.get("/v1/raft")["term"]
         before = len(cluster.get("/v1/failovers")["failovers"])
         words = ["redis-benchmark", "-c", "50", "-P", "16", "-r", "100000", "-n", "1000000000",

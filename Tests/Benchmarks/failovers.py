@@ -24,7 +24,7 @@ KEYS = ("a0", "c", "a")
 PAUSE = 0.005
 # How long a client waits for a reply before it asks another node. That limits how exactly a stopped
 # process is measured.
-PATIENCE = 0.1
+TIMEOUT = 0.1
 # Milliseconds without writes: the median, and the longest.
 KILL_BARS = 200, 1_500
 STOP_BARS = 2_000, 3_000
@@ -36,14 +36,14 @@ COUNTERS_PER_SHARD = 334
 
 
 class Writer(threading.Thread):
-    """Changes one key again and again, and looks for the node that takes its writes."""
+    """Changes one key again and again, and searches for the node that takes its writes."""
 
-    def __init__(self, ports, key, command="SET {} 1", pause=PAUSE, patience=PATIENCE):
+    def __init__(self, ports, key, command="SET {} 1", pause=PAUSE, timeout=TIMEOUT):
         super().__init__(daemon=True)
         self.ports = ports
         self.line = command.format(key).encode() + b"\r\n"
         self.pause = pause
-        self.patience = patience
+        self.timeout = timeout
         self.port = ports[0]
         self.connection = None
         self.is_stopping = False
@@ -73,7 +73,7 @@ class Writer(threading.Thread):
     def write(self):
         try:
             if self.connection is None:
-                self.connection = socket.create_connection(("127.0.0.1", self.port), self.patience)
+                self.connection = socket.create_connection(("127.0.0.1", self.port), self.timeout)
             self.connection.sendall(self.line)
             reply = self.connection.recv(4_096)
         except OSError:
@@ -125,7 +125,7 @@ def is_whole(cluster):
                for node in range(len(cluster.ports)))
 
 
-def settle(cluster):
+def await_health(cluster):
     wait_until(lambda: is_whole(cluster), "a healthy cluster", 60)
 
 
@@ -154,7 +154,7 @@ def replicated(arguments, directory, durability="async"):
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
         cluster.patch("/v1/cluster/config",
                       {"durability": durability, "sync_without_replicas": "degrade"})
-        settle(cluster)
+        await_health(cluster)
         yield cluster
 
 
@@ -165,7 +165,7 @@ def measure_losses(arguments, directory, table, what, bars, ending=signal.SIGKIL
         with writers(cluster.ports) as threads:
             for turn in range(arguments.rounds):
                 outages.append(lose(cluster, threads[turn % SHARDS], ending))
-                settle(cluster)
+                await_health(cluster)
                 acknowledge_failovers("127.0.0.1", cluster.base_port)
         show(table, what, outages, *bars)
 
@@ -174,11 +174,11 @@ def measure_stalls(arguments, directory, table):
     """How long writes in `sync` wait for a replica that is gone."""
     stalls = {signal.SIGKILL: [], signal.SIGSTOP: []}
     with replicated(arguments, directory, "sync") as cluster:
-        with writers(cluster.ports, patience=10) as threads:
+        with writers(cluster.ports, timeout=10) as threads:
             for turn in range(arguments.rounds):
                 for ending, found in stalls.items():
                     found.append(lose_replica(cluster, threads[turn % SHARDS], ending))
-                    settle(cluster)
+                    await_health(cluster)
     show(table, "sync, replica killed", stalls[signal.SIGKILL], None, 300)
     show(table, "sync, replica stopped", stalls[signal.SIGSTOP], None, 1_500)
 
@@ -218,7 +218,7 @@ def measure_leader(arguments, directory, table, what, durability="async"):
                 time.sleep(1)
                 for node in nodes:
                     cluster.start_again(node)
-                settle(cluster)
+                await_health(cluster)
         show(table, what, outages, None, 3_000)
 
 
@@ -275,7 +275,7 @@ class Counters(Writer):
     """Increments the counters of one slot in turn."""
 
     def __init__(self, ports, key):
-        super().__init__(ports, key, pause=0.001, patience=10)
+        super().__init__(ports, key, pause=0.001, timeout=10)
         self.names = [f"{{{key}}}{number}" for number in range(COUNTERS_PER_SHARD)]
         self.counts = [0] * COUNTERS_PER_SHARD
 
@@ -298,7 +298,7 @@ def measure_handovers(arguments, directory, table, durability):
         with writers(cluster.ports, kind=Counters) as threads:
             for turn in range(HANDOVERS):
                 writer = threads[turn % SHARDS]
-                settle(cluster)
+                await_health(cluster)
                 writer.longest_wait = 0
                 replica = replicas(cluster.ports)[writer.owner]
                 if ask(replica, "CLUSTER", "FAILOVER") != b"+OK\r\n":
@@ -406,14 +406,14 @@ def measure_rates(arguments, directory, table):
             stack.enter_context(environment(EMBER_PERSISTENCE=persistence))
             single = stack.enter_context(Cluster(arguments.program, homes[0], 1))
             pair = stack.enter_context(Cluster(arguments.program, homes[1], 1, 1))
-            settle(pair)
+            await_health(pair)
             servers, alone, primary = redis_pair(homes[0], persistence)
             for server in servers:
                 stack.enter_context(server)
-            doors = {"ours": single.ports[0], "ours replicated": served_port(pair),
+            port_of = {"ours": single.ports[0], "ours replicated": served_port(pair),
                      "theirs": alone, "theirs replicated": primary}
             for pipeline, count in ((1, 80_000), (16, 800_000)):
-                compare_rates(arguments.rounds, table, doors, persistence, pipeline, count)
+                compare_rates(arguments.rounds, table, port_of, persistence, pipeline, count)
             if persistence == "none":
                 compare_durability(arguments.rounds, table, pair)
 
@@ -422,12 +422,12 @@ def served_port(cluster):
     return next(port for port in cluster.ports if ask(port, "SET", "a", "1") == b"+OK\r\n")
 
 
-def compare_rates(rounds, table, doors, persistence, pipeline, count):
-    rates = {name: [] for name in doors}
+def compare_rates(rounds, table, port_of, persistence, pipeline, count):
+    rates = {name: [] for name in port_of}
     for turn in range(rounds + 1):
         report(f"rates: {persistence}, P={pipeline}, round {turn} of {rounds}")
-        for name in list(doors)[::1 if turn % 2 == 0 else -1]:
-            rate = request_rate(doors[name], "set", pipeline, count)
+        for name in list(port_of)[::1 if turn % 2 == 0 else -1]:
+            rate = request_rate(port_of[name], "set", pipeline, count)
             if turn > 0:  # The first round fills the stores.
                 rates[name].append(rate)
     shares = {name: [with_replica / without for with_replica, without

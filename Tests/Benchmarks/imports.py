@@ -36,7 +36,7 @@ class Client:
 
 
 class Writer(threading.Thread):
-    """Increments and replaces keys until it is told to stop."""
+    """Increments and replaces keys until it is stopped."""
 
     def __init__(self, port):
         super().__init__(daemon=True)

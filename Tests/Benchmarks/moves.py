@@ -199,7 +199,7 @@ def move_large(ports, pids):
 
 def measure_large(program, directory, rounds, table):
     data = MIGRATION_SLOTS * LARGE_KEYS_PER_SLOT * len(LARGE_VALUE) / 1e6
-    figures = []
+    measurements = []
     with Cluster(program, directory) as cluster:
         fill_large(cluster.base_port)
         visitors = [Visitor(cluster.base_port, MIGRATION_SLOTS, command, LARGE_PAUSE)
@@ -216,11 +216,11 @@ def measure_large(program, directory, rounds, table):
             seconds, memory, keys, backlogs = move_large(*nodes)
             wait = take_p99(visitors)
             report(f"  p99 of clients: {wait:.2f} ms, and {quiet:.2f} ms before")
-            figures.append(
+            measurements.append(
                 (seconds, backlogs, keys / data * 100, memory / data * 100, wait / quiet * 100))
         for visitor in visitors:
             visitor.stop()
-    times, backlogs, keys, memory, waits = zip(*figures)
+    times, backlogs, keys, memory, waits = zip(*measurements)
     table.limit(f"{data:,.0f} MB in large values, at 100 MB/s", times, " s", None)
     # The gauge stands at 0 on nodes that do not refresh it without replicas. That proves nothing.
     table.limit("  backlogs of both nodes", backlogs, " MB", 64 if all(backlogs) else None)

@@ -10,7 +10,7 @@ import urllib.error
 import urllib.request
 
 from bench import Cluster, Server, Trouble, free_ports, report, wait_until
-from failovers import KEYS, SHARDS, settle
+from failovers import KEYS, SHARDS, await_health
 from imports import BATCH, Client, is_same, ports_by_slot, slot_of
 
 KEYS_TO_MOVE = 100_000
@@ -116,7 +116,7 @@ def measure_resize(arguments, directory, table, ledger):
             contextlib.ExitStack() as servers:
         cluster.patch("/v1/cluster/config",
                       {"durability": "sync", "sync_without_replicas": "degrade"})
-        settle(cluster)
+        await_health(cluster)
         fill(cluster)
         ports = free_ports(2 * SHARDS)
         for port in ports:
@@ -130,7 +130,7 @@ def measure_resize(arguments, directory, table, ledger):
             for step, name in ((grow, "grows"), (shrink, "shrinks")):
                 report(f"resize: the cluster {name}")
                 step(cluster, ports)
-                settle(cluster)
+                await_health(cluster)
                 wrong.append(wrong_keys(cluster))
                 different.append(different_shards(cluster))
         finally:

@@ -12,7 +12,7 @@ import threading
 import time
 
 from bench import Cluster, report, run, wait_until
-from failovers import SHARDS, replicas, settle
+from failovers import SHARDS, await_health, replicas
 from moves import KEYS_PER_SLOT, Client, fill, tags
 
 # A source hands over up to 64 slots at a time, so each migration does that twice.
@@ -27,7 +27,7 @@ PAUSE = 0.001
 DELAYS = {"waiting": 0.2, "copying": 0.2, "securing": 0.05, "ready": 0.05, "handing_over": 0.05}
 VICTIMS = "source", "target", "leader"
 # How often a migration is asked for its phase. It ends before that.
-LOOKS = 5_000
+POLL_LIMIT = 5_000
 # What clients get while a slot has no primary.
 USUAL_ERRORS = b"-CLUSTERDOWN", b"-LOADING"
 
@@ -94,7 +94,7 @@ def migrate(cluster, slots, shard, cutover="automatic"):
 
 
 def phase_of(cluster, job):
-    """The phase that the source tells, or how the migration has ended."""
+    """The phase that the source reports, or how the migration has ended."""
     migration = cluster.get(f"/v1/migrations/{job}")
     if migration["state"] != "running":
         return migration["state"]
@@ -118,7 +118,7 @@ def primary(cluster, shard):
 
 def await_moment(cluster, job, phase):
     """Waits for the phase, or a little longer. Returns which moment it is."""
-    for _ in range(LOOKS):
+    for _ in range(POLL_LIMIT):
         found = phase_of(cluster, job)
         if found in (phase, "succeeded"):
             break
@@ -213,7 +213,7 @@ def kill_nodes(rounds, cluster, clients):
         source, target = shards[::1 if turn % 2 == 0 else -1]
         jobs, moment = disturb(cluster, source, target, phase, victim)
         kills[moment, victim] += 1
-        settle(cluster)
+        await_health(cluster)
         ends.update(check(cluster, jobs, target, faults))
         wait_for_laps(clients)
         count = faults.total() + sum(client.lost + client.doubled for client in clients)
@@ -228,7 +228,7 @@ def measure_steps(arguments, directory, table):
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
         cluster.patch("/v1/cluster/config",
                       {"durability": "sync", "sync_without_replicas": "degrade"})
-        settle(cluster)
+        await_health(cluster)
         fill(cluster.base_port, SLOTS)
         keys = [f"{{{tag}}}count" for tag in tags(SLOTS)]
         clients = [Incrementer(cluster.ports, keys[first::CLIENTS]) for first in range(CLIENTS)]

@@ -27,7 +27,7 @@ class Client:
 
     def __init__(self, port):
         self.port = port
-        self.doors = {}
+        self.connections = {}
 
     def ask(self, command):
         while True:
@@ -42,10 +42,10 @@ class Client:
                 return reply
 
     def ask_once(self, port, command):
-        if port not in self.doors:
+        if port not in self.connections:
             connection = socket.create_connection(("127.0.0.1", port), timeout=30)
-            self.doors[port] = (connection, connection.makefile("rb"))
-        connection, replies = self.doors[port]
+            self.connections[port] = (connection, connection.makefile("rb"))
+        connection, replies = self.connections[port]
         connection.sendall(command.encode() + b"\r\n")
         reply = replies.readline()
         if reply.startswith(b"$") and reply != b"$-1\r\n":
@@ -54,7 +54,7 @@ class Client:
 
 
 class Visitor(threading.Thread):
-    """Sends a command for a key of each slot, one after the other, until it is told to stop."""
+    """Sends a command for a key of each slot, one after the other, until it is stopped."""
 
     def __init__(self, port, slots, command="SET {} 1", pause=0):
         super().__init__(daemon=True)

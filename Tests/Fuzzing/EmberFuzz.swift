@@ -1,6 +1,6 @@
 import Glibc
 
-/// Gives everything that reads what comes from outside what nobody should send.
+/// Feeds malformed input to every reader of bytes from outside.
 @main struct EmberFuzz {
     static func main() {
         var arguments = CommandLine.arguments.dropFirst()

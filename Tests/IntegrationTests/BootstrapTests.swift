@@ -54,7 +54,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a dry run tells the plan and changes nothing`() async throws {
+        @Test func `a dry run shows the plan and changes nothing`() async throws {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 let before = try await clients[0].get("/v1/cluster").json["revision"].int

@@ -17,7 +17,7 @@ extension RealProcesses {
                 try FileManager.default.copyItem(atPath: original.data, toPath: copy.data)
                 try copy.launch()
                 let ending = try await eventually("the end of the copy") {
-                    // Whoever serves, it is not both.
+                    // At most one of the two serves.
                     let reply = try? await copy.client.redis("set", "foo", "copy")
                     #expect(reply != "OK")
                     return copy.ending

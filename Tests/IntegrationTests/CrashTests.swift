@@ -127,10 +127,10 @@ extension RealProcesses {
                 })
         }
 
-        /// Both doors tell it: REST by its health, RESP by the flags of CLUSTER NODES.
+        /// Both APIs show it: REST by its health, RESP by the flags of CLUSTER NODES.
         private func sees(_ id: String, dead isDead: Bool, from client: NodeClient) async throws {
             try await eventually(
-                "node \(client.port) sees \(isDead ? "death" : "life")",
+                "node \(client.port) sees \(isDead ? "it dead" : "it alive")",
                 holds: {
                     let health = try await Cluster.health(of: id, seenFrom: client)
                     guard health == (isDead ? "dead" : "alive") else { return false }

@@ -47,7 +47,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `clients beyond the descriptors are told so, and probes are answered`()
+        @Test func `clients beyond the descriptors are refused, and probes are answered`()
             async throws
         {
             try await withNode(limit: 256) { client in

@@ -3,7 +3,7 @@ import Testing
 extension RealProcesses {
     /// Durability `sync`: no acknowledged write is lost when a node dies.
     @Suite struct Durability {
-        /// Writes one key after the other, and remembers which it was told to be written.
+        /// Writes one key after the other, and remembers the acknowledged ones.
         private actor Writer {
             private(set) var acknowledged: [Int] = []
             private var isDone = false

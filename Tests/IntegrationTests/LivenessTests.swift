@@ -4,7 +4,7 @@ import Testing
 extension RealProcesses {
     /// No request ends or stalls a node.
     @Suite struct Liveness {
-        @Test func `a node lives through every command of its table, in and out of MULTI`()
+        @Test func `a node survives every command of its table, in and out of MULTI`()
             async throws
         {
             try await withNodes(1, options: ["--max-memory", "16000000"]) { nodes in

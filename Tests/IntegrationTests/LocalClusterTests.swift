@@ -32,7 +32,7 @@ extension RealProcesses {
 
                 kill(try #require(cluster.process(2)), SIGKILL)
                 try await eventually(
-                    "status tells that node 2 is stopped",
+                    "status shows that node 2 is stopped",
                     holds: {
                         let status = try await cluster.script("status")
                         return status.ending == .exited(1)
@@ -82,7 +82,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a busy port and a contradiction are told in one sentence`() async throws {
+        @Test func `a busy port and a contradiction are reported in one sentence`() async throws {
             try await withLocalCluster { cluster in
                 try await withFolder { folder in
                     let intruder = TestNode(port: cluster.base + 1, in: folder)

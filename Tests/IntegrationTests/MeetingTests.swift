@@ -72,7 +72,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `whoever names an address where nobody is hears so in seconds`() async throws {
+        @Test func `a request that names an unreachable address fails in seconds`() async throws {
             try await withNodes(1) { nodes in
                 let client = nodes[0].client
                 let free = try Ports.base(for: 1)
@@ -94,7 +94,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a new node at a lost one's address needs the operator's word`() async throws {
+        @Test func `a new node at a lost one's address needs a confirmation`() async throws {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(clients)

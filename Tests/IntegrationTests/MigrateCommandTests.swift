@@ -89,7 +89,7 @@ extension RealProcesses {
     }
 }
 
-/// Has two servers send a key to each other until it is told to stop.
+/// Has two servers send a key to each other until it is stopped.
 private final class KeyMover: Sendable {
     private let count = Mutex(0)
     private let thread = RepeatingThread()

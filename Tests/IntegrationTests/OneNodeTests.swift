@@ -63,7 +63,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a taken port is told in one sentence`() async throws {
+        @Test func `a taken port is reported in one sentence`() async throws {
             try await withNodes(1) { nodes in
                 let second = try await run([
                     Environment.node, "--data-dir", nodes[0].data + "-too",
@@ -120,7 +120,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `bad options are all told at once`() async throws {
+        @Test func `bad options are all reported at once`() async throws {
             let bad = try await run([
                 Environment.node, "--port", "99999999", "--frob", "--log-level", "nope",
                 "--io-threads", "100",
@@ -142,7 +142,7 @@ extension RealProcesses {
             }
         }
 
-        @Test func `free ports are chosen on request and told in ports.json`() async throws {
+        @Test func `free ports are chosen on request and listed in ports.json`() async throws {
             try await withFolder { folder in
                 let options = ["--http-port", "0", "--bus-port", "0"]
                 let node = TestNode(port: 0, in: folder, options: options)

@@ -159,7 +159,7 @@ ensure_build_packages() {
 
 # Options go to `swift build`. Modules are optimized across their borders: the machines are generic,
 # and what is not specialised for the one way they are used costs an idle leader a fifth of its
-# time. The tests, built for debugging, find overlapping accesses; looking for them again costs the
+# time. The tests, built for debugging, find overlapping accesses; a second check costs the
 # data path a twentieth.
 build_release() {
     local product=$1

@@ -1,6 +1,6 @@
 # Alert rules for Prometheus. Scrape /metrics of every node, with one job for each cluster.
 #
-# `page` asks for somebody at once, `ticket` within days, `notice` only tells.
+# `page` asks for somebody at once, `ticket` within days, `notice` only informs.
 # Switch off rules for single Redis servers that count primaries: every cluster has several.
 
 groups:

@@ -2,12 +2,13 @@
 ///
 ///     COMMIT SCENARIOS SEEDS SECONDS
 ///
-/// Seconds are simulated ones. Lines that begin with `#` say nothing.
+/// Seconds are simulated ones. Lines that begin with `#` are comments.
 package struct Ledger: Hashable, Sendable {
     package struct Entry: Hashable, Sendable {
         package let commit: String
         package let scenarios: String
         package let seeds: Int
+        /// Simulated seconds of all seeds together.
         package let seconds: Int
 
         package init(commit: String, scenarios: String, seeds: Int, seconds: Int) {
@@ -37,6 +38,7 @@ package struct Ledger: Hashable, Sendable {
     }
 
     package var seeds: Int { entries.reduce(0) { $0 + $1.seeds } }
+    /// Simulated hours, rounded down.
     package var hours: Int { entries.reduce(0) { $0 + $1.seconds } / 3_600 }
 
     /// As the README shows it.
@@ -71,6 +73,7 @@ package struct Ledger: Hashable, Sendable {
 
 /// Seeds that have failed once: `SCENARIO SEED`, and behind a `#` what it was.
 package enum Corpus {
+    /// Skips lines of another form.
     package static func parse(_ text: String) -> [RunRequest] {
         text.split(separator: "\n").compactMap { line in
             let words = line.prefix { $0 != "#" }.split(separator: " ")

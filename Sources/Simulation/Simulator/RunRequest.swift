@@ -35,10 +35,12 @@ package struct RunRequest: Hashable, Sendable {
 /// The result of a run, as a line of text.
 package struct RunResult: Hashable, Sendable {
     package let traceHash: String
+    /// True time that passed, in nanoseconds.
     package let simulated: Int64
     package let events: Int
-    /// Nil for a run without an objection.
+    /// The rule that was violated; nil if none was.
     package let rule: String?
+    /// What the checker said about the violation.
     package let message: String
 
     package init(_ report: RunReport) {

@@ -1,10 +1,12 @@
-/// Looks for a small schedule that still breaks the same rule (Zeller and Hildebrandt, "Simplifying
-/// and isolating failure-inducing input", 2002: `ddmin`, then shorter faults).
+/// Searches for a small schedule that still breaks the same rule (Zeller and Hildebrandt,
+/// "Simplifying and isolating failure-inducing input", 2002: `ddmin`, then shorter faults).
 package struct Shrinker {
     /// Which rule a schedule breaks; nil when none.
     private let broken: (Schedule) -> String?
     private let rule: String
+    /// The smallest schedule so far that breaks the rule.
     package private(set) var schedule: Schedule
+    /// How many schedules were run.
     package private(set) var attempts = 0
     private let attemptLimit: Int
 

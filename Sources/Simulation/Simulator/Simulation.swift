@@ -3,6 +3,7 @@ package struct RunReport: Sendable {
     package let scenario: String
     package let seed: UInt64
     package let schedule: Schedule
+    /// The first violation; nil if the run passed.
     package let violation: Violation?
     /// Equal for equal runs.
     package let traceHash: TraceHash
@@ -18,7 +19,7 @@ package enum Simulation {
     /// - Parameters:
     ///   - schedule: In place of the one that the seed draws.
     ///   - tailLength: Lines of trace kept per node; 0 keeps no text, which is faster.
-    ///   - sink: Told every line of the trace.
+    ///   - sink: Receives every line of the trace.
     package static func run(
         _ scenario: Scenario, seed: UInt64, schedule: Schedule? = nil, tailLength: Int = 0,
         sink: (@Sendable (String) -> Void)? = nil

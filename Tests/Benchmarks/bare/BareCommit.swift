@@ -1,12 +1,12 @@
 import Glibc
 
-/// What a commit by three members costs on this machine when nothing but the machine is paid for: a
-/// client asks, a leader appends a kilobyte and tells two followers, each appends it too, and the
-/// client is answered once the leader and one follower have flushed.
+/// The least that a commit by three members can cost on this machine: a client asks, a leader
+/// appends a kilobyte and sends it to two followers, each appends it too, and the client is
+/// answered once the leader and one follower have flushed.
 ///
 /// Four processes, loopback streams, one thread for the network and one for the disk in each
-/// member, as in a node; no protocol, no state, no code to speak of. Whoever wants a commit to be
-/// faster than this needs another machine.
+/// member, as in a node; no protocol, no state, no code to speak of. No implementation can commit
+/// faster on this machine.
 ///
 ///     bare-commit DIRECTORY COUNT      prints the median, in milliseconds
 @main

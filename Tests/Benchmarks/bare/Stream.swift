@@ -6,7 +6,7 @@ struct Stream: Sendable {
 
     func send(_ byteCount: Int) {
         let bytes = [UInt8](repeating: 1, count: byteCount)
-        // Who does not read any more has ended.
+        // A reader that has closed the stream has ended.
         _ = write(descriptor, bytes, byteCount)
     }
 

@@ -52,7 +52,7 @@ final class GossipFleet {
     /// Raw memory, for a machine that is reached through an array of a class is copied on the way.
     private let nodes: UnsafeMutablePointer<Node>
     private(set) var totals = Totals()
-    /// Told of every change of health that a node sees.
+    /// Called for every change of health that a node sees.
     var healthChanged: (_ observer: Int, MemberEvent) -> Void = { _, _ in }
     var topologyHeard: (_ node: Int, TopologyHint, _ from: Int) -> Void = { _, _, _ in }
     var marked: (_ node: Int, _ mark: Int) -> Void = { _, _ in }
@@ -239,7 +239,7 @@ final class GossipFleet {
         free(item)
     }
 
-    // MARK: Effects
+    // MARK: Actions
 
     /// Carries out what the node asks for, and sees to it that it wakes in time.
     private func drain(_ index: Int) {

@@ -6,7 +6,7 @@ import GossipProtocol
 ///
 /// A death is excused if the dead process was stopped for two seconds or more, and was still
 /// stopped or had been running again for less than a second. Every other is false. Deaths are
-/// counted once for each life and incarnation, however many nodes see them.
+/// counted once for each boot and incarnation, however many nodes see them.
 struct StallBar {
     var count: Int
     var seconds: Double
@@ -16,7 +16,7 @@ struct StallBar {
         var falseDeaths = 0
         var excusedDeaths = 0
         var stalls = 0
-        /// The first false ones, in words.
+        /// Descriptions of the first false ones.
         var examples: [String] = []
         var packets: UInt64 = 0
         var bytesPerNodeAndSecond = 0.0
@@ -54,7 +54,7 @@ struct StallBar {
         }
     }
 
-    private struct Run: Hashable {
+    private struct Death: Hashable {
         let id: NodeID
         let boot: Boot
         let incarnation: Incarnation
@@ -66,17 +66,16 @@ struct StallBar {
         let fleet = GossipFleet(count: count, settings: settings, seed: seed)
         var outcome = Outcome()
         var stalls = [Stall](repeating: Stall(), count: count)
-        var counted: Set<Run> = []
+        var counted: Set<Death> = []
         fleet.healthChanged = { [unowned fleet] observer, event in
-            let run = Run(
-                id: event.id, boot: event.boot, incarnation: event.incarnation)
-            guard event.new == .dead, counted.insert(run).inserted else { return }
+            let death = Death(id: event.id, boot: event.boot, incarnation: event.incarnation)
+            guard event.new == .dead, counted.insert(death).inserted else { return }
             let stall = stalls[GossipFleet.index(of: event.id)]
             guard !stall.excuses(fleet.now) else { return outcome.excusedDeaths += 1 }
             outcome.falseDeaths += 1
             guard outcome.examples.count < 5 else { return }
             outcome.examples.append(
-                "node \(run.id.low) at \((Double(fleet.now) / 1e9).text(3)) s by \(observer); "
+                "node \(death.id.low) at \((Double(fleet.now) / 1e9).text(3)) s by \(observer); "
                     + "stopped \((Double(fleet.now - stall.from) / 1e9).text(3)) s before for "
                     + "\((Double(stall.length) / 1e9).text(3)) s")
         }

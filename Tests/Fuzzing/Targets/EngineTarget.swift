@@ -6,8 +6,8 @@ import WireCodec
 import WireSpecimens
 
 /// Whole clusters whose messages are changed on their way: real engines, their logs and their
-/// recovery, under members that say what no member says. They may stop agreeing, for Raft is not
-/// made for liars; they may not crash, and what they have written they can read.
+/// recovery, with members that lie. Raft does not tolerate lies, so the nodes may stop agreeing.
+/// They must not crash, and they must be able to read what they wrote.
 enum EngineTarget: FuzzTarget {
     static let name = "engine"
     static let casesPerSecond = 10.0

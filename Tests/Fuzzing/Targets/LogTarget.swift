@@ -4,8 +4,8 @@ import RaftConsensus
 import WireCodec
 import WireSpecimens
 
-/// Recovery over files that are not as they were written. It may refuse them with an error; what it
-/// takes was written once, and of what was acknowledged nothing is missing that stood before the
+/// Recovery over files that are not as they were written. It may refuse them with an error.
+/// Otherwise it returns only entries that were written, and all acknowledged entries before the
 /// damage.
 enum LogTarget: FuzzTarget {
     static let name = "log"
@@ -106,7 +106,7 @@ struct WrittenLog {
             accepted = []
             if random.chance(15) { Self.save(point, &log, &snapshots, &draw, &random) }
         }
-        // What was not flushed is none of it.
+        // Unflushed writes do not count.
         files = disk.files
     }
 
@@ -173,7 +173,7 @@ struct WrittenLog {
     func pointCount(safeFrom damage: Damage) -> Int {
         guard !damage.removesFiles, let file = damage.file else { return 0 }
         let active = files.keys.filter { $0.hasPrefix("log-") }.max() ?? ""
-        // Elsewhere than at the end of the stream nothing may be passed over in silence.
+        // Recovery may skip damage silently only at the end of the stream.
         guard file == active else { return points.count - 1 }
         return points.lastIndex { $0.file < active || $0.end <= damage.offset } ?? 0
     }

@@ -4,8 +4,8 @@ import RaftConsensus
 import WireCodec
 import WireSpecimens
 
-/// Every message, record and command that has a wire form: what is refused is refused without a
-/// crash, and what is read is written again as it was.
+/// Every message, record and command that has a wire form. Bad bytes are refused without a crash,
+/// and a decoded value encodes to the same bytes.
 enum MessageTarget: FuzzTarget {
     static let name = "messages"
     static let casesPerSecond = 100.0

@@ -1,8 +1,8 @@
 import BusSecurity
 import EmberCluster
 
-/// What comes to a bus port that takes only what is sealed: nothing passes but what somebody who
-/// has the secret has sealed, once, and in the order of its stream.
+/// Input of a bus port with a secret. Only data that was sealed with the secret passes: once, and
+/// in the order of its stream.
 ///
 /// Nonces are drawn by the system, so a case that is repeated is damaged in the same places and is
 /// not the same bytes.

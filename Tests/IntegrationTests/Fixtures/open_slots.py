@@ -101,14 +101,14 @@ class Run:
     def __init__(self, seed, ours, redis):
         self.chance, self.ours, self.redis = random.Random(seed), ours, redis
         self.owner, self.target = 0, None
-        self.told, self.seen = [], set()
+        self.transcript, self.seen = [], set()
 
     def fail(self, what):
-        sys.exit("\n".join([*self.told[-25:], what]))
+        sys.exit("\n".join([*self.transcript[-25:], what]))
 
     def both(self, node, *words):
         ours, theirs = self.ours.ask(node, *words), self.redis.ask(node, *words)
-        self.told.append(f"{node}: {' '.join(map(str, words))} -> {ours}")
+        self.transcript.append(f"{node}: {' '.join(map(str, words))} -> {ours}")
         if ours != theirs:
             self.fail(f"but Redis answers {theirs}")
         self.seen.update(re.findall(r"-(ASK|MOVED|TRYAGAIN|EXECABORT)|(BUSYKEY|NOKEY)", ours))

@@ -15,10 +15,10 @@ enum Ending: Equatable, CustomStringConvertible {
 }
 
 /// A program that we started, in a process group of its own. It is not Foundation's `Process`,
-/// which takes a script for alive as long as anything lives that the script has started.
+/// which takes a script for running as long as any of the script's children runs.
 ///
 /// It inherits three descriptors and nothing else: a socket of another test would stay open for as
-/// long as the program lives.
+/// long as the program runs.
 final class ChildProcess {
     let pid: pid_t
     private var ending: Ending?
@@ -83,7 +83,7 @@ final class ChildProcess {
     }
 
     func send(_ signal: Int32) {
-        // Never to a number that may belong to somebody else by now.
+        // The pid of an ended process may belong to another one by now.
         if poll() == nil { kill(pid, signal) }
     }
 

@@ -3,8 +3,8 @@ import Glibc
 import Synchronization
 import Testing
 
-/// A client that follows redirects and repeats nothing. It writes until it is told to stop: one
-/// counter and new keys in each of some slots.
+/// A client that follows redirects and repeats nothing. It writes until it is stopped: one counter
+/// and new keys in each of some slots.
 ///
 /// Each writer blocks a thread of its own.
 final class ClusterWriter: Sendable {

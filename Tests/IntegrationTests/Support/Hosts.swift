@@ -144,7 +144,7 @@ final class HostedNode {
         print("--- log of node \(number)", lines.joined(separator: "\n"), separator: "\n")
     }
 
-    // MARK: Its doors
+    // MARK: Its ports
 
     private var inside: [String] { [Hosts.ip ?? "ip", "netns", "exec", host] }
 

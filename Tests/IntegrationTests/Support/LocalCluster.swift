@@ -4,7 +4,7 @@ import Glibc
 /// `deploy/local-cluster` with the program of this build, in a folder and at ports of its own.
 struct LocalCluster {
     let base: Int
-    /// Where the script keeps its things when it is not told.
+    /// The script's default directory.
     let state: String
     var folder: String { state + "/ember/local-cluster" }
 

@@ -12,7 +12,8 @@ struct TimedOut: Error, CustomStringConvertible {
 /// Limits are for a debug build on a loaded machine, not for what is expected.
 let timeout = Duration.seconds(60)
 
-/// Asks until there is an answer. An error is no answer yet, and the last one is told at the limit.
+/// Polls until there is an answer. It retries after an error, and reports the last one at the
+/// limit.
 @discardableResult
 func eventually<T>(
     _ what: @autoclosure () -> String, within limit: Duration = timeout,
@@ -30,7 +31,7 @@ func eventually<T>(
         guard ContinuousClock.now < deadline else {
             throw TimedOut(what: what(), limit: limit, lastError: lastError)
         }
-        // The pause between two questions, and no wait for anything.
+        // This is the polling interval, not a wait for the condition.
         try await Task.sleep(for: .milliseconds(20))
     }
 }

@@ -13,7 +13,7 @@ import Testing
         }
     }
 
-    @Test func `nobody campaigns in a quiet cluster, nor because of one that comes and goes`() {
+    @Test func `nobody campaigns in a quiet cluster, nor because of a flapping node`() {
         let bars = RaftBars(nodeCount: 3, seed: 7)
         for bar in [bars.quiet(timeouts: 60), bars.quiet(timeouts: 60, flaps: true)] {
             #expect(bar.isMet, "\(bar.line)")

@@ -7,6 +7,7 @@ import ClusterService
 import EmberCluster
 import RaftConsensus
 
+/// The time until all shards serve again after half of the nodes have died.
 package struct MassFailureBar: Sendable {
     /// Each has a primary and a replica.
     package var shardCount: Int

@@ -4,7 +4,7 @@ import RaftConsensus
 import WireCodec
 
 /// I3 and I6: what is applied at an index is the same everywhere and for ever, and so is the state
-/// it leads to. I7: commit and applied never go back within a life.
+/// it leads to. I7: commit and applied never go back within a process.
 final class ApplyChecker: Checker {
     private struct Place: Hashable {
         let cluster: ClusterID

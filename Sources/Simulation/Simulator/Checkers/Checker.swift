@@ -7,8 +7,8 @@ import RaftConsensus
 package import ShardReplication
 package import WireCodec
 
-/// Watches a run from outside the engines, sees everything and changes nothing. What it objects to
-/// it says with ``World/fail(_:_:)``, which ends the run.
+/// Watches a run from outside the engines. It sees everything and changes nothing. It reports a
+/// violation with ``World/fail(_:_:)``, which ends the run.
 ///
 /// Every hook has an empty default.
 package protocol Checker: AnyObject {
@@ -21,15 +21,15 @@ package protocol Checker: AnyObject {
         _ message: BusMessage, from peer: PeerIdentity, by node: SimNode, in world: World)
     /// A message could not be read, so its stream ends.
     func refused(_ error: WireError, by node: SimNode, in world: World)
-    /// The node's process has died, and its witness tells this receiver.
+    /// The node's process has died, and its witness reports that to this receiver.
     func deathReported(
         _ deathNotice: GossipPacket, to receiver: NodeAddress, byWitnessOf node: SimNode,
         in world: World)
     /// The engine wants something done; it is not done yet.
     func decided(_ action: EngineAction, by node: SimNode, in world: World)
-    /// An input and its effects are dealt with.
+    /// The engine has taken a turn, and its actions are carried out.
     func stepped(_ node: SimNode, in world: World)
-    /// An input of the data thread and its effects are dealt with.
+    /// The data thread has handled an input, and its actions are carried out.
     func dataStepped(_ node: SimNode, in world: World)
     /// The gate has let a data command through to the store.
     func admitted(isWrite: Bool, by node: SimNode, in world: World)
@@ -60,13 +60,13 @@ package protocol Checker: AnyObject {
     func released(since revision: Revision, by node: SimNode, in world: World)
     /// A reply that waits for nobody leaves now. Its command was executed under this lease.
     func released(under lease: ReplyLease, by node: SimNode, in world: World)
-    /// The data of the node stands still, and the leader hears how far it goes.
+    /// The node has paused its data, and reports its stream offset to the leader.
     func reported(_ report: StreamReport, by node: SimNode, in world: World)
     /// The client of a write hears that it is done. The write ended at this place of the stream.
     func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World)
     /// The process is gone, and a fault is about to change its flushed key files.
     func keysWillBeDamaged(at node: SimNode, flushed: [String: Int])
-    /// The run is over, without an objection so far.
+    /// The run is over, without a violation so far.
     func finished(in world: World)
 }
 

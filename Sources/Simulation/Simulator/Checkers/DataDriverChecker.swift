@@ -74,7 +74,7 @@ final class DataDriverChecker: Checker {
         world.fail("D13", "n\(node.index) reports its data while replies wait")
     }
 
-    /// The leader's board still shows the state before the entry.
+    /// The leader's published state still shows the state before the entry.
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard case .log(.applied(.failOver(let failover), .changed, _)) = action,
             node.process?.engine.isLeader == true, let state = node.process?.published.view.state,

@@ -20,7 +20,7 @@ final class DurabilityChecker: Checker {
                 "\(world.describe(node)) speaks in \(message.term), and has \(hardState.term) on "
                     + "disk")
         }
-        // A later term voids what this one promised: to whoever counts it, it comes late.
+        // A later term voids this term's promises: the receiver treats the message as stale.
         if hardState.term > message.term { return }
         switch message.body {
         case .vote where hardState.votedFor != sender:

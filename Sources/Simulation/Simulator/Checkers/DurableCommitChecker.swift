@@ -15,7 +15,7 @@ final class DurableCommitChecker: Checker {
         let terms: [LogIndex: Term]
     }
 
-    /// Recovery of every log is the dearest thing in a run: it is asked for when a leader first
+    /// Recovering every log is the most expensive step of a run. It is done when a leader first
     /// commits in its term, and then for every so many entries.
     private static let interval: UInt64 = 4
 
@@ -76,7 +76,7 @@ final class DurableCommitChecker: Checker {
         let nodes = world.nodes.filter {
             $0.identity?.cluster == cluster && $0.identity?.raftID == voter
         }
-        // Its disk was replaced since; what was on it nobody can say.
+        // Its disk was replaced since, so its former content is unknown.
         if nodes.isEmpty { return world.nodes.contains(where: \.hasLostDisk) }
         return nodes.contains { node in
             if node.isRotten || node.hasForgotten { return true }

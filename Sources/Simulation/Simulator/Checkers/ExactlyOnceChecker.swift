@@ -1,5 +1,5 @@
-// I13: a change that is handed in more than once is made once, and whoever asked for it hears what
-// that one entry did. Stamps are read from the log; what an entry did, from the state it left.
+// I13: a change that is proposed more than once is applied once, and the caller gets the result of
+// that entry. The checker reads stamps from the log, and results from the state.
 
 import ClusterEngine
 import EmberCluster
@@ -42,7 +42,7 @@ final class ExactlyOnceChecker: Checker {
         let cluster = process.summary.identity.cluster
         applied[node.index] = Applied(cluster: cluster, index: index)
         collect(from: process, in: cluster, through: index)
-        // Entries that were applied in an earlier life are not looked at again.
+        // Entries that an earlier process has applied are not checked again.
         guard let before, before.cluster == cluster, before.index < index else { return }
         for position in before.index.next.rawValue...index.rawValue {
             let place = Place(cluster: cluster, index: LogIndex(position))
@@ -76,8 +76,8 @@ final class ExactlyOnceChecker: Checker {
         }
     }
 
-    /// The log from where it was last read. Whoever applies an entry first is looked at before it
-    /// can drop it.
+    /// Reads the log from where it was last read. The first node that applies an entry is checked
+    /// before it can compact that entry.
     private func collect(from process: SimProcess, in cluster: ClusterID, through last: LogIndex) {
         let known = collected[cluster] ?? .zero
         guard last > known else { return }

@@ -93,7 +93,7 @@ final class FailoverChecker: Checker {
         }
     }
 
-    /// By what the process has told, when its data stood still.
+    /// By what the process reported when it paused its data.
     private func isWhole(_ id: NodeID, _ failover: Failover, in world: World) -> Bool {
         let process = world.nodes.lazy.compactMap(\.process).first {
             $0.published.view.selfID == id

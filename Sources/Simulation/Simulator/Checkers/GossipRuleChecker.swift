@@ -24,7 +24,7 @@ final class GossipRuleChecker: Checker {
     private var beliefs: [Int: [NodeID: MemberHealth]] = [:]
     /// The highest incarnation that each process has claimed for itself.
     private var announced: [BootID: Incarnation] = [:]
-    /// The deaths that each node has been told of by a rumor, and the last sending time of each.
+    /// The deaths that rumors have reported to each node, and the last sending time of each.
     private var reportedDead: [Int: [BootID: Int64]] = [:]
     /// The last step of each node.
     private var lastSteps: [Int: Step] = [:]
@@ -87,7 +87,7 @@ final class GossipRuleChecker: Checker {
 
     /// 1.5: a node that was stopped notices it before anything runs out.
     private func checkAwakening(of node: SimNode, in world: World) {
-        // While a new process looks for a twin, gossip does not run.
+        // While a new process checks for a clone, gossip does not run.
         guard let process = node.process, !process.engine.isSilent,
             case let summary = process.summary, summary.nodeCount > 1
         else {
@@ -125,13 +125,13 @@ final class GossipRuleChecker: Checker {
             } else if rumor.incarnation > known {
                 world.fail(
                     "S8",
-                    "\(world.describe(node)) tells of \(rumor.subject.short) in incarnation "
+                    "\(world.describe(node)) reports \(rumor.subject.short) in incarnation "
                         + "\(rumor.incarnation), which it has not claimed itself")
             }
         }
     }
 
-    /// S9: whoever is accused is told so in every packet it gets.
+    /// S9: every packet to an accused node contains the accusation.
     private func checkAccused(
         _ packet: GossipPacket, from node: SimNode, to receiver: Int, in world: World
     ) {
@@ -143,7 +143,7 @@ final class GossipRuleChecker: Checker {
         if !isReported {
             world.fail(
                 "S9",
-                "\(world.describe(node)) holds n\(receiver) for \(belief) and does not tell it")
+                "\(world.describe(node)) holds n\(receiver) for \(belief) and does not notify it")
         }
     }
 
@@ -176,12 +176,12 @@ final class GossipRuleChecker: Checker {
         guard old == .alive, reportedDead[node.index]?[bootID] == nil else { return }
         world.fail(
             "S13",
-            "\(world.describe(node)) holds \(bootID.node.short) for dead, which nobody has said in a "
-                + "rumor")
+            "\(world.describe(node)) holds \(bootID.node.short) for dead, which nobody has said "
+                + "in a rumor")
     }
 
-    /// S7: who was well for a long time, in a network that was, is not dead, however unwell the
-    /// node is that says so.
+    /// S7: a node that was healthy for a long time, in a healthy network, is not declared dead,
+    /// even by an unhealthy node.
     private func checkTruth(of bootID: BootID, at node: SimNode, in world: World) {
         guard
             let subject = world.nodes.first(where: {

@@ -124,7 +124,7 @@ final class HistoryChecker: Checker {
             guard let found = violation(of: SlotModel(owner: owner), in: records) else {
                 return nil
             }
-            // The longest of the shortest explains most.
+            // Of the failing prefixes, the longest explains most.
             if found.count >= longest?.count ?? 0 { longest = found }
         }
         return longest

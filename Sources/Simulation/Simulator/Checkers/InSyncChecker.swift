@@ -3,8 +3,8 @@ import EmberCluster
 import RaftConsensus
 import ShardReplication
 
-/// F3: who never had all keys of a shard is not in its in-sync set. F4: only the last primary says
-/// who is.
+/// F3: a node that never had all keys of a shard is not in its in-sync set. F4: only the latest
+/// primary changes that set.
 final class InSyncChecker: Checker {
     private struct Place: Hashable {
         let cluster: ClusterID

@@ -41,7 +41,7 @@ final class KeyChecker: Checker {
 
     /// A `FLUSHALL`, with the slots as its thread saw them.
     private struct Flush {
-        /// Behind its effect.
+        /// The stream offset behind its effect.
         let offset: UInt64
         let served: SlotSet
         let generations: SlotGenerations
@@ -70,7 +70,7 @@ final class KeyChecker: Checker {
     private var lastArrivals: [HashSlot: Revision] = [:]
     /// Of paused slots, in the target's stream.
     private var securedOffsets: [Revision: UInt64] = [:]
-    /// Processes that served before their data thread had heard of the duty. A shard without
+    /// Processes that served before their data thread had got the assignment. A shard without
     /// replicas may have keys from then.
     private var early: Set<Boot> = []
 
@@ -156,7 +156,7 @@ final class KeyChecker: Checker {
             whole: whole)
         guard var part = parts[origin] else { return }
         part.flushes.append(flush)
-        // The offset stands still while nobody listens to a store's effects.
+        // The offset does not advance while nobody listens to a store's effects.
         for key in Array(part.versions.keys) where removes(flush, key, in: origin) {
             part.versions[key]?.removeAll { $0.offset == offset }
         }

@@ -103,12 +103,12 @@ struct KeyStep {
         }
     }
 
-    /// What the step tells about a key of which nothing was known.
+    /// What the step reveals about a key of which nothing was known.
     private func learned(now: Int64) -> KeyContent {
         switch name {
         case "SET", "DEL": return outcome(on: .nothing, now: now).content
         case "INCR": return .text(Array(reply.dropFirst().dropLast(2)))
-        // The reply does not tell whether the key has a time of expiry, or is hidden.
+        // The reply does not show whether the key has a time of expiry, or is hidden.
         case "GET" where !DataClient.mayExpire(key ?? []):
             guard reply != Array("$-1\r\n".utf8), let end = reply.firstIndex(of: 10) else {
                 return .nothing

@@ -24,7 +24,7 @@ final class LogMatchingChecker: Checker {
         let bootCount: Int
         let generation: UInt64
         var base: LogIndex
-        /// Nil while nobody has been seen to write what the log stands on.
+        /// Nil until some node was seen to write the entry at the log's base.
         var baseHash: UInt64?
         var hashes: [UInt64] = []
         var terms: [Term] = []
@@ -95,8 +95,8 @@ final class LogMatchingChecker: Checker {
         chains[node.index] = chain
     }
 
-    /// R17: the members are those of the last entry that names them, committed or not. One that was
-    /// dropped names nobody any more.
+    /// R17: the last membership entry of the log is in force, committed or not. A truncated entry
+    /// no longer counts.
     func stepped(_ node: SimNode, in world: World) {
         // A node that changes its cluster writes no more entries to its old log.
         guard let process = node.process, !process.isAdopting, let chain = chains[node.index],

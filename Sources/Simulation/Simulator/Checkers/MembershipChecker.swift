@@ -3,10 +3,10 @@ import EmberCluster
 import RaftConsensus
 import WireCodec
 
-/// D4: a node that has sealed itself for another cluster serves nobody until it is in. One that was
-/// removed is told so by everybody who knows and hears from it, and is not listened to.
+/// D4: a node that has sealed itself for another cluster serves nobody until it is admitted. A
+/// member that hears from a removed node notifies it of the removal, and ignores its message.
 final class MembershipChecker: Checker {
-    /// The senders that a node must tell, in this step, that they were removed.
+    /// The senders that a node must notify, in this step, that they were removed.
     private var outcasts: [Int: PeerIdentity] = [:]
 
     func received(
@@ -16,7 +16,7 @@ final class MembershipChecker: Checker {
             let tombstone = process.engine.state.tombstones[peer.node],
             process.engine.state.nodes[peer.node] == nil, !process.isAdopting
         else { return }
-        // It was let in again since, which this node has yet to hear, and may hear from itself.
+        // The sender was admitted again since. This node may learn that from the sender itself.
         if case .raft(let sender, _, _) = message, sender.rawValue > tombstone.revision { return }
         outcasts[node.index] = peer
     }
@@ -34,7 +34,7 @@ final class MembershipChecker: Checker {
             world.fail(
                 "D4",
                 "\(world.describe(node)) hears \(outcast.node), which was removed, and does not "
-                    + "tell it so")
+                    + "notify it")
         }
         guard let seal = process.engine.state.seal,
             process.summary.leaseDeadline > node.clock.now(at: world.time)

@@ -17,8 +17,8 @@ final class RaftRuleChecker: Checker {
         let commit: LogIndex
         let configuration: RaftConfiguration
         let at: Instant
-        /// Silence before this instant is not held against a leader: it did not lead, or not run,
-        /// or had no need of those who were silent.
+        /// Silence before this instant does not count against a leader: it did not lead then, did
+        /// not run, or did not need the silent members.
         let graceStart: Instant
     }
 
@@ -49,9 +49,9 @@ final class RaftRuleChecker: Checker {
     private var untimely: [Int: [Campaign: Duration]] = [:]
     /// Requests that came in time. They are kept until the node's answers have left.
     private var held: [Int: Set<Campaign>] = [:]
-    /// The senders that a node must tell that their term is over.
+    /// The senders that a node must notify that their term is over.
     private var owed: [Int: Answer] = [:]
-    /// When a leader's contacts are looked at again: they matter by the hundred milliseconds.
+    /// When each leader's contacts are checked next. They need no check at every step.
     private var nextQuorumCheck: [Int: Instant] = [:]
     /// The configurations that were in force at each node before and after the turn in which its
     /// term began.
@@ -164,8 +164,7 @@ final class RaftRuleChecker: Checker {
         guard sample.commit > committed[cluster]?.index ?? .zero,
             let term = Self.term(at: sample.commit, of: process.engine)
         else { return }
-        committed[cluster] = Committed(
-            index: sample.commit, term: term, inTerm: sample.term)
+        committed[cluster] = Committed(index: sample.commit, term: term, inTerm: sample.term)
     }
 
     private static func term(at index: LogIndex, of engine: ClusterEngine) -> Term? {
@@ -176,8 +175,8 @@ final class RaftRuleChecker: Checker {
 
     // MARK: Rules
 
-    /// R14: what an answer speaks of is applied where it is given, unless its time has run out: a
-    /// decision that is known is then told, and the service layer waits until it can be seen.
+    /// R14: a node answers a call only after it has applied the entry. A call that runs out of time
+    /// gets a known decision anyway, and the service layer waits until that is visible.
     private func checkVisible(
         _ answer: EngineAnswer, to id: CallID, at node: SimNode, in world: World
     ) {
@@ -198,7 +197,7 @@ final class RaftRuleChecker: Checker {
 
     /// R14: until a leader has committed in its own term, it does not know what is committed.
     private func checkReadIndex(_ index: LogIndex, at node: SimNode, in world: World) {
-        // A read that was confirmed in an earlier reign may be answered in this one.
+        // A read that was confirmed in an earlier term may be answered in this one.
         guard reigns[node.index] == 1, let engine = node.process?.engine, engine.isLeader,
             let term = Self.term(at: index, of: engine), term < engine.term
         else { return }
@@ -222,11 +221,11 @@ final class RaftRuleChecker: Checker {
         guard !isSupported, let last = configurations.last else { return }
         world.fail(
             "R2",
-            "\(campaign.candidate) campaigns in \(campaign.term) with the word of "
+            "\(campaign.candidate) campaigns in \(campaign.term) with the pre-votes of "
                 + "\(granted.count) of \(last.voters)")
     }
 
-    /// R3: who has just heard a leader supports no other.
+    /// R3: a node that has just heard a leader supports no other candidate.
     private func checkLeaderStickiness(of node: SimNode, with campaign: Campaign, in world: World) {
         guard let silence = untimely[node.index]?[campaign],
             held[node.index]?.contains(campaign) != true
@@ -237,8 +236,8 @@ final class RaftRuleChecker: Checker {
                 + "heard its leader")
     }
 
-    /// R4: who is behind is told so, or nobody who went ahead alone would ever be led again. Not by
-    /// one that has forgotten its promises: it says nothing as the member that it was.
+    /// R4: a node answers a sender whose term is behind. Otherwise a node that has raised its term
+    /// alone would never get a leader again. A node that has lost its log does not answer.
     private func checkAnswer(of node: SimNode, _ process: SimProcess, in world: World) {
         guard let owed = owed.removeValue(forKey: node.index), process.queue.isEmpty,
             process.underWay.isEmpty,

@@ -1,8 +1,8 @@
 package import DurableLog
 import EmberCluster
 
-/// One directory of a ``SimVolume``: a page cache over a platter, as unkind as the `Disk` contract
-/// allows.
+/// One directory of a ``SimVolume``: a page cache over a platter, with the worst behaviour that the
+/// `Disk` contract allows.
 ///
 /// When the machine loses power every unflushed sector keeps its old or takes its new content, or
 /// reads as zeros where the file had not reached before; every unflushed change of a name happens
@@ -14,7 +14,7 @@ package final class SimDisk: Disk {
         var durable: [UInt8] = []
         /// Sectors that differ, or may, between cache and platter.
         var dirty: Set<Int> = []
-        /// Sectors that a failed flush dropped: they look written, and later flushes pass over them
+        /// Sectors that a failed flush dropped: they seem written, and later flushes pass over them
         /// until they are written again. Linux does this.
         var dropped: Set<Int> = []
     }
@@ -164,7 +164,7 @@ package final class SimDisk: Disk {
     }
 
     /// Flips one bit of what is on the platter, in the first half of a file: damage to the very end
-    /// of a log cannot be told from a torn write, and no single copy can defend itself against it.
+    /// of a log cannot be distinguished from a torn write, so a single copy cannot detect it.
     ///
     /// - Returns: The file and offset, or nil when there is nothing to damage.
     func rot(using generator: inout SplitMix64) -> (name: String, offset: Int)? {
@@ -180,14 +180,14 @@ package final class SimDisk: Disk {
 
     /// Flips one flushed bit of a segment of keys, or cuts the segment there.
     ///
-    /// - Returns: The place, in words; nil when there is nothing to damage.
+    /// - Returns: A description of the place; nil when there is nothing to damage.
     func damageSegment(using generator: inout SplitMix64) -> String? {
         let candidates = names.keys.sorted().filter { name in
             name.hasPrefix("keys-")
                 && names[name].map { min($0.durable.count, $0.cached.count) } ?? 0 > 0
         }
         guard !candidates.isEmpty else { return nil }
-        // The end of the log is the place that looks most like a torn write.
+        // The end of the log is the place that most resembles a torn write.
         let name =
             generator.chance(500) ? candidates[candidates.count - 1] : generator.pick(candidates)
         guard let file = names[name] else { return nil }

@@ -82,7 +82,7 @@ package final class SimVolume: NodeFiles {
         for generation in logs.keys.sorted() { logs[generation]?.losePower(using: &generator) }
     }
 
-    /// - Returns: What was damaged, in words; nil when there was nothing to damage.
+    /// - Returns: A description of the damage; nil when there was nothing to damage.
     func rot(using generator: inout SplitMix64) -> String? {
         let generations = logs.keys.sorted()
         guard let generation = generations.last,

@@ -12,6 +12,7 @@ package enum MoveStep: String, Hashable, Sendable, CaseIterable {
     case moved
 }
 
+/// The victim of an ambush. Schedules use the raw values.
 package enum MoveParty: String, Hashable, Sendable, CaseIterable {
     case source, target, leader
     /// All machines lose power.

@@ -108,8 +108,8 @@ extension Plan {
         schedule = Schedule(faults)
     }
 
-    /// Disks that lose what they had acknowledged. So many copies more must be good as are lost, or
-    /// the cluster has forgotten what it promised; the caller keeps that budget.
+    /// Disks that lose what they had acknowledged. The caller must leave enough good copies, or the
+    /// cluster loses committed entries.
     mutating func addLosses(_ count: Int, _ kinds: [LossKind], _ random: inout SplitMix64) {
         var nodes = Array(0..<nodeCount)
         var faults = schedule.faults
@@ -127,11 +127,12 @@ extension Plan {
         schedule = Schedule(faults)
     }
 
-    /// Nothing else goes wrong beside it: until somebody notices, the node counts for what it was.
+    /// No other fault overlaps it, because the node counts as a good copy until the loss is
+    /// noticed.
     mutating func addRollBack(_ random: inout SplitMix64) {
         let node = random.below(nodeCount)
         var faults: [Fault] = []
-        // Lives that the copy does not know of, or none.
+        // Sometimes the node restarts first, so that the copy lacks some boots.
         for number in 0..<random.below(3) {
             let at = 500_000_000 + Int64(number) * 2_500_000_000
             faults.append(

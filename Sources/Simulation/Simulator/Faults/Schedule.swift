@@ -1,5 +1,5 @@
 /// Everything that will go wrong in a run, in the order of its time: printed, edited, shrunk and
-/// read again as text, one fault a line. A line that begins with `#` says nothing.
+/// read again as text, one fault a line. A line that begins with `#` is a comment.
 package struct Schedule: Hashable, Sendable {
     package var faults: [Fault]
 

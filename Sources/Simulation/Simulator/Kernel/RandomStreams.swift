@@ -1,12 +1,13 @@
 package import EmberCluster
 
 /// Independent generators out of one seed, by label, so that what one part draws does not move what
-/// the others see: a schedule that loses a fault leaves the network's dice as they were.
+/// the others see: a schedule that loses a fault leaves the network's draws as they were.
 package struct RandomStreams: Sendable {
     private let seed: UInt64
 
     package init(seed: UInt64) { self.seed = seed }
 
+    /// The same seed and label always give the same sequence.
     package func stream(_ label: String) -> SplitMix64 {
         var hash = TraceHash()
         for byte in label.utf8 { hash.add(UInt64(byte)) }

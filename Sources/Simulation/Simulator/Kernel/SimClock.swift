@@ -17,11 +17,13 @@ package struct SimClock: Sendable {
     /// - Parameter offset: What the monotonic clock shows at true time zero, in nanoseconds.
     package init(offset: Int64) { localOrigin = offset }
 
+    /// - Parameter time: True time in nanoseconds.
     package func now(at time: Int64) -> Instant {
         let elapsed = time - trueOrigin
         return Instant(nanoseconds: localOrigin + elapsed + Self.scaled(elapsed, by: drift))
     }
 
+    /// Unix time in milliseconds, at this true time in nanoseconds.
     package func wallMilliseconds(at time: Int64) -> Int64 {
         Self.wallOrigin + time / 1_000_000 + wallError
     }
@@ -42,6 +44,7 @@ package struct SimClock: Sendable {
         return time
     }
 
+    /// The clock does not jump: the new rate applies from this true time on.
     package mutating func setDrift(_ partsPerMillion: Int64, at time: Int64) {
         localOrigin = now(at: time).nanoseconds
         trueOrigin = time

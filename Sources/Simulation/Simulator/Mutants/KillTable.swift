@@ -26,7 +26,7 @@ package struct KillTable: Equatable, Sendable {
     package init(kills: [Kill] = []) { self.kills = kills }
 
     /// The table as it is printed: one line for each kill, columns set apart by spaces. Lines that
-    /// begin with `#` and empty ones say nothing.
+    /// begin with `#` and empty ones are skipped.
     ///
     /// - Returns: Nil if a line is not of this form.
     package init?(text: String) {

@@ -4,6 +4,7 @@ package struct NetworkConditions: Hashable, Sendable {
     package var latencyMin: Int64 = 100_000
     /// Mean of the exponential part on top; default 300 µs. It is what reorders datagrams.
     package var latencyMean: Int64 = 300_000
+    /// A lost datagram never arrives. A lost segment of a stream arrives late.
     package var loss = 0
     package var duplication = 0
     /// One bit of a datagram arrives flipped; its checksum must notice.

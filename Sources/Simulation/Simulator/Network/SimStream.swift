@@ -6,7 +6,7 @@ final class SimLink {
     let id: UInt64
     let from: Int
     let to: Int
-    /// Which lives of the two processes it connects.
+    /// With ``toBootCount``, it names the two processes that the link connects.
     let fromBootCount: Int
     var toBootCount = 0
     /// Sent, and not read by the receiver yet.
@@ -15,7 +15,7 @@ final class SimLink {
     var isWakeScheduled = false
     /// Nothing is read from it any more.
     var isBroken = false
-    /// The sender has been told.
+    /// The sender knows that the link is broken.
     var isReported = false
     /// Pause before the next retransmission while the link is blocked. It doubles each time, as in
     /// Linux, until ``userTimeout`` ends the connection.
@@ -62,7 +62,7 @@ final class SimStream {
 
     static let pauseMin: Int64 = 20_000_000
     static let pauseMax: Int64 = 500_000_000
-    /// If a stream lives this long, its receiver has accepted it.
+    /// If a stream stays open this long, its receiver has accepted it.
     static let probation: Int64 = 1_000_000_000
     static let connectTimeout: Int64 = 1_000_000_000
 

@@ -1,5 +1,5 @@
 // Streams as the runtime's bus uses them: one TCP connection a direction, a hello first, frames in
-// order. What was queued for a broken connection is lost, and the engine is told.
+// order. What was queued for a broken connection is lost, and the engine is notified.
 
 import ClusterEngine
 import EmberCluster
@@ -84,8 +84,8 @@ extension World {
         return delay
     }
 
-    /// Nothing is lost from now on, and what was lost before waits for one retransmission more: the
-    /// pauses that had been drawn for it could be longer than what the bounds of liveness allow.
+    /// Ends all loss. A segment that was lost before arrives after one more retransmission, because
+    /// its drawn delay could exceed the bounds of liveness.
     func healNetwork() {
         guard !isHealed else { return }
         isHealed = true

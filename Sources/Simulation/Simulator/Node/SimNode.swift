@@ -11,6 +11,7 @@ import WireCodec
 
 /// A place where a node runs: its disk, its clocks and its address outlive the processes.
 package final class SimNode {
+    /// The position in ``World/nodes``. Traces and schedules write it as `n0`, `n1`, ….
     package let index: Int
     package private(set) var volume = SimVolume()
     /// The place as the runtime would compute it. It changes with each exchange of the disk.
@@ -22,8 +23,9 @@ package final class SimNode {
     package internal(set) var address: NodeAddress
     /// Nil while it is down.
     package internal(set) var process: SimProcess?
-    /// Raised whenever a process ends: what was under way for it then comes to nothing.
+    /// Raised whenever a process ends, so that its scheduled events are dropped.
     package internal(set) var bootCount = 0
+    /// Whether the process is stopped, as by `SIGSTOP`.
     package internal(set) var isPaused = false
     /// Processes of this node have ended without leaving all keys on the disk. What was written
     /// within these times may be gone.
@@ -65,8 +67,8 @@ package final class SimNode {
     /// The generation whose log is gone, or older than it was, while the identity is not.
     private var lostGeneration: UInt64?
 
-    /// Whether it has forgotten what it promised under the identity that it still has: it is a
-    /// member by its word, and by no other's.
+    /// Whether it has lost its Raft log but kept its identity. It still takes itself for a member,
+    /// but must not vote as one.
     var hasForgotten: Bool { lostGeneration != nil && lostGeneration == identity?.generation }
 
     /// Whether the next process finds a wrong topology in its snapshot.
@@ -124,7 +126,7 @@ package final class SimNode {
     }
 }
 
-/// One life of a node: what the runtime's control loop, bus and log writer keep in memory.
+/// One process of a node: what the runtime's control loop, bus and log writer keep in memory.
 package final class SimProcess {
     package internal(set) var engine: ClusterEngine
     /// Of the engine as the last input has left it.
@@ -194,7 +196,7 @@ package final class SimProcess {
         var engine = engine
         published = PublishedState(view: engine.makeView())
         gate = ServingGate(published.serving)
-        // The world lets an idle thread look whenever it matters.
+        // No callback is needed: the world wakes the thread itself.
         gate.report(as: published.readers.add {})
         summary = engine.summary()
         self.engine = engine
@@ -223,7 +225,7 @@ package final class SimProcess {
     /// Clients are gone before a node says goodbye.
     var isOpen: Bool { absence == nil }
 
-    /// Between two clusters a node is deaf.
+    /// A node takes no messages while it changes its cluster.
     var isAdopting: Bool {
         (queue + underWay).contains { if case .adopt = $0 { true } else { false } }
     }

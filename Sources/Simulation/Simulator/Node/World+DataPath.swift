@@ -9,7 +9,7 @@ import Keyspace
 import RESPCodec
 import ShardReplication
 
-/// The replicas of one process: all that is simulated of them is when they have an effect.
+/// Pretended replicas of one process. Only the time at which they have an effect is simulated.
 ///
 /// Confined to the thread that runs the world.
 final class SimReplicas: EffectSink, @unchecked Sendable {
@@ -74,10 +74,10 @@ struct WrittenReply {
 }
 
 extension World {
-    /// How often held replies are looked at when nothing is released, as in the product.
+    /// How often held replies are checked when nothing is released, as in the product.
     private static let heldCheckInterval: Int64 = 100_000_000
 
-    /// How often the board is looked at while requests wait for a lease, as in the product.
+    /// How often the published state is polled while requests wait for a lease, as in the product.
     private static let waitInterval: Int64 = 1_000_000
 
     /// Begins a command, and ends it at once or after some time.
@@ -122,7 +122,7 @@ extension World {
         return threadRandom.exponential(mean: threadRandom.chance(100) ? 800_000_000 : 20_000_000)
     }
 
-    /// A command has its effect at this moment, with the topology of its beginning.
+    /// Executes the command now, with the topology that the thread had when the command began.
     func execute(_ request: DataRequest, at node: SimNode) {
         guard let process = node.process, process.isOpen else {
             return answer(request, .notServed)
@@ -201,7 +201,7 @@ extension World {
 
     /// The topology that the node's thread uses now.
     func topologyInUse(by node: SimNode, _ process: SimProcess) -> TopologyVersion {
-        // An idle thread is woken at each change, and looks within microseconds.
+        // An idle thread is woken at each change, and refreshes its gate within microseconds.
         if time >= process.busyUntil { refresh(node, process) }
         return process.published.readers.oldest
     }
@@ -219,7 +219,8 @@ extension World {
         schedule(.reply(request, reply), at: time + drawClientLatency(request.client))
     }
 
-    /// An idle thread looks within microseconds, a busy one when its command has ended.
+    /// An idle thread refreshes its gate within microseconds, a busy one when its command has
+    /// ended.
     func wakeThread(of node: SimNode, _ process: SimProcess) {
         schedule(
             .refresh, for: node,
@@ -423,7 +424,7 @@ extension World {
 
     func checkHeld(_ node: SimNode) {
         guard let process = node.process, !process.held.isEmpty else { return }
-        // A thread that executes a command looks when that has ended.
+        // A busy thread checks its held replies when its command has ended.
         guard time >= process.busyUntil else {
             return checkHeld(node, process, at: process.busyUntil + 1_000)
         }

@@ -252,9 +252,7 @@ extension World {
     private func startDisk(of node: SimNode, _ process: SimProcess) {
         process.underWay = process.queue
         process.queue = []
-        schedule(
-            .disk, for: node, at: time + drawDiskLatency(of: node)
-        )
+        schedule(.disk, for: node, at: time + drawDiskLatency(of: node))
     }
 
     private func drawDiskLatency(of node: SimNode) -> Int64 {

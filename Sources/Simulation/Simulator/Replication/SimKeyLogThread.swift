@@ -23,7 +23,8 @@ final class SimKeyLogThread: KeyLogHost, KeyDiskPort {
     private var writer: KeyLogWriter<SimDisk>
     private var state = KeyDiskState()
     private var isFlushPlanned = false
-    /// With the device now, and since when. The number tells its event from an outdated one.
+    /// With the device now, and since when. The number distinguishes its event from an outdated
+    /// one.
     private var flush: (work: KeyLogWriter<SimDisk>.Flush, begin: Int64, covers: Int64)?
     private(set) var flushNumber = 0
     /// The device has everything that was written before this time; 0 while it lacks a part of

@@ -1,5 +1,5 @@
 // Connections between the data of two nodes, as TCP makes them: bytes arrive in order, cut
-// anywhere; buffers are full at times; who is cut off hears nothing.
+// anywhere; buffers are full at times; a node that is cut off receives nothing.
 
 import ClusterEngine
 import ClusterService

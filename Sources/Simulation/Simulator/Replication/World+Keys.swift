@@ -41,7 +41,7 @@ extension World {
 
     // MARK: Disks
 
-    /// The process has its keys after some time. Until then it stands for no shard.
+    /// The process has its keys after some time. Until then it is no candidate in a failover.
     func beginLoading(_ node: SimNode, _ process: SimProcess) {
         guard let keyDisk = process.keyDisk else { return }
         process.engine.beginLoading()
@@ -82,7 +82,7 @@ extension World {
         }
     }
 
-    /// Tells the engine what the runtime's control loop tells it before each turn.
+    /// Reports the key disk's state to the engine, as the runtime does before each turn.
     func reportKeyDisk(of node: SimNode, _ process: SimProcess) {
         guard let keyDisk = process.keyDisk else { return }
         let hang = node.keyHang.flatMap { $0.contains(time) ? $0.lowerBound : nil }

@@ -1,5 +1,5 @@
 // Clients of the RESP port: they know who owned a slot the last time they asked, follow MOVED, and
-// take no answer for an answer.
+// record a missing reply as an unknown outcome.
 
 import EmberCluster
 

@@ -29,11 +29,12 @@ package struct History: Sendable {
     package struct Operation: Hashable, Sendable {
         package let client: Int
         package let request: Request
+        /// True time of the call, in nanoseconds.
         package let start: Int64
         /// Nil while nothing was heard.
         package var end: Int64?
         package var result = Result.unknown
-        /// The node that answered, and which life of it.
+        /// The node that answered. ``bootCount`` says which of its processes.
         package var node: Int
         package var bootCount: Int
         /// The generation of the key's slot, as the answering node knew it.

@@ -132,7 +132,7 @@ extension DataClient {
         }
     }
 
-    /// Pieces of two such values make none of them.
+    /// A mix of pieces of two such values equals neither, so a torn copy shows.
     private func drawText(byteCount: Int) -> [UInt8] {
         let unit = Array("\(nextValue()),".utf8)
         return Array(repeatElement(unit, count: byteCount / unit.count).joined())

@@ -2,7 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 
-/// The service layer of one life of a node, with the port beneath it.
+/// The service layer of one process, with the port beneath it.
 struct ServiceAPI: Sendable {
     let service: ClusterService
     let control: SimControl

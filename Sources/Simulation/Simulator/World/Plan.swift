@@ -1,8 +1,8 @@
 package import ClusterEngine
 import EmberCluster
 
-/// Everything about a run but its dice: drawn from the seed by a ``Scenario``, and open to be
-/// changed before the run.
+/// The parameters and faults of a run. A ``Scenario`` draws them from the seed, and a caller may
+/// change them before the run.
 package struct Plan: Sendable {
     /// Nodes that form the cluster.
     package var nodeCount: Int
@@ -10,7 +10,8 @@ package struct Plan: Sendable {
     package var spareCount = 0
     /// The last so many spare nodes become replicas before anything goes wrong.
     package var replicaCount = 0
-    /// A witness tells the others when a process has died. The loss of power takes it along.
+    /// Whether a witness reports the death of a process to the others. A power loss ends the
+    /// witness too.
     package var hasWitness = false
     /// The run starts without a cluster. The schedule makes the nodes meet.
     package var isScattered = false

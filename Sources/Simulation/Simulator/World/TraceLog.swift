@@ -11,7 +11,7 @@ package struct TraceLog: Sendable {
     package private(set) var hash = TraceHash()
     private var keepsText: Bool
     private var tails: [[String]]
-    /// Told every line, when set.
+    /// Receives every line, when set.
     package var sink: (@Sendable (String) -> Void)?
 
     init(nodeCount: Int, keepsText: Bool) {

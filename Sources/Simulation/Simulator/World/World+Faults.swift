@@ -119,8 +119,7 @@ extension World {
         node.isPaused = false
         let backlog = node.backlog
         node.backlog = []
-        // Whether a late timer or what has waited in the sockets is looked at first is up to the
-        // event loop.
+        // An event loop may handle a late timer before or after the data that waits in its sockets.
         let isTimerLast = faultRandom.chance(500)
         for pass in 0..<2 {
             for event in backlog {
@@ -135,7 +134,8 @@ extension World {
     private func leave(_ node: SimNode, for duration: Int64) {
         guard let process = node.process, !node.isPaused else { return }
         process.absence = duration
-        // As `NodeRuntime.stop`: a farewell that cannot be told is not waited for.
+        // As `NodeRuntime.stop`: the node stops after a timeout if it cannot announce that it
+        // leaves.
         schedule(.stop, for: node, at: time + 1_500_000_000)
         input(node) { engine, now in engine.leave(at: now) }
     }

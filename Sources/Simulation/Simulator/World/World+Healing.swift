@@ -1,5 +1,5 @@
-// A healthy cluster tells the nodes it has removed, does its own work, and knows who is dead. This
-// is checked when all members agree and no client asks for anything any more.
+// A healthy cluster notifies the nodes it has removed, finishes its own work, and detects deaths.
+// This is checked when all members agree and no client asks for anything any more.
 
 import ClusterEngine
 import EmberCluster
@@ -35,7 +35,8 @@ extension World {
         let lastIndex: LogIndex
     }
 
-    /// L3: the leader's duties come to an end, and then nobody is elected and nothing is written.
+    /// L3: the leader's controllers finish their work, and then nobody is elected and nothing is
+    /// written.
     func comeToRest() {
         var pulse = pulse
         var since = time

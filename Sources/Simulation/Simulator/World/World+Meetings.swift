@@ -1,4 +1,4 @@
-// Runs that start without a cluster. Many single nodes are told to meet each other at the same
+// Runs that start without a cluster. Many single nodes are asked to meet each other at the same
 // time, in different patterns, while faults occur. After the faults, each node must be a serving
 // member of one cluster (DESIGN D4).
 
@@ -34,13 +34,13 @@ extension World {
         // This is longer than any job or call can take.
         let isDone = run(for: 90_000_000_000) { [self] in differences(slots).isEmpty }
         if !isDone, violation == nil {
-            fail("D4", "not settled within 90 s: \(differences(slots))")
+            fail("D4", "not converged within 90 s: \(differences(slots))")
         }
-        enter("settled in \(Set(nodes.compactMap(\.identity?.cluster)).count) clusters")
+        enter("resting in \(Set(nodes.compactMap(\.identity?.cluster)).count) clusters")
         // Checks again later, because late messages must not change the result.
         run(for: 5_000_000_000)
         let rest = differences(slots)
-        if !rest.isEmpty, violation == nil { fail("D4", "settled, and then: \(rest)") }
+        if !rest.isEmpty, violation == nil { fail("D4", "converged, and then: \(rest)") }
         if violation == nil { for checker in checkers { checker.finished(in: self) } }
         close()
     }

@@ -167,7 +167,7 @@ extension World {
         start(node)
     }
 
-    /// The sets of voters of whom a majority each must agree, by any node's word.
+    /// The voter sets that any node believes in. A decision needs a majority of each.
     private var halvesInForce: [[RaftID]] {
         let configurations = nodes.compactMap { node -> RaftConfiguration? in
             guard let summary = node.process?.summary, summary.identity.cluster == cluster else {
@@ -178,7 +178,7 @@ extension World {
         return configurations.flatMap { [$0.voters, $0.outgoingVoters] }.filter { !$0.isEmpty }
     }
 
-    /// Enough voters for every configuration that any node may stand by; nil when no quorum has its
+    /// Enough voters for every configuration that any node may use; nil when no quorum has its
     /// disks.
     private func drawCore(around chosen: [Int] = []) -> [Int]? {
         let halves = halvesInForce
@@ -227,8 +227,8 @@ extension World {
         expectService(within: 3_000_000_000)
     }
 
-    /// Of a cluster that everybody was removed from, the last member may join one that another has
-    /// founded since. That one has to come to rest then.
+    /// When all other members were removed, the last one may join a cluster that one of them has
+    /// founded. That cluster must converge then.
     private func followLastMember() {
         let clusters = nodes.compactMap(\.identity?.cluster)
         guard let last = cluster, !clusters.contains(last) else { return }
@@ -237,7 +237,7 @@ extension World {
         }
     }
 
-    /// The members that are there: those whose disks somebody has lost are not waited for.
+    /// The members that must agree. Nodes that have lost their disks are left out.
     var members: [SimNode] {
         nodes.filter { $0.process?.engine.identity.cluster == cluster }
     }

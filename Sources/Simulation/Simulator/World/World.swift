@@ -19,9 +19,10 @@ package struct Violation: Hashable, Sendable {
     package let time: Int64
 }
 
-/// The figures of a run.
+/// What a run has counted.
 package struct RunCounters: Hashable, Sendable {
     package var events = 0
+    /// Inputs to the engines of all nodes.
     package var steps = 0
     package var messages = 0
     package var datagrams = 0
@@ -114,7 +115,7 @@ package final class World: @unchecked Sendable {
     var attacker: (any Attacker)?
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
-    /// Nothing is lost any more: the phases that ask for liveness.
+    /// Whether the network has stopped losing packets, as in the phases that check liveness.
     var isHealed = false
     private var isOver = false
 
@@ -170,7 +171,7 @@ package final class World: @unchecked Sendable {
             host: "127.0.0.1", respPort: port, httpPort: port + 1_000, busPort: port + 10_000)
     }
 
-    // MARK: Looking up
+    // MARK: Finding nodes
 
     /// The node that listens at an address now; nil when nobody does.
     func index(of address: NodeAddress) -> Int? { nodeOfPort[address.busPort] }
@@ -204,10 +205,10 @@ package final class World: @unchecked Sendable {
         schedule(.process(node.processID, event), at: time)
     }
 
-    /// Runs until the claim holds, a checker objects, or the time is over.
+    /// Runs until the condition holds, a checker reports a violation, or the time is over.
     ///
-    /// - Parameter isDone: Looked at every 10 ms.
-    /// - Returns: Whether the claim holds.
+    /// - Parameter isDone: Checked every 10 ms of simulated time.
+    /// - Returns: Whether the condition holds.
     @discardableResult
     func run(for duration: Int64, until isDone: () -> Bool = { false }) -> Bool {
         let end = time + duration
@@ -278,8 +279,8 @@ package final class World: @unchecked Sendable {
         }
     }
 
-    /// A stopped process finds everything when it goes on, but for datagrams that its socket's
-    /// buffer had no room for.
+    /// A paused process gets all events when it resumes, except datagrams that overflow its
+    /// socket's buffer.
     private func addToBacklog(_ event: Event, _ node: SimNode) {
         if case .datagram = event, node.backlog.count > 512 { return }
         node.backlog.append(event)

@@ -19,7 +19,7 @@ import Testing
         ([1, 2, 1], "twice"), ([1, 2, 9], "nobody appended 9"), ([2, 1], "does not begin with"),
         ([1], "of 2 known"), ([], "of 2 known"),
     ])
-    func `a last read that is wrong is told`(elements: [Int], reason: String) {
+    func `a wrong last read is reported`(elements: [Int], reason: String) {
         var history = good
         history[5] = op(3, 20, 22, .read, .elements(elements))
         let violations = AppendListChecker(history).violations()
@@ -36,7 +36,7 @@ import Testing
             AppendListChecker(history).violations() == ["2 was acknowledged, and no read shows it"])
     }
 
-    @Test func `an order against real time is told`() {
+    @Test func `an order against real time is reported`() {
         let history: [ListRecord] = [
             op(1, 0, 1, .append(1), .appended), op(2, 5, 6, .append(2), .appended),
             op(3, 7, 8, .read, .elements([2, 1])),
@@ -45,7 +45,7 @@ import Testing
             AppendListChecker(history).violations() == ["1 stands behind 2, but was there before"])
     }
 
-    @Test func `an element that was seen before it was appended is told`() {
+    @Test func `an element that was seen before it was appended is reported`() {
         let history: [ListRecord] = [
             op(3, 0, 1, .read, .elements([1])), op(1, 2, 3, .append(1), .appended),
         ]
@@ -70,8 +70,8 @@ import Testing
         #expect((20...280).contains(violations), "both kinds must occur: \(violations) of 300")
     }
 
-    /// Appends and reads of a list whose effects come between call and answer, apart from some that
-    /// come a little late.
+    /// Appends and reads of a list. Each happens between its call and its answer, but a few happen
+    /// too late.
     private func drawHistory(using random: inout SplitMix64) -> [ListRecord] {
         var draft: [(call: Int64, answer: Int64, instant: Int64, element: Int?)] = []
         for number in 0..<7 {

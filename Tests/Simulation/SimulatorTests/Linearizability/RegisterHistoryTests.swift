@@ -42,7 +42,7 @@ import Testing
             ]).isLinearizable)
     }
 
-    @Test func `two swaps that expect the same: the loser is told so`() {
+    @Test func `of two swaps that expect the same, the loser is refused`() {
         #expect(
             verdict([
                 op(1, 0, 9, .swap(expecting: nil, to: 1), .swapped(false)),

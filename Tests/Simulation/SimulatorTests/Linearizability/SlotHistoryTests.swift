@@ -52,7 +52,7 @@ import Testing
             ]).isViolation)
     }
 
-    @Test func `what is done is so, whoever did it`() {
+    @Test func `a done request leaves the requested owner, whoever set it`() {
         #expect(
             verdict([
                 op(1, 0, 2, .assign(red), .done), op(2, 3, 4, .assign(red), .done),

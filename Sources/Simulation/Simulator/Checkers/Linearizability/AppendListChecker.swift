@@ -1,4 +1,4 @@
-// Elle's idea, restricted to one append-only list with unique elements: the reads themselves tell
+// Elle's idea, restricted to one append-only list with unique elements: the reads themselves show
 // the order of the appends, so that no search is needed and millions of operations can be checked.
 
 import EmberCluster

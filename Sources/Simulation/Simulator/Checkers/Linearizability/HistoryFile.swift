@@ -17,6 +17,7 @@ package struct HistoryFile {
     /// Operations by slot, in the order in which slots first occur.
     package private(set) var slots: [(slot: Int, records: [Record])] = []
 
+    /// The operations of all slots together.
     package var count: Int { slots.reduce(0) { $0 + $1.records.count } }
 
     /// - Throws: ``HistoryFileError`` with the number of the first line that cannot be read.
@@ -97,7 +98,7 @@ package struct HistoryFile {
     }
 }
 
-/// A line that says no operation.
+/// A line that is no valid operation.
 package struct HistoryFileError: Error, Hashable {
     package let line: Int
 }

@@ -14,6 +14,7 @@ package enum LinearizabilityVerdict<Operation, Outcome> {
     case undecided(steps: Int)
 }
 
+/// Searches for an order of a history's operations that the model accepts.
 package struct LinearizabilityChecker<Model: SequentialModel> {
     package typealias History = [RecordedOperation<Model.Operation, Model.Outcome>]
     package typealias Verdict = LinearizabilityVerdict<Model.Operation, Model.Outcome>

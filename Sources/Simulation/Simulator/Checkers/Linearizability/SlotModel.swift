@@ -9,8 +9,8 @@ package import EmberCluster
 package struct SlotModel: SequentialModel {
     package struct State: Hashable, Sendable {
         package var owner: ShardID?
-        /// The highest revision that anybody was told so far: later changes have later ones, later
-        /// reads none that is earlier.
+        /// The highest revision in any reply so far. A later change has a higher one, and a later
+        /// read has no lower one.
         package var revision: Revision
     }
 
