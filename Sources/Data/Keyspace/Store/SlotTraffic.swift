@@ -26,7 +26,8 @@ struct SlotTraffic {
     func bytesPerSecond(at place: Int) -> UInt64 {
         if averages.isEmpty { return 0 }
         let average = averages[place]
-        return average.coverage > 0 ? UInt64((average.rate / average.coverage).rounded()) : 0
+        // `rounded()` would need libm, which a user of `SlotMigration` may not link.
+        return average.coverage > 0 ? UInt64(average.rate / average.coverage + 0.5) : 0
     }
 
     /// The node begins to serve the slot. What it did before says nothing about the traffic now.
