@@ -48,21 +48,16 @@ public protocol KeyspacePort {
 }
 
 extension CommandID {
-    /// Whether a ``KeyspacePort`` executes the command; the adapter executes the others.
-    package var isExecutedByKeyspace: Bool { server == nil }
-
-    /// Whether the command may change keys.
-    package var isWrite: Bool { CommandTable.standard[self].flags.contains(.write) }
-
     /// Whether the command does nothing to keys but remove them.
     package var isDeletion: Bool {
-        let spec = CommandTable.standard[self]
-        return isKeyspaceWrite && !spec.flags.contains(.denyOOM)
-            && spec.keys.allSatisfy { $0.access.contains(.delete) }
+        isKeyspaceWrite && !mayNeedMemory
+            && CommandTable.standard[self].keys.allSatisfy { $0.access.contains(.delete) }
     }
 
     /// Whether the command reads or writes keys without naming them. Such a command needs a lease,
     /// like commands that name keys. Redis differs: there a primary that is cut off still answers
     /// `SCAN` and executes `FLUSHALL`. Counts need no lease, as in Redis.
-    package var touchesAllKeys: Bool { CommandTable.standard[self].touchesAllKeys }
+    package var touchesAllKeys: Bool {
+        isExecutedByKeyspace && CommandTable.standard[self].touchesAllKeys
+    }
 }

@@ -51,12 +51,17 @@ package final class ClientSession {
         _ id: CommandID, _ frame: CommandFrame, byteLimit: Int, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) {
-        if let refusal = transaction?.refusal(of: id) {
+        let spec = thread.commands[id]
+        if let refusal = transaction?.refusal(of: spec) {
             reply.error(text: refusal)
             return abort()
         }
         let mark = reply.count
-        guard let route = admit(id, frame, thread, into: &reply) else { return }
+        let route = thread.commands.routing(of: frame, for: id)
+        let isAdmitted = admit(id, at: route, thread, into: &reply) {
+            OpenSlotRequest(spec, frame, in: $0, isAsking: thread.isAsking)
+        }
+        guard isAdmitted else { return }
         reply.simple("QUEUED")
         // A copy of the transaction in a variable would make `append` copy all its commands.
         guard let routing = transaction?.routing, transaction?.isAborted == false else { return }
@@ -66,7 +71,7 @@ package final class ClientSession {
             isWatchBroken = isWatchBroken || Self.hasChanges(watched, thread)
             if isWatchBroken { return }
         }
-        self.transaction?.append(id, frame, route)
+        self.transaction?.append(spec, frame, route)
         guard let size = self.transaction?.expandedByteCount, size > byteLimit else { return }
         reply.truncate(to: mark)
         reply.error(text: "ERR the transaction takes \(size) bytes, of which \(byteLimit) are left")
@@ -137,8 +142,8 @@ package final class ClientSession {
             }
             if let open {
                 let admission = thread.gate.admit(
-                    OpenSlotRequest(transaction, in: open.id, isAsking: thread.isAsking), by: open,
-                    in: unit, now: now, into: &reply)
+                    OpenSlotRequest(transaction, in: open.id, thread), by: open, in: unit, now: now,
+                    into: &reply)
                 guard admission == .admitted else { return admission }
             }
             if !watched.allSatisfy({ unit.isUnchanged($0, now: now) }) {
@@ -216,22 +221,27 @@ package final class ClientSession {
         _ frame: CommandFrame, byteLimit: Int = watchByteLimit, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) {
-        guard let route = admit(CommandID(.watch), frame, thread, into: &reply) else { return }
+        let (slot, keys) = (keySlot(frame[1]), 1..<frame.count)
+        let route: KeyRouting =
+            keys.dropFirst().allSatisfy { keySlot(frame[$0]) == slot } ? .slot(slot) : .crossSlot
+        let isAdmitted = admit(nil, at: route, thread, into: &reply) { _ in
+            OpenSlotRequest(
+                slot, keys: keys.map { Array(frame[$0]) }, isWrite: false, isAsking: thread.isAsking
+            )
+        }
+        guard isAdmitted else { return }
         guard transaction == nil else {
             return reply.error("ERR WATCH inside MULTI is not allowed")
         }
         guard watched.count + frame.count <= Self.watchLimit else {
             return reply.error(text: "ERR more than \(Self.watchLimit) keys are watched")
         }
-        let byteCount = (1..<frame.count).reduce(watchedBytes) {
-            $0 + frame[$1].count + Self.watchByteCount
-        }
+        let byteCount = keys.reduce(watchedBytes) { $0 + frame[$1].count + Self.watchByteCount }
         guard byteCount <= byteLimit else {
             return reply.error(text: "ERR the watched keys take more than \(byteLimit) bytes")
         }
         watchedBytes = byteCount
-        guard case .slot(let slot) = route else { preconditionFailure("WATCH without a key") }
-        for position in 1..<frame.count {
+        for position in keys {
             watched.append(
                 thread.keyspace.watch(frame[position], in: slot, now: thread.wallMilliseconds))
         }
@@ -257,28 +267,33 @@ package final class ClientSession {
 
     // MARK: Checks
 
-    /// Where the command's keys are, if this node may execute it now. Otherwise the reply says why
-    /// not and the transaction is aborted, or the command is postponed.
+    /// Whether this node may execute the command now. If not, the reply gives the reason and the
+    /// transaction is aborted, or the command is postponed.
+    ///
+    /// - Parameters:
+    ///   - id: Nil for `WATCH`.
+    ///   - openRequest: Called only if the slot is open, because it copies the keys.
     private func admit(
-        _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
-        into reply: inout ReplyWriter
-    ) -> KeyRouting? {
-        let route = CommandTable.standard.routing(of: frame, for: id)
+        _ id: CommandID?, at route: KeyRouting, _ thread: some CommandThread,
+        into reply: inout ReplyWriter, openRequest: (HashSlot) -> OpenSlotRequest
+    ) -> Bool {
+        let isWrite = id?.isWrite == true
         let admission: Admission
-        if let open = Self.openRoute(route, isWrite: id.isWrite, thread) {
-            let request = OpenSlotRequest(id, frame, in: open.id, isAsking: thread.isAsking)
+        if let open = Self.openRoute(route, isWrite: isWrite, thread) {
+            let request = openRequest(open.id)
             admission = thread.keyspace.withUnit(.slot(open.id)) { unit in
                 thread.gate.admit(
                     request, by: open, in: unit, now: thread.wallMilliseconds, into: &reply)
             }
         } else {
             let isAdmitted = admit(
-                route, isWrite: id.isWrite, touchesAllKeys: id.touchesAllKeys, thread, into: &reply)
+                route, isWrite: isWrite, touchesAllKeys: id?.touchesAllKeys == true, thread,
+                into: &reply)
             admission = isAdmitted ? .admitted : .refused
         }
         if admission == .refused { abort() }
         if admission == .postponed { thread.postpone() }
-        return admission == .admitted ? route : nil
+        return admission == .admitted
     }
 
     private static func openRoute(
@@ -320,6 +335,8 @@ package final class ClientSession {
 /// The I/O thread that executes the commands of a session.
 package protocol CommandThread {
     associatedtype Partitions: PartitionAccess
+    /// The table that the ids of its commands come from.
+    var commands: CommandTable { get }
     var gate: ServingGate { get }
     var keyspace: EmbeddedKeyspace<Partitions> { get }
     /// Wall clock at the last refresh of the gate, in Unix milliseconds.
@@ -335,14 +352,16 @@ package protocol CommandThread {
     /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
 
-    /// The protocol that this `HELLO` switches to; nil if it names none, or is refused.
-    func protocolVersion(setBy hello: CommandFrame) -> RESPVersion?
+    /// The protocol that the command switches to, as a valid `HELLO 3` does; otherwise nil.
+    func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion?
 
     /// Executes a transaction for which ``Transaction/changesSlots`` holds.
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter)
 }
 
+/// Defaults for threads that execute only the commands of the keyspace.
 extension CommandThread {
-    /// For threads whose clients never send `HELLO`.
-    package func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
+    package var commands: CommandTable { .standard }
+
+    package func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? { nil }
 }

@@ -32,7 +32,7 @@ extension ServingGate {
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
     ) -> Admission {
         let request = OpenSlotRequest(
-            call.command, call.arguments, in: call.slot, isAsking: isAsking)
+            CommandTable.standard[call.command], call.arguments, in: call.slot, isAsking: isAsking)
         let room = request.isWrite ? self.room(for: call.command, call.arguments) : .enough
         guard room != .afterRewrite else { return .postponed }
         let hasMemory =
@@ -89,22 +89,22 @@ extension ServingGate {
 }
 
 extension OpenSlotRequest {
-    init(_ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, isAsking: Bool) {
+    init(_ spec: CommandSpec, _ frame: CommandFrame, in slot: HashSlot, isAsking: Bool) {
         self.init(
-            slot, keys: id.keys(in: frame), isWrite: id.isWrite,
-            isAsking: isAsking || CommandTable.standard[id].flags.contains(.asking))
+            slot, keys: spec.keyNames(in: frame), isWrite: spec.id.isWrite,
+            isAsking: isAsking || spec.flags.contains(.asking))
     }
 
-    init(_ transaction: Transaction, in slot: HashSlot, isAsking: Bool) {
+    init(_ transaction: Transaction, in slot: HashSlot, _ thread: some CommandThread) {
         var keys: [[UInt8]] = []
-        transaction.forEach { id, frame in keys += id.keys(in: frame) }
-        self.init(slot, keys: keys, isWrite: transaction.hasWrites, isAsking: isAsking)
+        transaction.forEach { id, frame in keys += thread.commands[id].keyNames(in: frame) }
+        self.init(slot, keys: keys, isWrite: transaction.hasWrites, isAsking: thread.isAsking)
         isTransaction = true
     }
 }
 
-extension CommandID {
-    fileprivate func keys(in frame: CommandFrame) -> [[UInt8]] {
-        CommandTable.standard[self].keyPositions(in: frame)?.map { Array(frame[$0]) } ?? []
+extension CommandSpec {
+    fileprivate func keyNames(in frame: CommandFrame) -> [[UInt8]] {
+        keyPositions(in: frame)?.map { Array(frame[$0]) } ?? []
     }
 }

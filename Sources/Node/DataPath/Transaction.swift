@@ -9,6 +9,7 @@ package import RESPCodec
 package struct Transaction {
     private struct Command {
         let id: CommandID
+        let changesSlots: Bool
         /// Where the argument ranges of the command begin.
         let start: Int
         let count: Int
@@ -51,7 +52,7 @@ package struct Transaction {
     package var count: Int { commands.count }
 
     /// Whether all commands change the topology. A transaction has only such commands, or none.
-    package var changesSlots: Bool { commands.first?.id.changesSlots ?? false }
+    package var changesSlots: Bool { commands.first?.changesSlots ?? false }
 
     /// Memory of the copies.
     package var byteCount: Int {
@@ -77,29 +78,30 @@ package struct Transaction {
     }
 
     /// Why the command cannot be part of this transaction; nil if it can.
-    func refusal(of id: CommandID) -> String? {
-        var name: String {
-            CommandTable.standard[id].fullName.uppercased().replacing("|", with: " ")
+    func refusal(of spec: CommandSpec) -> String? {
+        var name: String { spec.fullName.uppercased().replacing("|", with: " ") }
+        if spec.flags.contains(.noMulti) { return "ERR Command not allowed inside a transaction" }
+        if spec.inTransaction == .refused {
+            return "ERR \(name) is not allowed inside a transaction"
         }
-        if CommandTable.standard[id].flags.contains(.noMulti) {
-            return "ERR Command not allowed inside a transaction"
-        }
-        if id.standsAlone { return "ERR \(name) is not allowed inside a transaction" }
         if count == Self.commandLimit {
             return "ERR a transaction takes at most \(Self.commandLimit) commands"
         }
-        if id.isCostly, costlyCount == Self.costlyLimit {
+        if spec.isCostly, costlyCount == Self.costlyLimit {
             return "ERR a transaction takes at most \(Self.costlyLimit) commands like \(name)"
         }
-        guard !commands.isEmpty, id.changesSlots != changesSlots else { return nil }
+        guard !commands.isEmpty, spec.changesSlots != changesSlots else { return nil }
         return "ERR \(name) is not allowed here: CLUSTER ADDSLOTS, DELSLOTS, SETSLOT and BUMPEPOCH "
             + "need a transaction of their own"
     }
 
     /// Copies a command whose keys are at `route`. The transaction must not be aborted.
-    package mutating func append(_ id: CommandID, _ frame: CommandFrame, _ route: KeyRouting) {
-        precondition(!isAborted, "\(id) is added to an aborted transaction")
-        commands.append(Command(id: id, start: ranges.count, count: frame.count))
+    mutating func append(_ spec: CommandSpec, _ frame: CommandFrame, _ route: KeyRouting) {
+        precondition(!isAborted, "\(spec.fullName) is added to an aborted transaction")
+        let id = spec.id
+        commands.append(
+            Command(
+                id: id, changesSlots: spec.changesSlots, start: ranges.count, count: frame.count))
         for position in 0..<frame.count {
             let argument = frame[position]
             ranges.append(
@@ -112,7 +114,7 @@ package struct Transaction {
             routing = .crossSlot
         }
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
-        if id.isCostly { costlyCount += 1 }
+        if spec.isCostly { costlyCount += 1 }
         writesAllKeys = writesAllKeys || id.touchesAllKeys && id.isWrite
         hasWrites = hasWrites || id.isWrite
         if id.isWrite, !id.isDeletion { onlyDeletes = false }
@@ -143,28 +145,7 @@ package struct Transaction {
     }
 }
 
-extension CommandID {
-    /// Whether the command changes the topology, and several of them can be handed in together.
-    fileprivate var changesSlots: Bool {
-        switch server {
-        case .clusterAddSlots, .clusterAddSlotsRange, .clusterDelSlots, .clusterDelSlotsRange,
-            .clusterBumpEpoch, .clusterSetSlot:
-            true
-        default: false
-        }
-    }
-
-    fileprivate var isCostly: Bool { changesSlots || touchesAllKeys && isWrite }
-
-    /// Whether the command is answered later, or reads many slots, of which a transaction holds
-    /// one.
-    fileprivate var standsAlone: Bool {
-        switch server {
-        case .clusterFailover, .clusterFlushSlots, .clusterForget, .clusterMeet, .clusterReplicate,
-            .clusterReset, .clusterMigrateSlots, .clusterCancelSlotMigrations, .clusterMigration,
-            .clusterSlotStats, .migrate:
-            true
-        default: false
-        }
-    }
+extension CommandSpec {
+    fileprivate var changesSlots: Bool { inTransaction == .slotChange }
+    fileprivate var isCostly: Bool { changesSlots || id.touchesAllKeys && id.isWrite }
 }

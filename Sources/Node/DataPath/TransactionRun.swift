@@ -34,12 +34,10 @@ struct TransactionRun {
         reply.array(transaction.count)
         transaction.forEach { id, frame in
             guard id.isExecutedByKeyspace else {
-                if id == .hello, let new = thread.protocolVersion(setBy: frame) {
-                    reply.version = new
-                }
+                if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
                 return gaps.append(reply.count)
             }
-            guard Self.admits(id, isOverdue, into: &reply) else { return }
+            guard Self.admits(thread.commands[id], isOverdue, into: &reply) else { return }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
             let mark = reply.count
@@ -62,7 +60,7 @@ struct TransactionRun {
         transaction.forEach { id, frame in
             guard !id.isExecutedByKeyspace else { return }
             let mark = reply.count
-            if Self.admits(id, isOverdue, into: &reply) {
+            if Self.admits(thread.commands[id], isOverdue, into: &reply) {
                 thread.executeOther(id, frame, into: &reply)
                 Self.checkSize(of: id, since: mark, &reply)
             }
@@ -74,9 +72,9 @@ struct TransactionRun {
 
     /// Writes an error and returns false if the transaction cannot afford the command any more.
     private static func admits(
-        _ id: CommandID, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
+        _ spec: CommandSpec, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) -> Bool {
-        if id.isWrite || CommandTable.standard[id].flags.contains(.fast) { return true }
+        if spec.id.isWrite || spec.flags.contains(.fast) { return true }
         if reply.count > reply.byteLimit {
             reply.replaceOverflow(since: reply.count, isOfWrite: false)
             return false

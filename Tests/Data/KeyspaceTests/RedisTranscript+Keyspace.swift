@@ -73,32 +73,6 @@ let redisKeyspaceTranscript = #"""
         -ERR unknown subcommand 'nosuch'. Try CLUSTER HELP.\r\n
     cluster NOSUCH a
         -ERR unknown subcommand 'NOSUCH'. Try CLUSTER HELP.\r\n
-    CLUSTER KEYSLOT
-        -ERR wrong number of arguments for 'cluster|keyslot' command\r\n
-    CLUSTER KEYSLOT a b
-        -ERR wrong number of arguments for 'cluster|keyslot' command\r\n
-    cluster Count-Failure-Reports
-        -ERR wrong number of arguments for 'cluster|count-failure-reports' command\r\n
-    CLIENT nosuch
-        -ERR unknown subcommand 'nosuch'. Try CLIENT HELP.\r\n
-    CLIENT
-        -ERR wrong number of arguments for 'client' command\r\n
-    CLIENT SETNAME
-        -ERR wrong number of arguments for 'client|setname' command\r\n
-    CONFIG nosuch
-        -ERR unknown subcommand 'nosuch'. Try CONFIG HELP.\r\n
-    CONFIG GET
-        -ERR wrong number of arguments for 'config|get' command\r\n
-    COMMAND nosuch
-        -ERR unknown subcommand 'nosuch'. Try COMMAND HELP.\r\n
-    COMMAND GETKEYS GET
-        -ERR wrong number of arguments for 'command|getkeys' command\r\n
-    SELECT
-        -ERR wrong number of arguments for 'select' command\r\n
-    ECHO
-        -ERR wrong number of arguments for 'echo' command\r\n
-    READONLY x
-        -ERR wrong number of arguments for 'readonly' command\r\n
     SET k v EX 10 EX 20
         +OK\r\n
     TTL k

@@ -89,7 +89,7 @@ private func parse(_ text: String, limits: RequestLimits = RequestLimits()) -> P
             parse("PING\r\n*2\r\n$3\r\nGET\r\n$5\r\nab") == Parsed(requests: [["PING"]], rest: 19))
     }
 
-    @Test func `a large argument is told how much it misses and is not read again`() {
+    @Test func `a large argument reports its missing bytes and is not read again`() {
         let size = 1 << 20
         var parser = RequestParser()
         var input = Array("*1\r\n$\(size)\r\n".utf8)
@@ -139,7 +139,7 @@ private func parse(_ text: String, limits: RequestLimits = RequestLimits()) -> P
         ("'PING'x\r\n", "unbalanced quotes in request"),
         ("'PING\\'\r\n", "unbalanced quotes in request"),
     ])
-    func `Redis' words for what cannot be read`(input: String, reason: String) {
+    func `what cannot be read gets the error text of Redis`(input: String, reason: String) {
         let whole = parse(input)
         #expect(whole.error == "ERR Protocol error: \(reason)")
         let bytes = Array(input.utf8)

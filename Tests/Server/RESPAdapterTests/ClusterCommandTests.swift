@@ -152,7 +152,7 @@ import WireCodec
         }
     }
 
-    @Test func `replicas, suspicions and keys are told about`() async throws {
+    @Test func `replicas, suspicions and keys are reported`() async throws {
         try await withNode(ClusterFixture()) { _, client in
             let replica =
                 "\(ClusterFixture.replica) 127.0.0.1:7004@17004 slave \(ClusterFixture.first) "
@@ -179,7 +179,7 @@ import WireCodec
         }
     }
 
-    @Test func `a slot is set in the words of Redis`() async throws {
+    @Test func `SETSLOT has the replies of Redis`() async throws {
         try await withNode { _, client in
             try await client.expectInline("CLUSTER SETSLOT 1 STABLE", is: "+OK\r\n")
             try await client.expectInline(
@@ -192,7 +192,7 @@ import WireCodec
         }
     }
 
-    @Test func `what the log refuses is told in the words of Redis`() async throws {
+    @Test func `what the log refuses gets the error text of Redis`() async throws {
         try await withNode(
             .alone(slots: []),
             script: { (call) throws(ClusterError) -> EngineAnswer in

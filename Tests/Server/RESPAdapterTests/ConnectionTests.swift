@@ -42,7 +42,7 @@ import Testing
         }
     }
 
-    @Test func `errors are in the words of Redis`() async throws {
+    @Test func `errors have the texts of Redis`() async throws {
         try await withNode { _, client in
             try await client.expect(
                 "FOO", "bar", "baz",
@@ -138,7 +138,7 @@ import Testing
         }
     }
 
-    @Test func `a connection beyond the limit is told so and closed`() async throws {
+    @Test func `a connection beyond the limit gets an error and is closed`() async throws {
         try await withNode(configure: { $0.connectionLimit = 1 }) { node, client in
             try await client.expect("PING", is: "+PONG\r\n")
             let second = try await node.client()

@@ -6,7 +6,7 @@ import Keyspace
 import RESPAdapter
 import Testing
 
-/// The disk takes no more effects. The words are those of `redis-server`.
+/// The disk takes no more effects. The error texts are those of `redis-server`.
 @Suite struct FullDiskTests {
     private static let refusal =
         "-MISCONF Errors writing to the AOF file: No space left on device\r\n"

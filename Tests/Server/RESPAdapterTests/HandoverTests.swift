@@ -54,7 +54,7 @@ import Testing
         }
     }
 
-    @Test func `then they are told who it is`() async throws {
+    @Test func `then they are redirected to it`() async throws {
         try await withNode { node, client in
             node.control.published.publishLease(until: .zero, orWaitUntil: later)
             try await client.send("GET foo\r\n")

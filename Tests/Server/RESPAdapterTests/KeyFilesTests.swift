@@ -59,7 +59,7 @@ import Testing
         (.noRoom, "-ERR No space left on device\r\n"),
         (.isSaving, "-ERR Background save already in progress\r\n"),
     ])
-    func `what speaks against a file is said in the words of Redis`(
+    func `a file that cannot be made gets the error text of Redis`(
         obstacle: KeyFilesError, line: String
     ) async throws {
         try await withFiles(Files(obstacle)) { client in

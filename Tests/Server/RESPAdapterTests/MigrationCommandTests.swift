@@ -54,7 +54,7 @@ import Testing
         return texts.joined()
     }
 
-    @Test func `Valkey's words show the moves of this node`() async throws {
+    @Test func `Valkey's commands show the moves of this node`() async throws {
         try await withNode(Self.moving) { _, client in
             let (first, second) = (ClusterFixture.first, ClusterFixture.second)
             try await client.expect(
@@ -70,7 +70,7 @@ import Testing
         }
     }
 
-    @Test func `Redis' words show one job, or all`() async throws {
+    @Test func `Redis' commands show one job, or all`() async throws {
         try await withNode(Self.moving) { _, client in
             let begin = "*2\r\n*20\r\n" + reply([("id", "\(Self.id)"), ("slots", "0-9 20-20")])
             try await client.expect("CLUSTER", "MIGRATION", "STATUS", begins: begin)

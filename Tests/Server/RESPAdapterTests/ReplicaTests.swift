@@ -63,7 +63,7 @@ import Testing
         await node.stop()
     }
 
-    @Test func `a replica answers commands that look at all keys`() async throws {
+    @Test func `a replica answers commands that read all keys`() async throws {
         var fixture = ClusterFixture()
         fixture.selfID = ClusterFixture.replica
         fixture.selfAddress = ClusterFixture.address(3)
@@ -99,7 +99,7 @@ import Testing
         await node.stop()
     }
 
-    @Test func `REPLICATE and FAILOVER refuse in the words of Redis`() async throws {
+    @Test func `REPLICATE and FAILOVER refuse with the texts of Redis`() async throws {
         try await withNode(ClusterFixture()) { node, client in
             let unknown = String(repeating: "9", count: 40)
             let cases = [

@@ -43,7 +43,7 @@ import Testing
         try result.get()
     }
 
-    @Test func `a primary tells how far its replicas are, and waits for them`() async throws {
+    @Test func `a primary reports how far its replicas are, and waits for them`() async throws {
         try await ask(ClusterFixture.first) { client in
             try await client.expect(
                 "ROLE",
@@ -65,7 +65,7 @@ import Testing
         }
     }
 
-    @Test func `a replica tells about its link, and cannot wait`() async throws {
+    @Test func `a replica reports its link, and cannot wait`() async throws {
         try await ask(ClusterFixture.replica) { client in
             try await client.expect(
                 "ROLE",

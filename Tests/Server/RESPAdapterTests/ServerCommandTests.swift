@@ -1,7 +1,8 @@
 import EmberCluster
 import Keyspace
-import RESPAdapter
 import Testing
+
+@testable import RESPAdapter
 
 @Suite struct ServerCommandTests {
     @Test func `INFO shows a database only when there are keys`() async throws {
@@ -51,7 +52,7 @@ import Testing
         }
     }
 
-    @Test func `a server of Redis is told that it cannot be a replica here`() async throws {
+    @Test func `a server of Redis is refused as a replica`() async throws {
         try await withNode { _, client in
             let refusal = "-ERR this node sends its keys once, to redis-cli --rdb"
             try await client.expectInline("REPLCONF listening-port", is: "-ERR syntax error\r\n")
@@ -67,7 +68,7 @@ import Testing
 
     @Test func `COMMAND describes every command`() async throws {
         try await withNode { _, client in
-            let count = Array(CommandTable.standard.topLevel).count
+            let count = ServerCommand.table.topLevel.count
             try await client.expectInline("COMMAND COUNT", is: ":\(count)\r\n")
             try await client.expectInline("COMMAND", begins: "*\(count)\r\n*10\r\n$4\r\nping\r\n")
             try await client.expectInline("COMMAND INFO nosuch", is: "*1\r\n$-1\r\n")
@@ -84,18 +85,33 @@ import Testing
 
     @Test func `every command of the table is executed`() async throws {
         try await withNode { _, client in
-            for spec in CommandTable.standard.topLevel where spec.id != .quit {
-                let subcommands = Array(CommandTable.standard.subcommands(of: spec.id))
+            for spec in ServerCommand.table.topLevel where spec.fullName != "quit" {
+                let subcommands = ServerCommand.table.subcommands(of: spec.id)
                 for target in subcommands.isEmpty ? [spec] : subcommands {
                     let name = target.fullName.split(separator: "|").map(String.init)
                     let given = target.container == nil ? 1 : 2
                     let words = name + Array(repeating: "1", count: abs(target.arity) - given)
                     try await client.send(words: words)
                     let reply = try await client.reply()
-                    #expect(!reply.contains("is not offered"), "\(words): \(reply)")
                     #expect(!reply.contains("unknown"), "\(words): \(reply)")
                     #expect(!reply.contains("wrong number"), "\(words): \(reply)")
                 }
+            }
+        }
+    }
+
+    @Test func `an unlisted command is answered only alone, and with the right arguments`()
+        async throws
+    {
+        try await withNode { _, client in
+            let unknown = "-ERR unknown subcommand 'GETREDIR'. Try CLIENT HELP.\r\n"
+            try await client.expectInline("CLIENT GETREDIR", is: ":-1\r\n")
+            try await client.expectInline("CLIENT GETREDIR 1", is: unknown)
+            try await client.expectInline("COMMAND INFO client|getredir", is: "*1\r\n$-1\r\n")
+            for (request, error) in [("CLIENT GETREDIR", unknown), ("AUTH x", "-ERR AUTH <pass")] {
+                try await client.expectInline("MULTI", is: "+OK\r\n")
+                try await client.expectInline(request, begins: error)
+                try await client.expectInline("EXEC", begins: "-EXECABORT")
             }
         }
     }

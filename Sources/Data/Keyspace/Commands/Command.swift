@@ -40,7 +40,7 @@ struct Command: Sendable {
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
         _ categories: CommandCategories, tips: CommandTips = [], touchesKeys: Bool = true,
-        in container: ServerCommand? = nil, onKeyspace execute: @escaping OnKeyspace
+        in container: StaticString? = nil, onKeyspace execute: @escaping OnKeyspace
     ) {
         spec = CommandSpec(
             name, arity, flags, categories, tips: tips, touchesAllKeys: touchesKeys, in: container)

@@ -1,24 +1,27 @@
 /// Names a command of ``CommandTable``. A subcommand is a command of its own.
 public struct CommandID: Hashable, Sendable {
-    /// Bits 0-12 are the place in the table. The others say what each request needs to know.
+    /// Bits 0-10 are the place in the table. The others say what each request needs to know.
     public let rawValue: UInt16
 
     @usableFromInline static let keyedBit: UInt16 = 1 << 15
     private static let longBit: UInt16 = 1 << 14
     @usableFromInline static let writeBit: UInt16 = 1 << 13
+    private static let serverBit: UInt16 = 1 << 12
+    private static let serverWriteBit: UInt16 = 1 << 11
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
-    init(place: Int, isKeyed: Bool, mayTakeLong: Bool, isWrite: Bool) {
-        precondition(place < Int(Self.writeBit), "command \(place) has no id")
-        rawValue =
-            UInt16(place) | (isKeyed ? Self.keyedBit : 0) | (mayTakeLong ? Self.longBit : 0)
-            | (isWrite ? Self.writeBit : 0)
+    init(_ spec: CommandSpec, place: Int, isOfServer: Bool) {
+        precondition(place < Int(Self.serverWriteBit), "command \(place) has no id")
+        let isWrite = spec.flags.contains(.write)
+        var bits = isOfServer ? Self.serverBit : 0
+        if isWrite { bits |= isOfServer ? Self.serverWriteBit : Self.writeBit }
+        if !isOfServer, !spec.keys.isEmpty { bits |= Self.keyedBit }
+        if spec.mayTakeLong { bits |= Self.longBit }
+        rawValue = UInt16(place) | bits
     }
 
-    package init(_ command: ServerCommand) { rawValue = command.rawValue }
-
-    @inline(__always) var place: Int { Int(rawValue & (Self.writeBit &- 1)) }
+    @inline(__always) var place: Int { Int(rawValue & (Self.serverWriteBit &- 1)) }
 
     /// Whether the keyspace executes the command on the keys it names, which are all in one slot;
     /// the keyspace's other commands look at all slots, or at one they name by number.
@@ -34,38 +37,20 @@ public struct CommandID: Hashable, Sendable {
     /// Whether the command sometimes takes long although its request and its reply are short.
     package var mayTakeLong: Bool { rawValue & Self.longBit != 0 }
 
-    /// The command, if the adapter executes it.
-    package var server: ServerCommand? { ServerCommand(rawValue: rawValue) }
+    /// Whether a ``KeyspacePort`` executes the command. Such an id is the same in every table. The
+    /// server executes the others, and only its own table describes them.
+    package var isExecutedByKeyspace: Bool { rawValue & Self.serverBit == 0 }
 
-    package static func == (id: CommandID, command: ServerCommand) -> Bool {
-        id.rawValue == command.rawValue
-    }
+    /// Whether the command may change keys.
+    package var isWrite: Bool { rawValue & (Self.writeBit | Self.serverWriteBit) != 0 }
 
-    package static func != (id: CommandID, command: ServerCommand) -> Bool {
-        id.rawValue != command.rawValue
-    }
+    /// The index of a server's command in the argument of ``CommandTable/init(serverCommands:)``.
+    package var serverIndex: Int { place - CommandTable.keyspaceCount }
 }
 
 extension CommandID: CustomStringConvertible {
-    public var description: String { CommandTable.standard[self].fullName }
-}
-
-/// The commands that the adapter executes, and the containers of subcommands. They stand at the
-/// beginning of ``CommandTable``, described by ``serverCommands``.
-package enum ServerCommand: UInt16, CaseIterable, Hashable, Sendable {
-    case ping, echo, hello, quit, reset, select, client, config, info, command, time, role,
-        readonly, readwrite, cluster, multi, exec, discard, watch, unwatch,
-        wait, save, bgsave, lastsave, sync, psync, replconf, asking, migrate
-    // Subcommands.
-    case clientGetName, clientHelp, clientID, clientInfo, clientList, clientNoEvict,
-        clientSetInfo, clientSetName, configGet, configHelp, commandCount, commandDocs,
-        commandGetKeys, commandHelp, commandInfo, commandList, clusterAddSlots,
-        clusterAddSlotsRange, clusterBumpEpoch, clusterCancelSlotMigrations,
-        clusterCountFailureReports,
-        clusterDelSlots, clusterDelSlotsRange, clusterFailover, clusterFlushSlots,
-        clusterForget, clusterGetSlotMigrations, clusterHelp, clusterInfo, clusterKeySlot,
-        clusterLinks, clusterMeet, clusterMigrateSlots, clusterMigration, clusterMyID,
-        clusterMyShardID, clusterNodes, clusterReplicas, clusterReplicate, clusterReset,
-        clusterSaveConfig, clusterSetConfigEpoch, clusterSetSlot, clusterShards, clusterSlaves,
-        clusterSlotStats, clusterSlots
+    /// The name of a command of the keyspace, as in `get`. Other commands have a number.
+    public var description: String {
+        isExecutedByKeyspace ? CommandTable.standard[self].fullName : "command \(place)"
+    }
 }

@@ -14,14 +14,19 @@ package struct CommandSpec: Sendable {
     let mayTakeLong: Bool
     /// See ``CommandID/touchesAllKeys``.
     let touchesAllKeys: Bool
-    /// The command this one is a subcommand of.
-    package let container: ServerCommand?
+    /// The name of the command that this one is a subcommand of.
+    package var container: StaticString?
+    /// What becomes of the command between `MULTI` and `EXEC`.
+    package var inTransaction = TransactionRule.queued
+    /// False for a command that a node only acknowledges or refuses. `COMMAND` does not show it,
+    /// and only ``CommandTable/unlistedCommand(_:)`` finds it.
+    package var isListed = true
 
-    /// A command of the keyspace. The table gives it an id.
+    /// The table gives the command its id.
     package init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec] = [],
         _ categories: CommandCategories, tips: CommandTips = [], mayTakeLong: Bool = false,
-        touchesAllKeys: Bool = false, in container: ServerCommand? = nil
+        touchesAllKeys: Bool = false, in container: StaticString? = nil
     ) {
         id = CommandID(rawValue: 0)
         self.name = name
@@ -35,28 +40,15 @@ package struct CommandSpec: Sendable {
         self.container = container
     }
 
-    /// A command of the adapter.
-    init(
-        _ command: ServerCommand, _ name: StaticString, _ arity: Int, _ flags: CommandFlags,
-        keys: [KeySpec] = [], _ categories: CommandCategories, tips: CommandTips = [],
-        in container: ServerCommand? = nil
-    ) {
-        self.init(name, arity, flags, keys: keys, categories, tips: tips, in: container)
-        id = CommandID(command)
-    }
-
-    func at(place: Int) -> CommandSpec {
+    func at(place: Int, isOfServer: Bool) -> CommandSpec {
         var spec = self
-        spec.id = CommandID(
-            place: place, isKeyed: !keys.isEmpty, mayTakeLong: mayTakeLong,
-            isWrite: flags.contains(.write))
+        spec.id = CommandID(self, place: place, isOfServer: isOfServer)
         return spec
     }
 
     /// The name as error texts and `COMMAND` write it: `get`, `cluster|keyslot`.
     package var fullName: String {
-        guard let container else { return name.description }
-        return "\(CommandTable.standard[CommandID(container)].name)|\(name)"
+        container.map { "\($0)|\(name)" } ?? name.description
     }
 
     /// Positions of the first and last key and the step between them, as far as the keys are always
@@ -82,6 +74,19 @@ package struct CommandSpec: Sendable {
         }
         return (range, isIncomplete)
     }
+}
+
+/// What a command does between `MULTI` and `EXEC`.
+package enum TransactionRule: Hashable, Sendable {
+    /// `EXEC` executes it.
+    case queued
+    /// It is executed at once, as `DISCARD` is.
+    case immediate
+    /// It aborts the transaction: it answers later, or reads slots that the transaction does not
+    /// lock. The flag ``CommandFlags/noMulti`` does the same with the error text of Redis.
+    case refused
+    /// It changes the topology, and may share a transaction only with such commands.
+    case slotChange
 }
 
 /// An option set whose members have names on the wire, in the order in which Redis lists them.

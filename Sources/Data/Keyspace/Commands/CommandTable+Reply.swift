@@ -3,7 +3,7 @@ package import RESPCodec
 extension CommandTable {
     /// The reply to `COMMAND`: a description of every top-level command.
     package func describeAll(into reply: inout ReplyWriter) {
-        reply.array(topLevel.reduce(0) { count, _ in count + 1 })
+        reply.array(topLevel.count)
         for spec in topLevel { describe(spec.id, into: &reply) }
     }
 
@@ -36,7 +36,7 @@ extension CommandTable {
     }
 
     private func describeSubcommands(of id: CommandID, into reply: inout ReplyWriter) {
-        let subcommands = Array(subcommands(of: id))
+        let subcommands = subcommands(of: id)
         guard !subcommands.isEmpty else { return reply.set(0) }
         reply.array(subcommands.count)
         for spec in subcommands { describe(spec.id, into: &reply) }

@@ -1,13 +1,16 @@
 package import RESPCodec
 
-/// The static table of all commands and the ways into it: those of the adapter, then those of the
-/// keyspace.
+/// The table of commands: those of the keyspace, then those that a server adds.
 ///
 /// A name is looked up without allocation and in either case: folded into two words, hashed into
 /// 1,024 places, confirmed by comparing the words. Immutable after its initialiser, so shared
 /// freely.
 package struct CommandTable: @unchecked Sendable {
-    package static let standard = CommandTable()
+    /// The commands of the keyspace, and the container of two of them.
+    package static let standard = CommandTable(
+        serverCommands: [CommandSpec("cluster", -2, [], [.slow])])
+
+    static let keyspaceCount = Command.families.joined().count
 
     private static let placeCount = 1_024
     private static let vacant: UInt16 = .max
@@ -26,15 +29,17 @@ package struct CommandTable: @unchecked Sendable {
     let onKeys: UnsafePointer<Command.KeyHandler>
     private let onKeyspace: UnsafePointer<Command.OnKeyspace?>
 
-    private init() {
-        let families = Command.families.joined()
-        let specs =
-            serverCommands
-            + families.enumerated().map { $1.spec.at(place: serverCommands.count + $0) }
+    /// The memory of a table is never freed, so keep it in a global constant.
+    ///
+    /// - Parameter serverCommands: They must include the container `cluster`.
+    package init(serverCommands: [CommandSpec]) {
+        var commands: [Command?] = Command.families.joined().map { $0 }
+        commands += serverCommands.map { _ in nil }
+        let specs = (commands.compactMap { $0?.spec } + serverCommands).enumerated().map {
+            $1.at(place: $0, isOfServer: $0 >= Self.keyspaceCount)
+        }
         let count = specs.count
         precondition(count < Self.placeCount / 2, "\(count) commands need more places")
-        let none = serverCommands.map { _ in nil as Command? }
-        let commands = none + families.map { $0 }
         all = UnsafeBufferPointer(start: Self.keep(specs), count: count)
         onKeys = Self.keep(commands.map { $0?.onKeys ?? .none })
         onKeyspace = Self.keep(commands.map { $0?.onKeyspace })
@@ -43,10 +48,9 @@ package struct CommandTable: @unchecked Sendable {
         let facts = UnsafeMutablePointer<CommandFacts>.allocate(capacity: count)
         places.initialize(repeating: Self.vacant, count: Self.placeCount)
         for (index, spec) in specs.enumerated() {
-            precondition(spec.id.place == index, "\(spec.name) is not at place \(index)")
             (names + index).initialize(to: FoldedName())
             (facts + index).initialize(to: CommandFacts(spec, among: specs))
-            guard spec.container == nil else { continue }
+            guard spec.container == nil, spec.isListed else { continue }
             guard let name = FoldedName(spec.nameBytes) else {
                 preconditionFailure("the name \(spec.name) is too long")
             }
@@ -67,8 +71,10 @@ package struct CommandTable: @unchecked Sendable {
         return UnsafePointer(kept.baseAddress!)
     }
 
+    /// The id of a server's command must come from this table.
     package subscript(id: CommandID) -> CommandSpec {
-        @inline(__always) get { all[id.place] }
+        precondition(id.place < all.count, "command \(id.place) is of another table")
+        return all[id.place]
     }
 
     /// Returns the function for a command of the keyspace that names no keys.
@@ -95,16 +101,36 @@ package struct CommandTable: @unchecked Sendable {
     package func subcommand(
         named name: UnsafeRawBufferPointer, of container: CommandID
     ) -> CommandID? {
-        subcommands(of: container).first { equalsIgnoringCase(name, $0.name) }?.id
+        let container = self[container]
+        // From the end, because the subcommands of `CLUSTER` stand there.
+        return all.last {
+            equalsIgnoringCase(name, $0.name) && $0.isListed && $0.isSubcommand(of: container)
+        }?.id
     }
 
-    package func subcommands(of container: CommandID) -> some Sequence<CommandSpec> {
-        all.lazy.filter { $0.container.map { CommandID($0) == container } ?? false }
+    /// In the order of `COMMAND`.
+    package func subcommands(of container: CommandID) -> [CommandSpec] {
+        let container = self[container]
+        return listed { $0.isSubcommand(of: container) }
     }
 
-    /// The commands that are no subcommands.
-    package var topLevel: some Sequence<CommandSpec> {
-        all.lazy.filter { $0.container == nil }
+    /// The commands that are no subcommands, in the order of `COMMAND`.
+    package var topLevel: [CommandSpec] { listed { $0.container == nil } }
+
+    private func listed(_ isIncluded: (CommandSpec) -> Bool) -> [CommandSpec] {
+        let found = all.filter { $0.isListed && isIncluded($0) }
+        return found.filter { !$0.id.isExecutedByKeyspace }
+            + found.filter(\.id.isExecutedByKeyspace)
+    }
+
+    /// The unlisted command or subcommand that a request asks for; nil if there is none, or if the
+    /// number of arguments is wrong.
+    package func unlistedCommand(_ frame: CommandFrame) -> CommandSpec? {
+        all.last { spec in
+            !spec.isListed && facts[spec.id.place].accepts(argumentCount: frame.count)
+                && equalsIgnoringCase(frame[0], spec.container ?? spec.name)
+                && (spec.container == nil || equalsIgnoringCase(frame[1], spec.name))
+        }
     }
 
     // MARK: Requests
@@ -181,7 +207,7 @@ struct CommandFacts {
         firstKey = Int8(range?.first ?? 0)
         lastKey = Int8(range?.last ?? 0)
         keyStep = Int8(range?.step ?? 1)
-        isContainer = all.contains { $0.container.map { CommandID($0) == spec.id } ?? false }
+        isContainer = all.contains { $0.isSubcommand(of: spec) }
     }
 
     @inline(__always)
@@ -230,6 +256,11 @@ private struct FoldedName: Equatable {
 }
 
 extension CommandSpec {
+    fileprivate func isSubcommand(of other: CommandSpec) -> Bool {
+        guard let container, other.container == nil else { return false }
+        return equalsIgnoringCase(other.nameBytes, container)
+    }
+
     fileprivate var nameBytes: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
     }

@@ -163,10 +163,10 @@ extension Command {
             tips: [.requestAllShards, .responseAllSucceeded],
             onKeyspace: { $0.flush($1, into: &$2) }),
         Command(
-            "countkeysinslot", 3, [.stale], [.slow], touchesKeys: false, in: .cluster,
+            "countkeysinslot", 3, [.stale], [.slow], touchesKeys: false, in: "cluster",
             onKeyspace: { $0.countKeysInSlot($1, into: &$2) }),
         Command(
             "getkeysinslot", 4, [.stale], [.slow], tips: [.nondeterministicOutput],
-            touchesKeys: false, in: .cluster, onKeyspace: { $0.getKeysInSlot($1, into: &$2) }),
+            touchesKeys: false, in: "cluster", onKeyspace: { $0.getKeysInSlot($1, into: &$2) }),
     ]
 }

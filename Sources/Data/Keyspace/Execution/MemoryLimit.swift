@@ -119,7 +119,9 @@ extension EmbeddedKeyspace {
 
 extension CommandID {
     /// Whether the command may add to what the store keeps.
-    package var mayNeedMemory: Bool { CommandTable.standard[self].flags.contains(.denyOOM) }
+    package var mayNeedMemory: Bool {
+        isExecutedByKeyspace && CommandTable.standard[self].flags.contains(.denyOOM)
+    }
 }
 
 extension KeyspaceCall {

@@ -1,7 +1,3 @@
-// CLUSTER: what shows the topology is answered at once from the view at hand; what changes it is
-// handed to the service layer, and answered when the change is committed and applied here (DESIGN
-// D8).
-
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -10,103 +6,72 @@ import HostSystem
 import Keyspace
 import RESPCodec
 
-extension RESPConnection {
-    /// Executes a subcommand of `CLUSTER`.
-    func executeCluster(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        if id == .clusterInfo {
-            return server.clusterInfo.text(server.published).withUnsafeBytes { reply.verbatim($0) }
-        }
-        let view = server.published.view.lastKnown
-        switch id.server {
-        case .clusterNodes: writeTopology(.nodes, into: &reply)
-        case .clusterSlots: writeTopology(.slots, into: &reply)
-        case .clusterShards: writeTopology(.shards, into: &reply)
-        case .clusterMyID: reply.bulk(text: "\(view.selfID)")
-        case .clusterMyShardID: clusterMyShardID(view, into: &reply)
-        case .clusterKeySlot: reply.integer(keySlot(frame[2]).index)
-        case .clusterLinks: clusterLinks(view, into: &reply)
-        case .clusterReplicas, .clusterSlaves: clusterReplicas(view, frame, into: &reply)
-        case .clusterCountFailureReports: clusterFailureReports(view, frame, into: &reply)
-        case .clusterGetSlotMigrations: writeSlotMigrations(into: &reply)
-        case .clusterSlotStats: writeSlotStatistics(frame, into: &reply)
-        case .clusterHelp: writeHelp(of: "CLUSTER", clusterHelp, into: &reply)
-        default: executeClusterChange(id, frame, into: &reply)
-        }
+/// The subcommands of `CLUSTER` that only read. They answer at once, from this node's view (DESIGN
+/// D8).
+enum ClusterQueries {
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "CLUSTER", clusterHelp, into: &reply)
     }
 
-    private func writeTopology(_ kind: TopologyReplies.Kind, into reply: inout ReplyWriter) {
-        server.topology.write(kind, of: server.published.view.lastKnown, into: &reply)
+    static func info(_ request: Request, into reply: inout ReplyWriter) {
+        let server = request.server
+        server.clusterInfo.text(server.published).withUnsafeBytes { reply.verbatim($0) }
     }
 
-    private func clusterMyShardID(_ view: ClusterView, into reply: inout ReplyWriter) {
-        if let node = view.selfNode {
-            reply.bulk(text: "\(node.shard)")
-        } else {
+    static func topology(_ kind: TopologyReplies.Kind) -> ServerCommand.Handler {
+        .now { $0.server.topology.write(kind, of: $0.view.lastKnown, into: &$1) }
+    }
+
+    static func myID(_ request: Request, into reply: inout ReplyWriter) {
+        reply.bulk(text: "\(request.view.lastKnown.selfID)")
+    }
+
+    static func myShardID(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        guard let node = request.view.lastKnown.selfNode else {
             let error = ClusterError.notReady("the node is starting, or joining a cluster")
-            reply.error(text: RESPErrorTable.line(for: error))
+            throw .line(RESPErrorTable.line(for: error))
         }
+        reply.bulk(text: "\(node.shard)")
     }
 
     /// Both directions for each peer that was heard and is there. Buffers are not counted;
     /// `create-time` is since when the peer has its present health.
-    private func clusterLinks(_ view: ClusterView, into reply: inout ReplyWriter) {
+    static func links(_ request: Request, into reply: inout ReplyWriter) {
+        let view = request.view.lastKnown
         let peers = view.members.filter { $0.health.isPresent && $0.lastHeardAt != nil }
         let now = NodeClock.now()
         let wall = NodeClock.wallMilliseconds()
         reply.array(peers.count * 2)
         for (peer, direction) in peers.flatMap({ [($0, "to"), ($0, "from")] }) {
             reply.map(6)
-            reply.bulk("direction")
-            reply.bulk(text: direction)
-            reply.bulk("node")
-            reply.bulk(text: "\(peer.id)")
-            reply.bulk("create-time")
-            reply.integer(wall - peer.since.duration(to: now).wholeMilliseconds)
-            reply.bulk("events")
-            reply.bulk("rw")
-            reply.bulk("send-buffer-allocated")
-            reply.integer(0)
-            reply.bulk("send-buffer-used")
-            reply.integer(0)
+            reply.field("direction", direction)
+            reply.field("node", "\(peer.id)")
+            reply.field("create-time", wall - peer.since.duration(to: now).wholeMilliseconds)
+            reply.field("events", "rw")
+            reply.field("send-buffer-allocated", 0)
+            reply.field("send-buffer-used", 0)
         }
     }
 
-    private func clusterReplicas(
-        _ view: ClusterView, _ frame: CommandFrame, into reply: inout ReplyWriter
-    ) {
-        guard let id = nodeID(frame[2], into: &reply) else { return }
-        guard let node = view.state.nodes[id] else { return unknownNode(frame[2], into: &reply) }
-        guard let shard = view.state.shards[node.shard], shard.primary == id else {
-            return reply.error("ERR The specified node is not a master")
+    /// `CLUSTER REPLICAS node-id`
+    static func replicas(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let view = request.view.lastKnown
+        let node = try request.member(at: 2, of: view)
+        guard let shard = view.state.shards[node.shard], shard.primary == node.id else {
+            throw .line("ERR The specified node is not a master")
         }
         let lines = TopologyText(view).replicaLines(of: shard)
         reply.array(lines.count)
         for line in lines { reply.bulk(text: line) }
     }
 
-    /// How many members suspect the node, as far as this one was told.
-    private func clusterFailureReports(
-        _ view: ClusterView, _ frame: CommandFrame, into reply: inout ReplyWriter
-    ) {
-        guard let id = nodeID(frame[2], into: &reply) else { return }
-        guard view.state.nodes[id] != nil else { return unknownNode(frame[2], into: &reply) }
-        let report = view.members[id]
+    /// How many members suspect the node, as far as gossip has reached this one.
+    static func countFailureReports(
+        _ request: Request, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        let view = request.view.lastKnown
+        let report = view.members[try request.member(at: 2, of: view).id]
         reply.integer(report?.health == .suspect ? report?.accusers.count ?? 0 : 0)
-    }
-
-    // MARK: Arguments
-
-    /// Writes Redis' error and returns nil when the text cannot be the id of any node.
-    func nodeID(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> NodeID? {
-        guard let id = NodeID(hexDigits: text) else {
-            unknownNode(text, into: &reply)
-            return nil
-        }
-        return id
-    }
-
-    func unknownNode(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) {
-        reply.error("ERR Unknown node ", text)
     }
 }
 

@@ -1,7 +1,7 @@
-// The jobs that move slots, in the words of Valkey 9 (`CLUSTER MIGRATESLOTS` and its kin) and of
-// Redis 8.4 (`CLUSTER MIGRATION`). The REST API shows the same jobs with the same ids.
+// The jobs that move slots, with the commands of Valkey 9 (`CLUSTER MIGRATESLOTS` and others) and
+// of Redis 8.4 (`CLUSTER MIGRATION`). The REST API shows the same jobs with the same ids.
 //
-// Figures that both measure and this node does not are left out: the time for which clients had to
+// Values that both measure and this node does not are left out: the time for which clients had to
 // wait, the number of retries, the bytes that are left to send, and the time of the last step.
 
 import ClusterEngine
@@ -10,97 +10,65 @@ import EmberCluster
 import Keyspace
 import RESPCodec
 
-extension RESPConnection {
-    private var author: String { "resp:\(info.address)" }
-
-    /// The shard whose primary this node is.
-    private var ledShard: ShardID? {
-        let view = server.published.view
-        return view.state.role(of: view.selfID) == .primary ? view.selfNode?.shard : nil
-    }
-
-    /// Empty for a shard that is gone.
-    private func primary(of shard: ShardID) -> String {
-        server.published.view.lastKnown.state.shards[shard].map { "\($0.primary)" } ?? ""
-    }
-
-    private func moveReports() -> [MoveReport] {
-        let view = server.published.view.lastKnown
-        return view.selfNode.map { view.moveReports(of: $0.shard) } ?? []
-    }
-
+enum MigrationCommands {
     // MARK: Valkey
 
     /// `CLUSTER MIGRATESLOTS SLOTSRANGE start end [start end ...] NODE id [SLOTSRANGE ...]`: slots
     /// of this node go to other ones. OK means that the job has begun.
-    func migrateSlots(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let state = server.published.view.state
-        guard let source = ledShard else { return reply.error("ERR This node is not a master") }
+    static func migrateSlots(_ request: Request) throws(CommandError) -> PendingReply {
+        let (view, author) = (request.view, request.author)
+        let (state, source) = (view.state, try view.ledShard())
         var moves: [SlotMove] = []
         var next = 2
-        while next < frame.count {
-            let words = (next..<frame.count).filter { equalsIgnoringCase(frame[$0], "node") }
-            guard equalsIgnoringCase(frame[next], "slotsrange"), let end = words.first,
-                end > next + 1, end + 1 < frame.count
-            else { return reply.error("ERR syntax error") }
-            guard
-                let slots = slots(
-                    CommandID(.clusterMigrateSlots), frame, next + 1..<end, into: &reply),
-                let node = nodeID(frame[end + 1], into: &reply)
-            else { return }
+        while next < request.count {
+            guard request.has("slotsrange", at: next),
+                let end = (next..<request.count).first(where: { request.has("node", at: $0) }),
+                end > next + 1, end + 1 < request.count
+            else { throw .syntax }
+            let slots = try request.slots(at: next + 1..<end)
+            let node = try request.nodeID(at: end + 1)
             if let foreign = slots.subtracting(state.slots.slots(of: source)).ranges.first {
-                return reply.error(text: "ERR Slot \(foreign.start) is not served by this node")
+                throw .line("ERR Slot \(foreign.start) is not served by this node")
             }
-            guard let target = state.nodes[node] else {
-                return unknownNode(frame[end + 1], into: &reply)
-            }
+            guard let target = state.nodes[node] else { throw request.unknownNode(at: end + 1) }
             guard state.role(of: node) == .primary else {
-                return reply.error("ERR Target node is not a master")
+                throw .line("ERR Target node is not a master")
             }
             moves.append(SlotMove(slots, from: source, to: target.shard))
             next = end + 2
         }
-        let author = author
-        answerLater(reply: .ok) { [moves] service throws(ClusterError) in
+        return .ok { [moves] service throws(ClusterError) in
             _ = try await service.startMigration(
                 MigrationPlan(moves), createdBy: author, idempotencyKey: nil)
         }
     }
 
     /// `CLUSTER GETSLOTMIGRATIONS`
-    func writeSlotMigrations(into reply: inout ReplyWriter) {
-        let reports = moveReports()
+    static func getSlotMigrations(_ request: Request, into reply: inout ReplyWriter) {
+        let view = request.view.lastKnown
+        let reports = view.ownMoves
         reply.array(reports.count)
         for report in reports {
             let (job, move) = (report.job, report.move)
             reply.map(9)
-            reply.bulk("name")
-            reply.bulk(text: report.name)
-            reply.bulk("operation")
-            reply.bulk(text: report.isLeaving ? "EXPORT" : "IMPORT")
-            reply.bulk("slot_ranges")
-            reply.bulk(text: move.slots.text)
-            reply.bulk("target_node")
-            reply.bulk(text: primary(of: move.target))
-            reply.bulk("source_node")
-            reply.bulk(text: primary(of: move.source))
-            reply.bulk("create_time")
-            reply.integer(job.createdAt / 1_000)
-            reply.bulk("state")
-            reply.bulk(text: report.status.valkeyName)
-            reply.bulk("message")
-            reply.bulk(text: report.message)
+            reply.field("name", report.name)
+            reply.field("operation", report.isLeaving ? "EXPORT" : "IMPORT")
+            reply.field("slot_ranges", move.slots.text)
+            reply.field("target_node", view.primaryText(of: move.target))
+            reply.field("source_node", view.primaryText(of: move.source))
+            reply.field("create_time", job.createdAt / 1_000)
+            reply.field("state", report.status.valkeyName)
+            reply.field("message", report.message)
             // Nothing is copied on write.
-            reply.bulk("cow_size")
-            reply.integer(0)
+            reply.field("cow_size", 0)
         }
     }
 
     /// `CLUSTER CANCELSLOTMIGRATIONS`: all jobs that take slots from this node.
-    func cancelSlotMigrations(into reply: inout ReplyWriter) {
-        let running = moveReports().filter { $0.isLeaving && !$0.status.isEnded }
-        guard !running.isEmpty else { return reply.error("ERR No migrations ongoing") }
-        answerLater(reply: .ok) { service throws(ClusterError) in
+    static func cancelSlotMigrations(_ request: Request) throws(CommandError) -> PendingReply {
+        let running = request.view.lastKnown.ownMoves.filter { $0.isLeaving && !$0.status.isEnded }
+        guard !running.isEmpty else { throw .line("ERR No migrations ongoing") }
+        return .ok { service throws(ClusterError) in
             _ = try await service.cancelMigrations(Set(running.map(\.job.id)))
         }
     }
@@ -109,77 +77,85 @@ extension RESPConnection {
 
     /// `CLUSTER MIGRATION IMPORT start end [start end ...] | STATUS [ID id | ALL] |
     /// CANCEL (ID id | ALL)`
-    func executeMigration(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        if equalsIgnoringCase(frame[2], "import"), frame.count > 3 {
-            return importSlots(frame, into: &reply)
+    static func migration(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        if request.has("import", at: 2), request.count > 3 {
+            return client.answerLater(try importSlots(request))
         }
-        let isStatus = equalsIgnoringCase(frame[2], "status")
-        guard isStatus || equalsIgnoringCase(frame[2], "cancel") else {
-            return reply.error("ERR syntax error")
-        }
-        var reports = moveReports()
-        if frame.count == 5, equalsIgnoringCase(frame[3], "id") {
-            let id = text(frame[4])
+        let isStatus = request.has("status", at: 2)
+        guard isStatus || request.has("cancel", at: 2) else { throw .syntax }
+        let view = request.view.lastKnown
+        var reports = view.ownMoves
+        if request.count == 5, request.has("id", at: 3) {
+            let id = request.text(at: 4)
             reports = reports.filter { $0.job.id.description == id }
-        } else if !(frame.count == 4 && equalsIgnoringCase(frame[3], "all")),
-            !(isStatus && frame.count == 3)
+        } else if !(request.count == 4 && request.has("all", at: 3)),
+            !(isStatus && request.count == 3)
         {
-            return reply.error("ERR syntax error")
+            throw .syntax
         }
-        if isStatus { return write(reports, into: &reply) }
+        if isStatus { return write(reports, of: view, into: &reply) }
         let running = Set(reports.filter { !$0.job.status.isEnded }.map(\.job.id))
-        let service = server.service
-        answerLater { () async throws(ClusterError) -> LateReply in
-            .integer(try await service.cancelMigrations(running))
-        }
+        client.answerLater(
+            PendingReply { service throws(ClusterError) in
+                .integer(try await service.cancelMigrations(running))
+            })
     }
 
     /// Slots of other nodes come to this one. The reply names the job.
-    private func importSlots(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let id = CommandID(.clusterMigration)
-        guard let slots = slots(id, frame, 3..<frame.count, into: &reply) else { return }
-        let view = server.published.view
-        guard let shard = ledShard else { return reply.error("ERR This node is not a master") }
+    private static func importSlots(_ request: Request) throws(CommandError) -> PendingReply {
+        let slots = try request.slots(at: 3..<request.count)
+        let (view, author) = (request.view, request.author)
+        let shard = try view.ledShard()
         if let own = view.state.slots.slots(of: shard).intersection(slots).ranges.first {
-            return reply.error(text: "ERR This node has slot \(own.start) already")
+            throw .line("ERR This node has slot \(own.start) already")
         }
         if let free = view.state.slots.unassigned.intersection(slots).ranges.first {
-            return reply.error(
-                text: "ERR Slot \(free.start) has no owner; take it with CLUSTER ADDSLOTS")
+            throw .line("ERR Slot \(free.start) has no owner; take it with CLUSTER ADDSLOTS")
         }
-        let (service, author) = (server.service, author)
-        answerLater { () async throws(ClusterError) -> LateReply in
-            let request = MigrationRequest(.move(slots, from: nil, to: shard))
-            return .text(try await service.migrate(request, createdBy: author).id.description)
+        return PendingReply { service throws(ClusterError) in
+            let migration = MigrationRequest(.move(slots, from: nil, to: shard))
+            return .text(try await service.migrate(migration, createdBy: author).id.description)
         }
     }
 
-    private func write(_ reports: [MoveReport], into reply: inout ReplyWriter) {
+    private static func write(
+        _ reports: [MoveReport], of view: ClusterView, into reply: inout ReplyWriter
+    ) {
         reply.array(reports.count)
         for report in reports {
             let (job, move) = (report.job, report.move)
             reply.map(10)
-            reply.bulk("id")
-            reply.bulk(text: job.id.description)
-            reply.bulk("slots")
-            reply.bulk(text: move.slots.text)
-            reply.bulk("source")
-            reply.bulk(text: primary(of: move.source))
-            reply.bulk("dest")
-            reply.bulk(text: primary(of: move.target))
-            reply.bulk("operation")
-            reply.bulk(text: report.isLeaving ? "migrate" : "import")
-            reply.bulk("state")
-            reply.bulk(text: report.status.redisName)
-            reply.bulk("last_error")
-            reply.bulk(text: report.message)
-            reply.bulk("create_time")
-            reply.integer(job.createdAt)
-            reply.bulk("start_time")
-            reply.integer(job.createdAt)
-            reply.bulk("end_time")
-            reply.integer(job.endedAt ?? 0)
+            reply.field("id", job.id.description)
+            reply.field("slots", move.slots.text)
+            reply.field("source", view.primaryText(of: move.source))
+            reply.field("dest", view.primaryText(of: move.target))
+            reply.field("operation", report.isLeaving ? "migrate" : "import")
+            reply.field("state", report.status.redisName)
+            reply.field("last_error", report.message)
+            reply.field("create_time", job.createdAt)
+            reply.field("start_time", job.createdAt)
+            reply.field("end_time", job.endedAt ?? 0)
         }
+    }
+}
+
+extension ClusterView {
+    /// The moves from and to the shard of this node.
+    fileprivate var ownMoves: [MoveReport] { selfNode.map { moveReports(of: $0.shard) } ?? [] }
+
+    /// The shard whose primary this node is.
+    fileprivate func ledShard() throws(CommandError) -> ShardID {
+        guard state.role(of: selfID) == .primary, let shard = selfNode?.shard else {
+            throw .line("ERR This node is not a master")
+        }
+        return shard
+    }
+
+    /// Empty for a shard that is gone.
+    fileprivate func primaryText(of shard: ShardID) -> String {
+        state.shards[shard].map { "\($0.primary)" } ?? ""
     }
 }
 

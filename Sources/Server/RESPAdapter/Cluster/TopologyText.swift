@@ -1,4 +1,4 @@
-// The topology in the words of Redis Cluster: what `CLUSTER NODES`, `SLOTS` and `SHARDS` reply
+// The topology in the format of Redis Cluster: what `CLUSTER NODES`, `SLOTS` and `SHARDS` reply
 // (https://redis.io/docs/latest/commands/cluster-nodes/ and its neighbours). Tools compare the
 // slots of these replies between nodes as text, so ranges are canonical and everything is ordered
 // by id or slot.
@@ -131,19 +131,12 @@ struct TopologyText {
         _ node: ClusterNode, isPrimary: Bool, into reply: inout ReplyWriter
     ) {
         reply.map(7)
-        reply.bulk("id")
-        reply.bulk(text: "\(node.id)")
-        reply.bulk("port")
-        reply.integer(Int(node.address.respPort))
-        reply.bulk("ip")
-        reply.bulk(text: node.address.host)
-        reply.bulk("endpoint")
-        reply.bulk(text: node.address.host)
-        reply.bulk("role")
-        reply.bulk(isPrimary ? "master" : "replica")
-        reply.bulk("replication-offset")
-        reply.integer(0)
-        reply.bulk("health")
-        reply.bulk(view.health(of: node.id).isPresent ? "online" : "fail")
+        reply.field("id", "\(node.id)")
+        reply.field("port", node.address.respPort)
+        reply.field("ip", node.address.host)
+        reply.field("endpoint", node.address.host)
+        reply.field("role", isPrimary ? "master" : "replica")
+        reply.field("replication-offset", 0)
+        reply.field("health", view.health(of: node.id).isPresent ? "online" : "fail")
     }
 }

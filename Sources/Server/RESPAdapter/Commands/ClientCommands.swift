@@ -1,161 +1,137 @@
 import EmberCluster
 import HostSystem
-import Keyspace
 import NIOCore
 import RESPCodec
 import Synchronization
 
-extension RESPConnection {
-    /// Executes a subcommand of `CLIENT`.
-    func executeClient(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        switch id.server {
-        case .clientID: reply.integer(Int64(info.id))
-        case .clientGetName: clientGetName(into: &reply)
-        case .clientSetName: clientSetName(frame, into: &reply)
-        case .clientSetInfo: clientSetInfo(frame, into: &reply)
-        case .clientInfo:
-            info.touch(id, at: NodeClock.now())
-            reply.verbatim(info.line(at: NodeClock.now()) + "\n")
-        case .clientList: clientList(frame, into: &reply)
-        case .clientNoEvict: clientSwitch(frame, into: &reply)
-        case .clientHelp: writeHelp(of: "CLIENT", clientHelp, into: &reply)
-        default: reply.error(text: "ERR \(CommandTable.standard[id].fullName) is not offered")
-        }
+/// The subcommands of `CLIENT`.
+enum ClientCommands {
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "CLIENT", clientHelp, into: &reply)
     }
 
-    /// Subcommands that are acknowledged or refused, but not offered. False: there is no such
-    /// thing.
-    func executeUnlistedClient(_ frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
-        let name = frame[1]
-        if equalsIgnoringCase(name, "reply"), frame.count == 3 {
-            clientReply(frame[2], into: &reply)
-        } else if equalsIgnoringCase(name, "no-touch"), frame.count == 3 {
-            clientSwitch(frame, into: &reply)
-        } else if equalsIgnoringCase(name, "tracking"), frame.count >= 3 {
-            clientTracking(frame[2], into: &reply)
-        } else if equalsIgnoringCase(name, "trackinginfo"), frame.count == 2 {
-            clientTrackingInfo(into: &reply)
-        } else if equalsIgnoringCase(name, "getredir"), frame.count == 2 {
-            reply.integer(-1)
-        } else if equalsIgnoringCase(name, "unpause"), frame.count == 2 {
-            reply.ok()
-        } else if equalsIgnoringCase(name, "kill") {
-            clientKill(frame, into: &reply)
-        } else {
-            return false
-        }
-        return true
+    static func getName(_ request: Request, into reply: inout ReplyWriter) {
+        let name = request.sender.details.withLock { $0.name }
+        name.isEmpty ? reply.null() : reply.bulk(text: name)
     }
 
-    private func clientGetName(into reply: inout ReplyWriter) {
-        let name = info.details.withLock { $0.name }
-        if name.isEmpty { reply.null() } else { reply.bulk(text: name) }
-    }
-
-    private func clientSetName(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard let name = clientText(frame[2], into: &reply) else { return }
-        info.details.withLock { $0.name = name }
+    static func setName(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let name = try request.clientText(at: 2)
+        request.sender.details.withLock { $0.name = name }
         reply.ok()
     }
 
     /// `CLIENT SETINFO LIB-NAME|LIB-VER value`, as of Redis 7.2.
-    private func clientSetInfo(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let isName = equalsIgnoringCase(frame[2], "lib-name")
-        guard isName || equalsIgnoringCase(frame[2], "lib-ver") else {
-            return reply.error(text: "ERR Unrecognized option '\(text(frame[2]))'")
+    static func setInfo(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let isName = request.has("lib-name", at: 2)
+        guard isName || request.has("lib-ver", at: 2) else {
+            throw .line("ERR Unrecognized option '\(request.text(at: 2))'")
         }
-        guard let value = clientText(frame[3], as: isName ? "lib-name" : "lib-ver", into: &reply)
-        else { return }
-        info.details.withLock { details in
+        let value = try request.clientText(at: 3, as: isName ? "lib-name" : "lib-ver")
+        request.sender.details.withLock { details in
             if isName { details.libraryName = value } else { details.libraryVersion = value }
         }
         reply.ok()
     }
 
+    static func info(_ request: Request, into reply: inout ReplyWriter) {
+        request.sender.touch(request.id, at: NodeClock.now())
+        reply.verbatim(request.sender.line(at: NodeClock.now()) + "\n")
+    }
+
     /// `CLIENT LIST [TYPE type] [ID id ...]`
-    private func clientList(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+    static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         let now = NodeClock.now()
-        info.touch(CommandID(.clientList), at: now)
-        var clients = server.registry.clients
-        if frame.count == 4, equalsIgnoringCase(frame[2], "type") {
-            let isNormal = equalsIgnoringCase(frame[3], "normal")
-            guard isNormal || ["master", "replica", "slave", "pubsub"].contains(text(frame[3]))
-            else { return reply.error(text: "ERR Unknown client type '\(text(frame[3]))'") }
-            if !isNormal { clients = [] }
-        } else if frame.count > 3, equalsIgnoringCase(frame[2], "id") {
-            var ids: Set<UInt64> = []
-            for position in 3..<frame.count {
-                guard let id = parseDigits(frame[position]) else {
-                    return reply.error("ERR Invalid client ID")
-                }
-                ids.insert(id)
+        request.sender.touch(request.id, at: now)
+        var clients = request.server.registry.clients
+        if request.count == 4, request.has("type", at: 2) {
+            let (type, isNormal) = (request.text(at: 3), request.has("normal", at: 3))
+            guard isNormal || ["master", "replica", "slave", "pubsub"].contains(type) else {
+                throw .line("ERR Unknown client type '\(type)'")
             }
+            if !isNormal { clients = [] }
+        } else if request.count > 3, request.has("id", at: 2) {
+            let ids = Set((3..<request.count).map { parseDigits(request.frame[$0]) })
+            guard !ids.contains(nil) else { throw .line("ERR Invalid client ID") }
             clients = clients.filter { ids.contains($0.id) }
-        } else if frame.count != 2 {
-            return reply.error("ERR syntax error")
+        } else if request.count != 2 {
+            throw .syntax
         }
         reply.verbatim(clients.map { $0.line(at: now) + "\n" }.joined())
     }
 
     /// `CLIENT KILL NAME name`, as of Valkey 9. It spares the caller. The reply leaves when the
     /// other connections are closed, so none of their requests is executed after it.
-    private func clientKill(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard frame.count == 4, equalsIgnoringCase(frame[2], "name"), !frame[3].isEmpty else {
-            return reply.error("ERR this version offers only CLIENT KILL NAME name")
+    static func kill(_ request: Request) throws(CommandError) -> PendingReply {
+        guard request.count == 4, request.has("name", at: 2), !request.frame[3].isEmpty else {
+            throw .line("ERR this version offers only CLIENT KILL NAME name")
         }
-        let name = String(decoding: frame[3], as: UTF8.self)
-        let channels = server.registry.clients.filter { other in
-            other !== info && other.details.withLock { $0.name == name }
+        let name = request.text(at: 3)
+        let channels = request.server.registry.clients.filter { other in
+            other !== request.sender && other.details.withLock { $0.name == name }
         }.map(\.channel)
         for channel in channels { channel.close(promise: nil) }
-        answerLater { () async throws(ClusterError) -> LateReply in
+        return PendingReply { _ in
             for channel in channels { try? await channel.closeFuture.get() }
             return .integer(channels.count)
         }
     }
 
-    /// `NO-EVICT` and `NO-TOUCH`: there is no eviction, so either position holds.
-    private func clientSwitch(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        if equalsIgnoringCase(frame[2], "on") || equalsIgnoringCase(frame[2], "off") {
+    /// `NO-EVICT` and `NO-TOUCH`: there is no eviction, so `ON` and `OFF` change nothing.
+    static func toggle(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        guard request.has("on", at: 2) || request.has("off", at: 2) else { throw .syntax }
+        reply.ok()
+    }
+
+    /// `CLIENT REPLY ON|OFF|SKIP`
+    static func setReplyMode(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        if request.has("on", at: 2) {
+            client.options.replyMode = .on
             reply.ok()
+        } else if request.has("off", at: 2) {
+            client.options.replyMode = .off
+        } else if request.has("skip", at: 2) {
+            if client.options.replyMode != .off { client.options.replyMode = .skipNext }
         } else {
-            reply.error("ERR syntax error")
+            throw .syntax
         }
     }
 
-    private func clientReply(_ mode: UnsafeRawBufferPointer, into reply: inout ReplyWriter) {
-        if equalsIgnoringCase(mode, "on") {
-            state.pointee.replyMode = .on
-            reply.ok()
-        } else if equalsIgnoringCase(mode, "off") {
-            state.pointee.replyMode = .off
-        } else if equalsIgnoringCase(mode, "skip") {
-            if state.pointee.replyMode != .off { state.pointee.replyMode = .skipNext }
-        } else {
-            reply.error("ERR syntax error")
-        }
+    static func tracking(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        if request.has("off", at: 2) { return reply.ok() }
+        guard request.has("on", at: 2) else { throw .syntax }
+        throw .line("ERR Client side caching is not supported by this version; read without it")
     }
 
-    private func clientTracking(_ mode: UnsafeRawBufferPointer, into reply: inout ReplyWriter) {
-        if equalsIgnoringCase(mode, "off") {
-            reply.ok()
-        } else if equalsIgnoringCase(mode, "on") {
-            reply.error(
-                "ERR Client side caching is not supported by this version; read without it")
-        } else {
-            reply.error("ERR syntax error")
-        }
-    }
-
-    private func clientTrackingInfo(into reply: inout ReplyWriter) {
+    static func trackingInfo(_: Request, into reply: inout ReplyWriter) {
         reply.map(3)
         reply.bulk("flags")
         reply.set(1)
         reply.bulk("off")
-        reply.bulk("redirect")
-        reply.integer(-1)
+        reply.field("redirect", -1)
         reply.bulk("prefixes")
         reply.array(0)
+    }
+}
+
+extension Request {
+    /// An argument that `CLIENT LIST` can show as it is.
+    ///
+    /// - Parameter subject: What an error calls the text.
+    func clientText(
+        at position: Int, as subject: String = "Client names"
+    ) throws(CommandError) -> String {
+        // `CLIENT LIST` composes the texts of all clients.
+        let byteLimit = 1_024
+        guard frame[position].count <= byteLimit else {
+            throw .line("ERR \(subject) cannot be longer than \(byteLimit) bytes.")
+        }
+        guard frame[position].allSatisfy({ (0x21...0x7E).contains($0) }) else {
+            throw .line("ERR \(subject) cannot contain spaces, newlines or special characters.")
+        }
+        return text(at: position)
     }
 }
 

@@ -6,33 +6,21 @@ import Keyspace
 import RESPCodec
 import Synchronization
 
-extension RESPConnection {
-    /// Executes a subcommand of `CONFIG`.
-    func executeConfig(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        switch id.server {
-        case .configGet: configGet(frame, into: &reply)
-        case .configHelp: writeHelp(of: "CONFIG", configHelp, into: &reply)
-        default: reply.error(text: "ERR \(CommandTable.standard[id].fullName) is not offered")
-        }
+/// The subcommands of `CONFIG`.
+enum ConfigCommands {
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "CONFIG", configHelp, into: &reply)
     }
 
-    /// Subcommands that tools send and that change nothing here. False: there is no such thing.
-    func executeUnlistedConfig(_ frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
-        if equalsIgnoringCase(frame[1], "set") {
-            configSet(frame, into: &reply)
-        } else if equalsIgnoringCase(frame[1], "rewrite"), frame.count == 2 {
-            reply.error("ERR The server is running without a config file")
-        } else if equalsIgnoringCase(frame[1], "resetstat"), frame.count == 2 {
-            server.statistics.reset()
-            reply.ok()
-        } else {
-            return false
-        }
-        return true
+    static func resetStatistics(_ request: Request, into reply: inout ReplyWriter) {
+        request.server.statistics.reset()
+        reply.ok()
     }
 
     /// Parameters of Redis that tools and clients ask for, and what they are here. Ordered by name.
-    private var parameters: [(name: StaticString, value: String)] {
+    private static func parameters(
+        of server: ServerContext
+    ) -> [(name: StaticString, value: String)] {
         let settings = server.settings
         let shared = server.published.view.state.settings
         return [
@@ -40,7 +28,7 @@ extension RESPConnection {
             ("appendonly", server.persistence == nil ? "no" : "yes"),
             ("bind", settings.host),
             ("client-query-buffer-limit", "\(settings.heldInputLimit)"),
-            (readsWhenDownName, server.published.serving.allowsReadsWhenDown ? "yes" : "no"),
+            (readsWhenDownName, server.serving.allowsReadsWhenDown ? "yes" : "no"),
             (replicaMigrationName, shared.migratesReplicas ? "yes" : "no"),
             ("cluster-enabled", "yes"),
             (migrationBarrierName, "\(shared.replicaMigrationBarrier)"),
@@ -62,10 +50,10 @@ extension RESPConnection {
     }
 
     /// `CONFIG GET pattern [pattern ...]`
-    private func configGet(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let patterns = (2..<frame.count).map { frame[$0].map(lowercase) }
+    static func get(_ request: Request, into reply: inout ReplyWriter) {
+        let patterns = (2..<request.count).map { request.frame[$0].map(lowercase) }
         var matcher = GlobMatcher()
-        let found = parameters.filter { parameter in
+        let found = parameters(of: request.server).filter { parameter in
             let name = UnsafeRawBufferPointer(
                 start: parameter.name.utf8Start, count: parameter.name.utf8CodeUnitCount)
             return patterns.contains { pattern in
@@ -74,50 +62,34 @@ extension RESPConnection {
         }
         if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
         reply.map(found.count)
-        for parameter in found {
-            reply.bulk(parameter.name)
-            reply.bulk(text: parameter.value)
-        }
+        for parameter in found { reply.field(parameter.name, parameter.value) }
     }
 
     /// `CONFIG SET name value [name value ...]`. Only the ``switches`` can change while the node
     /// runs; the command line sets all others. A value that equals the current one gives OK.
-    private func configSet(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard frame.count >= 4, frame.count % 2 == 0 else {
-            return reply.error("ERR wrong number of arguments for 'config|set' command")
-        }
-        let parameters = parameters
+    static func set(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        guard request.count >= 4, request.count % 2 == 0 else { throw request.arityError }
+        let parameters = parameters(of: request.server)
         var changes: [() -> Void] = []
-        for position in stride(from: 2, to: frame.count, by: 2) {
-            guard
-                let known = parameters.first(where: { equalsIgnoringCase(frame[position], $0.name) }
-                )
-            else {
-                return reply.error(
-                    text: "ERR Unknown option or number of arguments for CONFIG SET - "
-                        + "'\(text(frame[position]))'")
+        for position in stride(from: 2, to: request.count, by: 2) {
+            guard let known = parameters.first(where: { request.has($0.name, at: position) }) else {
+                throw .line(
+                    "ERR Unknown option or number of arguments for CONFIG SET - "
+                        + "'\(request.text(at: position))'")
             }
-            let value = text(frame[position + 1]).lowercased()
-            if let change = switches.first(where: {
-                equalsIgnoringCase(frame[position], $0.name)
-            })?.change {
+            let value = request.text(at: position + 1).lowercased()
+            let failure = "ERR CONFIG SET failed (possibly related to argument '\(known.name)') - "
+            if let change = switches.first(where: { request.has($0.name, at: position) })?.change {
                 guard value == "yes" || value == "no" else {
-                    return reply.error(
-                        text: "ERR CONFIG SET failed (possibly related to argument "
-                            + "'\(known.name)') - argument must be 'yes' or 'no'")
+                    throw .line(failure + "argument must be 'yes' or 'no'")
                 }
-                changes.append { [published = server.published] in change(published, value == "yes")
-                }
-                continue
-            }
-            guard value == known.value.lowercased() else {
-                let isShared = sharedNames.contains { equalsIgnoringCase(frame[position], $0) }
-                return reply.error(
-                    text: "ERR CONFIG SET failed (possibly related to argument '\(known.name)') - "
-                        + (isShared
-                            ? "all nodes share it; change it with PATCH /v1/cluster/config"
-                            : "can't be changed while the node runs; restart it with other options")
-                )
+                changes.append { change(request.server.published, value == "yes") }
+            } else if value != known.value.lowercased() {
+                let reason =
+                    sharedNames.contains { request.has($0, at: position) }
+                    ? "all nodes share it; change it with PATCH /v1/cluster/config"
+                    : "can't be changed while the node runs; restart it with other options"
+                throw .line(failure + reason)
             }
         }
         // All values are changed or none, as in Redis.
@@ -131,7 +103,7 @@ private let readsWhenDownName: StaticString = "cluster-allow-reads-when-down"
 private let replicaMigrationName: StaticString = "cluster-allow-replica-migration"
 private let migrationBarrierName: StaticString = "cluster-migration-barrier"
 
-/// The log has these.
+/// Settings of the whole cluster, which only the log changes.
 private let sharedNames = [replicaMigrationName, migrationBarrierName]
 
 /// The parameters that can change while the node runs.

@@ -8,82 +8,76 @@ import Logging
 import NIOCore
 import RESPCodec
 
-extension RESPConnection {
-    func executeFiling(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let files = server.service.keyFiles
-        switch id.server {
-        case .save:
-            answerLater { () async throws(ClusterError) -> LateReply in
-                do throws(KeyFilesError) {
-                    try await files.save()
-                    return .ok
-                } catch {
-                    return .error(error.line)
-                }
-            }
-        case .bgsave: saveInBackground(frame, into: &reply)
-        case .lastsave: reply.integer(Int(files.status.lastSuccess))
-        case .sync where !state.pointee.isReplica: sendFile(or: &reply)
-        case .replconf: configureReplication(frame, into: &reply)
-        default:
-            reply.error(
-                """
-                ERR this node sends its keys once, to redis-cli --rdb and --cluster backup. For a \
-                replica, let an ember-node join the cluster and send it CLUSTER REPLICATE
-                """)
-        }
-    }
-
-    private func saveInBackground(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard frame.count == 1 || frame.count == 2 && equalsIgnoringCase(frame[1], "schedule")
-        else { return reply.error("ERR syntax error") }
-        let files = server.service.keyFiles
-        let obstacle = files.status.isSaving ? KeyFilesError.isSaving : files.obstacle
-        if let obstacle { return reply.error(text: obstacle.line) }
-        // A failure is logged, and shown by `INFO`.
-        Task { try? await files.save() }
-        reply.simple(
-            state.pointee.isInExec ? "Background saving scheduled" : "Background saving started")
-    }
-
-    /// `REPLCONF option value ...`. A server of Redis says its port; a tool does not.
-    private func configureReplication(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard frame.count % 2 == 1 else { return reply.error("ERR syntax error") }
-        for index in stride(from: 1, to: frame.count, by: 2)
-        where equalsIgnoringCase(frame[index], "listening-port") {
-            state.pointee.isReplica = true
-        }
-        reply.ok()
-    }
-
-    /// `SYNC`: a length, then the file. Nothing follows it, so the connection closes.
-    private func sendFile(or reply: inout ReplyWriter) {
-        // The file would overtake replies that may have to wait for replicas or for the disk.
-        guard state.pointee.heldReplies == 0, !thread.state.pointee.dependsOnKeys else {
-            return reply.error("ERR SYNC and PSYNC are invalid with pending output")
-        }
-        guard let channel = state.pointee.context?.channel else { return }
-        let files = server.service.keyFiles
-        let reader = FileReader(
-            channel: channel, name: info.address, timeout: server.settings.stallLimit,
-            log: server.logger)
-        socket.share()
-        answerLater { () async throws(ClusterError) -> LateReply in
+enum FileCommands {
+    static func save(_: Request) -> PendingReply {
+        PendingReply { service in
             do throws(KeyFilesError) {
-                await reader.send(try await files.copy())
-                return .end
+                try await service.keyFiles.save()
+                return .ok
             } catch {
                 return .error(error.line)
             }
         }
     }
 
-    func writeKeyFiles(to info: inout InfoText) {
-        let status = server.service.keyFiles.status
-        info.field("rdb_bgsave_in_progress", status.isSaving ? 1 : 0)
-        info.field("rdb_last_save_time", status.lastSuccess)
-        info.field("rdb_last_bgsave_status", status.hasSucceeded ? "ok" : "err")
-        info.field("rdb_saves", status.saves)
+    /// `BGSAVE [SCHEDULE]`
+    static func saveInBackground(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard request.count == 1 || request.count == 2 && request.has("schedule", at: 1) else {
+            throw .syntax
+        }
+        let files = request.server.service.keyFiles
+        let obstacle = files.status.isSaving ? KeyFilesError.isSaving : files.obstacle
+        if let obstacle { throw .line(obstacle.line) }
+        // A failure is logged, and shown by `INFO`.
+        Task { try? await files.save() }
+        reply.simple(client.isInExec ? "Background saving scheduled" : "Background saving started")
+    }
+
+    static func lastSave(_ request: Request, into reply: inout ReplyWriter) {
+        reply.integer(Int(request.server.service.keyFiles.status.lastSuccess))
+    }
+
+    /// `REPLCONF option value ...`. A server of Redis sends its port; a tool does not.
+    static func configureReplication(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard request.count % 2 == 1 else { throw .syntax }
+        for position in stride(from: 1, to: request.count, by: 2)
+        where request.has("listening-port", at: position) {
+            client.options.isReplica = true
+        }
+        reply.ok()
+    }
+
+    /// The reply to `PSYNC`, and to `SYNC` from a server of Redis.
+    static func refuseReplica(_: Request, into reply: inout ReplyWriter) {
+        reply.error(
+            """
+            ERR this node sends its keys once, to redis-cli --rdb and --cluster backup. For a \
+            replica, let an ember-node join the cluster and send it CLUSTER REPLICATE
+            """)
+    }
+
+    /// `SYNC`: a length, then the file. Nothing follows it, so the connection closes.
+    static func sync(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
+        guard !client.options.isReplica else { return refuseReplica(request, into: &reply) }
+        guard client.shareChannel() else {
+            return reply.error("ERR SYNC and PSYNC are invalid with pending output")
+        }
+        let reader = FileReader(
+            channel: request.sender.channel, name: request.sender.address,
+            timeout: request.server.settings.stallLimit, log: request.server.logger)
+        client.answerLater(
+            PendingReply { service in
+                do throws(KeyFilesError) {
+                    await reader.send(try await service.keyFiles.copy())
+                    return .end
+                } catch {
+                    return .error(error.line)
+                }
+            })
     }
 }
 
@@ -126,7 +120,7 @@ private struct FileReader: Sendable {
 }
 
 extension KeyFilesError {
-    /// The words of Redis where it knows the case.
+    /// The text of Redis where it knows the case.
     fileprivate var line: String {
         switch self {
         case .loading: "LOADING Redis is loading the dataset in memory"

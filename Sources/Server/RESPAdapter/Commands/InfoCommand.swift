@@ -22,15 +22,17 @@ private enum InfoSection: String, CaseIterable {
     case keyspace
 }
 
-extension RESPConnection {
+struct InfoCommand {
+    private let server: ServerContext
+
     /// `INFO [section ...]`; `default`, `all` and `everything` name every section.
-    func info(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let asked = (1..<max(frame.count, 1)).map { text(frame[$0]).lowercased() }
+    static func info(_ request: Request, into reply: inout ReplyWriter) {
+        let asked = (1..<request.count).map { request.text(at: $0).lowercased() }
         let isAll =
             asked.isEmpty || asked.contains { ["default", "all", "everything"].contains($0) }
         var info = InfoText()
         for section in InfoSection.allCases where isAll || asked.contains(section.rawValue) {
-            write(section, to: &info)
+            InfoCommand(server: request.server).write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
     }
@@ -43,7 +45,7 @@ extension RESPConnection {
         case .persistence:
             info.section("Persistence")
             // Clients wait for this.
-            info.field("loading", server.published.effects.isLoading ? 1 : 0)
+            info.field("loading", server.serving.effects.isLoading ? 1 : 0)
             writeKeyFiles(to: &info)
             writePersistence(server.persistence?.status, to: &info)
         case .stats: writeStats(to: &info)
@@ -106,6 +108,14 @@ extension RESPConnection {
         info.field("maxmemory_policy", "noeviction")
     }
 
+    private func writeKeyFiles(to info: inout InfoText) {
+        let status = server.service.keyFiles.status
+        info.field("rdb_bgsave_in_progress", status.isSaving ? 1 : 0)
+        info.field("rdb_last_save_time", status.lastSuccess)
+        info.field("rdb_last_bgsave_status", status.hasSucceeded ? "ok" : "err")
+        info.field("rdb_saves", status.saves)
+    }
+
     private func writeStats(to info: inout InfoText) {
         let totals = server.statistics.totals
         info.section("Stats")
@@ -118,8 +128,8 @@ extension RESPConnection {
         info.field("total_error_replies", totals.errorReplies)
     }
 
-    /// `db0` is there only when keys are: `redis-cli --cluster create` takes it for the sign of a
-    /// node that is in use.
+    /// `db0` is there only when keys are: `redis-cli --cluster create` concludes from it that a
+    /// node is in use.
     private func writeKeyspace(to info: inout InfoText) {
         let count = server.keyspace.totalKeyCount()
         info.section("Keyspace")

@@ -2,44 +2,35 @@ import EmberCluster
 import Keyspace
 import RESPCodec
 
-extension RESPConnection {
-    /// Executes a subcommand of `COMMAND`.
-    func executeCommand(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let table = CommandTable.standard
-        switch id.server {
-        case .commandCount: reply.integer(table.topLevel.reduce(0) { count, _ in count + 1 })
-        case .commandInfo: commandInfo(frame, into: &reply)
-        // The descriptions live in Redis' own documentation.
-        case .commandDocs: reply.map(0)
-        case .commandList: commandList(frame, into: &reply)
-        case .commandGetKeys: commandGetKeys(frame, into: &reply)
-        case .commandHelp: writeHelp(of: "COMMAND", commandHelp, into: &reply)
-        default: reply.error(text: "ERR \(table[id].fullName) is not offered")
-        }
+/// The subcommands of `COMMAND`.
+enum IntrospectionCommands {
+    private static var table: CommandTable { ServerCommand.table }
+
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "COMMAND", commandHelp, into: &reply)
     }
 
     /// The command of a name such as `get` or `cluster|nodes`.
-    private func command(named name: UnsafeRawBufferPointer) -> CommandID? {
+    private static func command(named name: UnsafeRawBufferPointer) -> CommandID? {
         guard let bar = name.firstIndex(of: UInt8(ascii: "|")) else {
-            return CommandTable.standard.command(named: name)
+            return table.command(named: name)
         }
         let container = UnsafeRawBufferPointer(rebasing: name[..<bar])
         let rest = UnsafeRawBufferPointer(rebasing: name[(bar + 1)...])
-        return CommandTable.standard.command(named: container).flatMap {
-            CommandTable.standard.subcommand(named: rest, of: $0)
-        }
+        return table.command(named: container).flatMap { table.subcommand(named: rest, of: $0) }
     }
 
-    private func commandInfo(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard frame.count > 2 else { return CommandTable.standard.describeAll(into: &reply) }
+    /// `COMMAND` and `COMMAND INFO [command ...]`
+    static func info(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        guard request.count > 2 else { return table.describeAll(into: &reply) }
         // One name can ask for kilobytes.
-        guard frame.count - 2 <= 1_024 else {
-            return reply.error("ERR COMMAND INFO takes at most 1024 names")
+        guard request.count - 2 <= 1_024 else {
+            throw .line("ERR COMMAND INFO takes at most 1024 names")
         }
-        reply.array(frame.count - 2)
-        for position in 2..<frame.count {
-            if let id = command(named: frame[position]) {
-                CommandTable.standard.describe(id, into: &reply)
+        reply.array(request.count - 2)
+        for position in 2..<request.count {
+            if let id = command(named: request.frame[position]) {
+                table.describe(id, into: &reply)
             } else {
                 reply.null()
             }
@@ -47,54 +38,53 @@ extension RESPConnection {
     }
 
     /// `COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]`
-    private func commandList(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        let topLevel = Array(CommandTable.standard.topLevel)
+    static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let topLevel = table.topLevel
         var specs = topLevel
-        if frame.count == 5, equalsIgnoringCase(frame[2], "filterby") {
-            let all = topLevel.flatMap {
-                [$0] + Array(CommandTable.standard.subcommands(of: $0.id))
-            }
-            if equalsIgnoringCase(frame[3], "module") {
+        if request.count == 5, request.has("filterby", at: 2) {
+            let all = topLevel.flatMap { [$0] + table.subcommands(of: $0.id) }
+            if request.has("module", at: 3) {
                 specs = []
-            } else if equalsIgnoringCase(frame[3], "pattern") {
+            } else if request.has("pattern", at: 3) {
                 var matcher = GlobMatcher()
+                let pattern = request.frame[4]
                 specs = all.filter { spec in
                     var name = spec.fullName
-                    return name.withUTF8 { matcher.matches(frame[4], UnsafeRawBufferPointer($0)) }
+                    return name.withUTF8 { matcher.matches(pattern, UnsafeRawBufferPointer($0)) }
                 }
                 if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
-            } else if equalsIgnoringCase(frame[3], "aclcat") {
-                let category = text(frame[4]).lowercased()
+            } else if request.has("aclcat", at: 3) {
+                let category = request.text(at: 4).lowercased()
                 specs = all.filter { $0.categories.contains(named: category) }
             } else {
-                return reply.error("ERR syntax error")
+                throw .syntax
             }
-        } else if frame.count != 2 {
-            return reply.error("ERR syntax error")
+        } else if request.count != 2 {
+            throw .syntax
         }
         reply.array(specs.count)
         for spec in specs { reply.bulk(text: spec.fullName) }
     }
 
     /// `COMMAND GETKEYS command [arg ...]`
-    private func commandGetKeys(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard let id = CommandTable.standard.command(named: frame[2]) else {
-            return reply.error("ERR Invalid command specified")
+    static func getKeys(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        guard let id = table.command(named: request.frame[2]) else {
+            throw .line("ERR Invalid command specified")
         }
-        let spec = CommandTable.standard[id]
+        let spec = table[id]
         guard !spec.keys.isEmpty else {
-            return reply.error("ERR The command has no key arguments")
+            throw .line("ERR The command has no key arguments")
         }
-        let request = frame.dropFirst(2)
-        let count = request.count
+        let inner = request.frame.dropFirst(2)
+        let count = inner.count
         guard spec.arity < 0 ? count >= -spec.arity : count == spec.arity else {
-            return reply.error("ERR Invalid number of arguments specified for command")
+            throw .line("ERR Invalid number of arguments specified for command")
         }
-        guard let positions = spec.keyPositions(in: request), !positions.isEmpty else {
-            return reply.error("ERR Invalid arguments specified for command")
+        guard let positions = spec.keyPositions(in: inner), !positions.isEmpty else {
+            throw .line("ERR Invalid arguments specified for command")
         }
         reply.array(positions.count)
-        for position in positions { reply.bulk(request[position]) }
+        for position in positions { reply.bulk(inner[position]) }
     }
 }
 

@@ -1,5 +1,5 @@
 // `MIGRATE`: moves keys to a server outside of this cluster, such as a `redis-server`. Keys of an
-// open slot go to its target (`RESPConnection+OpenSlots`).
+// open slot go to its target through the data thread.
 
 import ClusterEngine
 import ClusterService
@@ -8,50 +8,52 @@ import EmberCluster
 import HostSystem
 import KeyImport
 import Keyspace
-import NIOCore
 import RESPCodec
 
-extension RESPConnection {
-    func migrate(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        if mustWait { return postpone() }
-        guard let order = MigrateOrder(frame, into: &reply) else { return }
+enum MigrateCommand {
+    static func migrate(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        if client.mustWait { return client.postpone() }
+        let (order, gate) = (try MigrateOrder(request), client.gate)
         let slots = Set(order.keys.map { keySlot($0) })
         guard let slot = slots.first, slots.count == 1 else {
-            return reply.error("CROSSSLOT Keys in request don't hash to the same slot")
+            throw .line("CROSSSLOT Keys in request don't hash to the same slot")
         }
-        if gate.isPaused(slot) { return postpone() }
-        if let route = gate.openRoute(slot) { return migrate(order, by: route, into: &reply) }
+        if gate.isPaused(slot) { return client.postpone() }
+        if let route = gate.openRoute(slot) {
+            guard gate.mayServe else { return gate.refuseAnySlot(into: &reply) }
+            let hasKeys = order.keys.contains {
+                client.keyspace.contains($0, in: route.id, now: client.wallMilliseconds)
+            }
+            return client.answerLater(
+                PendingReply { await hasKeys ? transfer(order, by: route, $0) : .text("NOKEY") })
+        }
         guard gate.admits(slot, isWrite: true) else { return gate.refuse(slot, into: &reply) }
-        guard let eventLoop = state.pointee.context?.eventLoop else { return }
         let shipment = KeyShipment(
-            order: order, slot: slot, connection: NIOLoopBound(self, eventLoop: eventLoop),
-            eventLoop: eventLoop, service: server.service)
-        answerLater { () async throws(ClusterError) -> LateReply in await shipment.send() }
+            order: order, slot: slot, thread: client.thread, server: request.server)
+        client.answerLater(PendingReply { _ in await shipment.send() })
     }
 
-    fileprivate func contains(_ key: [UInt8], in slot: HashSlot) -> Bool {
-        thread.state.pointee.refresh(server, at: 0)
-        return keyspace.contains(key, in: slot, now: wallMilliseconds)
-    }
-
-    /// - Returns: Nil if there is no such key.
-    /// - Throws: If this node does not serve the slot now.
-    fileprivate func pack(
-        _ key: [UInt8], in slot: HashSlot
-    ) throws(ImportError) -> KeyParcel? {
-        thread.state.pointee.refresh(server, at: 0)
-        guard gate.admitsRemoval(from: slot) else {
-            throw .interrupted("this node does not serve the slot any more")
+    /// At a primary of an open slot. Keys go from the source to the target only.
+    private static func transfer(
+        _ order: MigrateOrder, by route: OpenRoute, _ service: ClusterService
+    ) async -> LateReply {
+        do throws(ImportError) {
+            if let refusal = try await order.refusal(by: route, service) { return .error(refusal) }
+        } catch {
+            return .error(KeyShipment.line(for: error))
         }
-        return keyspace.pack(key, in: slot, now: wallMilliseconds)
-    }
-
-    /// Removes a key that has arrived, if this node still serves its slot.
-    fileprivate func remove(_ parcel: KeyParcel, in slot: HashSlot) -> KeyParcel.Removal {
-        thread.state.pointee.refresh(server, at: 0)
-        guard gate.admitsRemoval(from: slot) else { return .refused }
-        defer { server.persistence?.commit() }
-        return keyspace.remove(parcel, in: slot, now: wallMilliseconds)
+        var transfer = KeyTransfer(
+            of: order.keys, in: route.id, opening: route.opening, timeout: order.delivery.timeout)
+        (transfer.copies, transfer.replaces) = (order.copies, order.replaces)
+        return switch await service.replicas.transfer(transfer) {
+        case .done: .ok
+        case .noKey: .text("NOKEY")
+        case .refused(let line): .error(KeyShipment.line(for: .refused(line)))
+        case .interrupted(let reason):
+            .error("IOERR error or timeout reading to target instance: \(reason)")
+        }
     }
 }
 
@@ -62,13 +64,12 @@ extension RESPConnection {
 struct KeyShipment: Sendable {
     let order: MigrateOrder
     let slot: HashSlot
-    let connection: NIOLoopBound<RESPConnection>
-    let eventLoop: any EventLoop
-    let service: ClusterService
+    let thread: IOThread
+    let server: ServerContext
 
     /// Clients get a turn after so long.
     private static let turnInterval = Duration.milliseconds(20)
-    /// Those who wait look once in a millisecond.
+    /// Clients that wait are polled once in a millisecond.
     private static let turnLength = Duration.milliseconds(2)
 
     func send() async -> LateReply {
@@ -78,7 +79,7 @@ struct KeyShipment: Sendable {
         var lastTurn = NodeClock.now()
         defer { target?.close() }
         do throws(ImportError) {
-            for key in order.keys where try here({ $0.contains(key, in: slot) }) {
+            for key in order.keys where try contains(key) {
                 let target = try await connected(&target)
                 if lastTurn.advanced(by: Self.turnInterval) <= NodeClock.now() {
                     try? await Task.sleep(for: Self.turnLength)
@@ -104,7 +105,7 @@ struct KeyShipment: Sendable {
         _ target: inout (any KeyTarget)?
     ) async throws(ImportError) -> any KeyTarget {
         if let target { return target }
-        let new = try await service.imports.connect(by: order.delivery)
+        let new = try await server.service.imports.connect(by: order.delivery)
         target = new
         return new
     }
@@ -114,30 +115,40 @@ struct KeyShipment: Sendable {
         _ key: [UInt8], to target: any KeyTarget
     ) async throws(ImportError) -> String? {
         // Another `MIGRATE` may have the slot.
-        while !(await service.published.serving.hold(slot)) {
-            try? await Task.sleep(for: .milliseconds(1))
+        while !(await server.serving.hold(slot)) { try? await Task.sleep(for: .milliseconds(1)) }
+        defer { server.serving.release(slot) }
+        let (gate, now) = try refreshedGate()
+        guard gate.admitsRemoval(from: slot) else {
+            throw .interrupted("this node does not serve the slot any more")
         }
-        defer { service.published.serving.release(slot) }
-        let parcel = try here { (node) throws(ImportError) in try node.pack(key, in: slot) }
-        guard let parcel else { return nil }
+        guard let parcel = server.keyspace.pack(key, in: slot, now: now) else { return nil }
         try await target.send(KeyDelivery.request(for: parcel, replaces: order.replaces))
         if order.copies { return nil }
-        switch try here({ $0.remove(parcel, in: slot) }) {
+        switch try remove(parcel) {
         case .done: return nil
         case .changed: return "another node has served the slot meanwhile"
         case .refused: return "this node takes no writes for the slot now"
         }
     }
 
-    /// A server that has stopped has no event loop any more.
-    private func here<Result>(
-        _ body: (RESPConnection) throws(ImportError) -> Result
-    ) throws(ImportError) -> Result {
-        guard eventLoop.inEventLoop else { throw .interrupted("the node is stopping") }
-        return try body(connection.value)
+    private func contains(_ key: [UInt8]) throws(ImportError) -> Bool {
+        server.keyspace.contains(key, in: slot, now: try refreshedGate().now)
     }
 
-    /// In the words of Redis.
+    /// Removes a key that has arrived, if this node still serves its slot.
+    private func remove(_ parcel: KeyParcel) throws(ImportError) -> KeyParcel.Removal {
+        let (gate, now) = try refreshedGate()
+        guard gate.admitsRemoval(from: slot) else { return .refused }
+        defer { server.persistence?.commit() }
+        return server.keyspace.remove(parcel, in: slot, now: now)
+    }
+
+    private func refreshedGate() throws(ImportError) -> (gate: ServingGate, now: Int64) {
+        guard let fresh = thread.refreshedGate() else { throw .interrupted("the node is stopping") }
+        return fresh
+    }
+
+    /// The error texts of Redis.
     static func line(for error: ImportError) -> String {
         switch error {
         case .notReached: "IOERR error or timeout writing to target instance: \(error)"

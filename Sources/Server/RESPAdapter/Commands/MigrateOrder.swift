@@ -1,3 +1,5 @@
+import ClusterEngine
+import ClusterService
 import EmberCluster
 import KeyImport
 import Keyspace
@@ -16,55 +18,90 @@ struct MigrateOrder: Sendable {
     /// Clients of the slot wait as long as the target does not answer.
     private static let timeoutMax = 60_000
 
-    /// Writes an error and returns nil if the arguments make no sense.
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        var keys = frame[3].isEmpty ? [] : [Array(frame[3])]
+    init(_ request: Request) throws(CommandError) {
+        var keys = request.frame[3].isEmpty ? [] : [Array(request.frame[3])]
         var credentials: SourceCredentials?
         var position = 6
-        reading: while position < frame.count {
-            let left = frame.count - position - 1
-            if equalsIgnoringCase(frame[position], "copy") {
+        reading: while position < request.count {
+            let left = request.count - position - 1
+            if request.has("copy", at: position) {
                 copies = true
-            } else if equalsIgnoringCase(frame[position], "replace") {
+            } else if request.has("replace", at: position) {
                 replaces = true
-            } else if equalsIgnoringCase(frame[position], "auth"), left >= 1 {
+            } else if request.has("auth", at: position), left >= 1 {
                 credentials = SourceCredentials(
-                    username: nil, password: text(frame[position + 1]))
+                    username: nil, password: request.text(at: position + 1))
                 position += 1
-            } else if equalsIgnoringCase(frame[position], "auth2"), left >= 2 {
+            } else if request.has("auth2", at: position), left >= 2 {
                 credentials = SourceCredentials(
-                    username: text(frame[position + 1]),
-                    password: text(frame[position + 2]))
+                    username: request.text(at: position + 1),
+                    password: request.text(at: position + 2))
                 position += 2
-            } else if equalsIgnoringCase(frame[position], "keys"), left >= 1 {
+            } else if request.has("keys", at: position), left >= 1 {
                 guard keys.isEmpty else {
-                    reply.error(
+                    throw .line(
                         """
                         ERR When using MIGRATE KEYS option, the key argument must be set to the \
                         empty string
                         """)
-                    return nil
                 }
-                keys = (position + 1..<frame.count).map { Array(frame[$0]) }
+                keys = (position + 1..<request.count).map { Array(request.frame[$0]) }
                 break reading
             } else {
-                reply.error("ERR syntax error")
-                return nil
+                throw .syntax
             }
             position += 1
         }
-        guard let port = integer(frame[2], into: &reply),
-            let database = integer(frame[4], into: &reply),
-            let timeout = integer(frame[5], into: &reply)
-        else { return nil }
-        guard let port = UInt16(exactly: port), port > 0 else {
-            reply.error("ERR Invalid TCP port specified: ", frame[2])
-            return nil
+        let number = try request.integer(at: 2)
+        let database = try request.integer(at: 4)
+        let timeout = try request.integer(at: 5)
+        guard let port = UInt16(exactly: number), port > 0 else {
+            throw .quoting("ERR Invalid TCP port specified: ", Array(request.frame[2]))
         }
         delivery = KeyDelivery(
-            to: ImportAddress(host: text(frame[1]), port: port), credentials: credentials,
+            to: ImportAddress(host: request.text(at: 1), port: port), credentials: credentials,
             database: database,
             timeout: .milliseconds(timeout > 0 ? min(timeout, Self.timeoutMax) : 1_000))
         self.keys = keys.isEmpty ? [[]] : keys
+    }
+}
+
+extension MigrateOrder {
+    /// Why the keys of an open slot cannot go where the order says; nil if they can. Members refuse
+    /// as they would refuse `RESTORE-ASKING`.
+    func refusal(
+        by route: OpenRoute, _ service: ClusterService
+    ) async throws(ImportError) -> String? {
+        let receiver = try await receiver(in: service)
+        let state = service.view.state
+        guard let open = state.openSlots[route.id], let receiver,
+            let source = state.primary(of: open.slot), let target = state.shards[open.target]
+        else {
+            return "ERR Slot \(route.id) is open, so its keys can go to the importing node only"
+        }
+        let line: String
+        if delivery.database != 0 {
+            line = "ERR SELECT is not allowed in cluster mode"
+        } else if receiver == target.primary, route.role == .source, !open.isReturning {
+            return nil
+        } else if receiver == source.id, let address = route.target {
+            line = "ASK \(open.slot) \(address)"
+        } else {
+            line = "MOVED \(open.slot) \(source.address.resp)"
+        }
+        return KeyShipment.line(for: .refused(line))
+    }
+
+    /// The member that the order names; nil for a stranger. Scripts may know a member by another
+    /// host name than it announces, so the server is asked then.
+    private func receiver(in service: ClusterService) async throws(ImportError) -> NodeID? {
+        let (nodes, address) = (service.view.state.nodes, delivery.address)
+        let named = nodes.first {
+            $0.address.respPort == address.port && $0.address.host == address.host
+        }
+        if let named { return named.id }
+        let server = try await service.imports.connect(by: delivery)
+        defer { server.close() }
+        return try await server.nodeID().flatMap { nodes[$0]?.id }
     }
 }

@@ -1,5 +1,5 @@
 // The replies of `ROLE` and `INFO replication`. Tools compare offsets and lag across nodes, so the
-// figures come from the links themselves, and not from the topology alone.
+// numbers come from the links themselves, and not from the topology alone.
 
 import ClusterEngine
 import ClusterService

@@ -1,131 +1,101 @@
-import DataPath
+import ClusterEngine
+import ClusterService
 import EmberCluster
-import HostSystem
 import Keyspace
-import Logging
 import RESPCodec
-import Synchronization
 
-extension RESPConnection {
-    /// Executes a command that is not the keyspace's. Its number of arguments is right.
-    func executeHere(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard id.carriesData || admitsSize(of: frame, into: &reply) else { return }
-        switch id.server {
-        case .ping: ping(frame, into: &reply)
-        case .echo: reply.bulk(frame[1])
-        case .hello: hello(frame, into: &reply)
-        case .quit: quit(into: &reply)
-        case .reset: reset(into: &reply)
-        case .select: select(frame, into: &reply)
-        case .readonly, .readwrite:
-            state.pointee.readsCopies = id == .readonly
-            reply.ok()
-        case .time: time(into: &reply)
-        case .role: role(into: &reply)
-        case .info: info(frame, into: &reply)
-        case .wait: wait(frame, into: &reply)
-        case .asking:
-            state.pointee.isAsking = true
-            reply.ok()
-        case .migrate: migrate(frame, into: &reply)
-        case .save, .bgsave, .lastsave, .sync, .psync, .replconf:
-            executeFiling(id, frame, into: &reply)
-        case .multi, .exec, .discard, .watch, .unwatch: executeSession(id, frame, into: &reply)
-        case .command: CommandTable.standard.describeAll(into: &reply)
-        default:
-            switch CommandTable.standard[id].container {
-            case .client: executeClient(id, frame, into: &reply)
-            case .config: executeConfig(id, frame, into: &reply)
-            case .command: executeCommand(id, frame, into: &reply)
-            case .cluster: executeCluster(id, frame, into: &reply)
-            default: reply.error(text: "ERR \(CommandTable.standard[id].fullName) is not offered")
+/// What every handler gets: the arguments, the server, and who has sent them. It gives no access to
+/// the connection. The arguments are valid only during the call of the handler.
+struct Request {
+    let id: CommandID
+    let frame: CommandFrame
+    let server: ServerContext
+    let sender: ClientInfo
+
+    /// Number of arguments with the name of the command.
+    var count: Int { frame.count }
+    var name: String { ServerCommand.table[id].fullName }
+    var view: ClusterView { server.published.view }
+    /// The sender as jobs record it.
+    var author: String { "resp:\(sender.address)" }
+
+    var arityError: CommandError { .line("ERR wrong number of arguments for '\(name)' command") }
+
+    /// Whether the argument is this lower-case keyword, in either case.
+    func has(_ keyword: StaticString, at position: Int) -> Bool {
+        equalsIgnoringCase(frame[position], keyword)
+    }
+
+    /// Bytes that are not UTF-8 are replaced.
+    func text(at position: Int) -> String { String(decoding: frame[position], as: UTF8.self) }
+
+    func integer(at position: Int) throws(CommandError) -> Int {
+        guard let value = parseDecimal(frame[position]) else {
+            throw .line("ERR value is not an integer or out of range")
+        }
+        return Int(value)
+    }
+
+    func slot(at position: Int) throws(CommandError) -> HashSlot {
+        guard let slot = parseDecimal(frame[position]).flatMap({ HashSlot(Int($0)) }) else {
+            throw .line("ERR Invalid or out of range slot")
+        }
+        return slot
+    }
+
+    /// The slots that these arguments name, each of them once.
+    ///
+    /// - Parameter areRanges: Whether the arguments are pairs of a first and a last slot.
+    func slots(at positions: Range<Int>, areRanges: Bool = true) throws(CommandError) -> SlotSet {
+        let step = areRanges ? 2 : 1
+        guard positions.count % step == 0 else { throw arityError }
+        var slots = SlotSet()
+        for position in stride(from: positions.lowerBound, to: positions.upperBound, by: step) {
+            let start = try slot(at: position)
+            let end = try slot(at: position + step - 1)
+            guard let range = SlotRange(start, end) else {
+                throw .line("ERR start slot number \(start) is greater than end slot number \(end)")
+            }
+            for slot in range.slots where !slots.insert(slot) {
+                throw .line("ERR Slot \(slot) specified multiple times")
             }
         }
+        return slots
     }
 
-    /// Bytes of a request that carries neither keys nor values. Its arguments are turned into text,
-    /// compared and quoted, which costs more per byte than storing does. The longest one that makes
-    /// sense names every slot twice: 400 KB.
-    private static let controlRequestByteLimit = 1 << 20
-
-    /// Writes an error and returns false if a request without keys and values is too long.
-    func admitsSize(of frame: CommandFrame, into reply: inout ReplyWriter) -> Bool {
-        if frame.byteCount <= Self.controlRequestByteLimit { return true }
-        reply.error(text: "ERR this command takes at most \(Self.controlRequestByteLimit) bytes")
-        return false
+    /// The node need not be a member.
+    func nodeID(at position: Int) throws(CommandError) -> NodeID {
+        guard let id = NodeID(hexDigits: frame[position]) else { throw unknownNode(at: position) }
+        return id
     }
 
-    /// The table has refused the request: what it names may be a subcommand that is only refused,
-    /// or only acknowledged, and therefore not listed in `COMMAND`. The reply began at `mark`.
-    @inline(never)
-    func executeUnlisted(_ frame: CommandFrame, since mark: Int) {
-        abortTransaction(frame, since: mark)
-        endAsking()
-        guard let container = CommandTable.standard.command(named: frame[0]) else {
-            return executeUnknown(frame, since: mark)
-        }
-        guard frame.count > 1, !state.pointee.isInTransaction,
-            frame.byteCount <= Self.controlRequestByteLimit,
-            CommandTable.standard.subcommand(named: frame[1], of: container) == nil
-        else { return }
-        var answer = ReplyWriter(version: state.pointee.version, capacity: 256)
-        let isKnown =
-            switch container.server {
-            case .client: executeUnlistedClient(frame, into: &answer)
-            case .config: executeUnlistedConfig(frame, into: &answer)
-            default: false
-            }
-        guard isKnown else { return }
-        // Instead of the error that the table has written.
-        thread.state.pointee.reply.truncate(to: mark)
-        thread.state.pointee.reply.raw(answer.bytes)
+    func member(at position: Int, of view: ClusterView) throws(CommandError) -> ClusterNode {
+        let id = try nodeID(at: position)
+        guard let node = view.state.nodes[id] else { throw unknownNode(at: position) }
+        return node
     }
 
-    /// No command of the table, but something that has an answer of its own.
-    private func executeUnknown(_ frame: CommandFrame, since mark: Int) {
-        if equalsIgnoringCase(frame[0], "auth") {
-            thread.state.pointee.reply.truncate(to: mark)
-            refusePassword(into: &thread.state.pointee.reply)
-        } else if equalsIgnoringCase(frame[0], "post") || equalsIgnoringCase(frame[0], "host:") {
-            closeHTTP()
-        }
-    }
-
-    /// A browser that was made to post to this port sends lines like these; as in Redis, what
-    /// follows them must not be taken for commands.
-    private func closeHTTP() {
-        state.pointee.phase = .closing
-        // A load balancer may send HTTP checks to this port every second, so log lines are limited.
-        let count = server.httpRequests.withLock {
-            $0.happened(at: thread.state.pointee.gate.refreshedAt)
-        }
-        guard let count else { return }
-        server.logger.warning(
-            "connection closed: it speaks HTTP, perhaps on behalf of a web page",
-            metadata: ["client": "\(info.address)", "times": "\(count)"])
+    func unknownNode(at position: Int) -> CommandError {
+        .quoting("ERR Unknown node ", Array(frame[position]))
     }
 }
 
-extension CommandID {
-    /// Whether the arguments of this command of the server are keys or values, of any size.
-    fileprivate var carriesData: Bool {
-        switch server {
-        case .ping, .echo, .watch, .migrate, .clusterKeySlot, .commandGetKeys: true
-        default: false
+/// The error reply of a handler that has written nothing.
+enum CommandError: Error {
+    /// The line without its leading `-`.
+    case line(String)
+    /// A text, and behind it bytes of the request, which need not be UTF-8.
+    case quoting(StaticString, [UInt8])
+
+    static let syntax = line("ERR syntax error")
+
+    func write(into reply: inout ReplyWriter) {
+        switch self {
+        case .line(let text): reply.error(text: text)
+        case .quoting(let text, let bytes): bytes.withUnsafeBytes { reply.error(text, $0) }
         }
     }
 }
-
-/// Reads a decimal argument; writes Redis' error and returns nil when it is none.
-func integer(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> Int? {
-    guard let value = parseDecimal(text).flatMap({ Int(exactly: $0) }) else {
-        reply.error("ERR value is not an integer or out of range")
-        return nil
-    }
-    return value
-}
-
-func text(_ bytes: UnsafeRawBufferPointer) -> String { String(decoding: bytes, as: UTF8.self) }
 
 /// Writes the help of a command with subcommands, in the form of Redis.
 func writeHelp(of command: String, _ lines: [String], into reply: inout ReplyWriter) {
@@ -134,4 +104,18 @@ func writeHelp(of command: String, _ lines: [String], into reply: inout ReplyWri
     for line in lines { reply.simple(text: line) }
     reply.simple("HELP")
     reply.simple("    Prints this help.")
+}
+
+extension ReplyWriter {
+    /// One pair of a map, with a bulk string as its value.
+    mutating func field(_ name: StaticString, _ value: String) {
+        bulk(name)
+        bulk(text: value)
+    }
+
+    /// One pair of a map, with an integer as its value.
+    mutating func field(_ name: StaticString, _ value: some BinaryInteger) {
+        bulk(name)
+        integer(Int64(value))
+    }
 }

@@ -3,6 +3,7 @@ import EmberCluster
 import Keyspace
 import NIOCore
 import RESPCodec
+import Synchronization
 
 /// The memory of one connection between two reads. Reached through a pointer, as
 /// ``IOThread/State``.
@@ -28,15 +29,6 @@ struct ConnectionState: ~Copyable {
         case phaseChanged
     }
 
-    /// `CLIENT REPLY`.
-    enum ReplyMode {
-        case on
-        case off
-        /// The reply to the next command is left out.
-        case skipNext
-        case skipThis
-    }
-
     /// A client that does not read while it has requests in memory.
     struct Stall {
         var unreadBytes: Int
@@ -51,16 +43,18 @@ struct ConnectionState: ~Copyable {
     var isPostponed = false
     /// Input that waits: an unfinished request, or requests behind one that answers later.
     var backlog = ByteBuffer()
-    /// The part of this connection's backlog that the server's total includes.
-    var heldBytes = 0
-    /// The part of this connection's unread replies that the server's total includes.
-    var unreadBytes = 0
-    /// The same for a request that has not arrived whole.
-    var incompleteBytes = 0
-    /// Whether a reply that is written and not released tells of a write.
+    /// The backlog, while complete requests in it wait.
+    var heldInput = MemoryShare()
+    /// Large replies that the client has not read.
+    var unreadOutput = MemoryShare()
+    /// A large request that has not arrived whole.
+    var incompleteInput = MemoryShare()
+    /// Queued commands and watches.
+    var sessionMemory = MemoryShare()
+    /// Whether a reply that is written and not released acknowledges a write.
     var acknowledgesWrite = false
-    /// Replies that wait in the lane until their effects are safe, and their size. The server's
-    /// total includes them.
+    /// Replies that wait in the I/O thread until their effects are safe, and their size. The
+    /// server's total includes them.
     var heldReplies = 0
     var heldReplyBytes = 0
     /// The lease under which the first reply was composed that is written and not flushed. Nil if
@@ -69,7 +63,7 @@ struct ConnectionState: ~Copyable {
     /// Set while the client leaves too many replies unread. No more of its requests are executed
     /// then.
     var isOutputFull = false
-    /// The observation of a client that does not read its replies; nil while no timer looks at it.
+    /// The last check of a client that does not read its replies; nil while no timer runs.
     var stall: Stall?
     /// Set while requests are being executed, when NIO may call back from within a write.
     var isBusy = false
@@ -80,29 +74,33 @@ struct ConnectionState: ~Copyable {
     /// Set when the client sends nothing more, or when the server stops. The connection closes
     /// after all replies are written.
     var closesWhenServed = false
-    var version = RESPVersion.two
-    var lastCommand = CommandID(.hello)
-    var replyMode = ReplyMode.on
-    /// `READONLY`: the client reads from replicas, and knows that they may be behind.
-    var readsCopies = false
-    /// Whether the client is a server of Redis that wants to be a replica.
-    var isReplica = false
+    var options = ClientOptions()
+    var lastCommand = CommandID.hello
     /// Transaction and watched keys. Nil until the client needs one.
     var session: ClientSession?
     /// Whether commands are queued and not executed.
     var isInTransaction = false
-    /// Set by `ASKING`, until the next command or the next transaction has ended.
-    var isAsking = false
-    /// Memory of the queued commands. The server's total includes it.
-    var transactionBytes = 0
     /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.
     var isInExec = false
-    /// The last `WAIT`. It ends with the client's input.
+    /// The last blocking command. It is cancelled when the client's input ends.
     var wait: Task<Void, Never>?
     /// Nil before the connection is active and after it is gone.
     var context: ChannelHandlerContext?
 
     init(limits: RequestLimits) {
         parser = RequestParser(limits: limits)
+    }
+}
+
+/// One connection's part of a total of bytes that the server keeps for all connections.
+struct MemoryShare {
+    private(set) var bytes = 0
+
+    @inline(__always)
+    mutating func update(to count: Int, in total: borrowing Atomic<Int>) {
+        guard count != bytes else { return }
+        precondition(count >= 0, "a share of \(count) bytes")
+        total.wrappingAdd(count - bytes, ordering: .relaxed)
+        bytes = count
     }
 }

@@ -13,18 +13,18 @@ import RESPCodec
 import Synchronization
 
 extension RESPConnection {
-    /// How often a client that does not read is looked at.
+    /// How often a client that does not read is checked.
     private static let checkInterval = Duration.seconds(1)
     /// A request up to this size is always read.
     private static let smallRequestLimit = 256 << 10
 
-    /// Whether the server accepts more requests from a client that does not read. A timer looks at
+    /// Whether the server accepts more requests from a client that does not read. A timer checks
     /// the client until it reads.
     func mayHoldMore(_ context: ChannelHandlerContext) -> Bool {
         let held = state.pointee.backlog.readableBytes
         countHeldInput(held)
         let mayHold = held < server.settings.heldInputLimit && !isTotalUsedUp
-        if !mayHold || held > 0 || state.pointee.unreadBytes > 0 { watch(context) }
+        if !mayHold || held > 0 || state.pointee.unreadOutput.bytes > 0 { watch(context) }
         return mayHold
     }
 
@@ -34,22 +34,19 @@ extension RESPConnection {
 
     /// Whether this client's unread replies take room that those of others may soon need.
     private var crowdsOutReplies: Bool {
-        state.pointee.unreadBytes > 0
+        state.pointee.unreadOutput.bytes > 0
             && server.unreadBytes.load(ordering: .relaxed) > server.settings.totalHeldInputLimit / 2
     }
 
     /// Updates this connection's part of the server's total.
     func countHeldInput(_ count: Int) {
-        guard count != state.pointee.heldBytes else { return }
-        server.heldBytes.wrappingAdd(count - state.pointee.heldBytes, ordering: .relaxed)
-        state.pointee.heldBytes = count
-        precondition(count >= 0, "\(count) bytes of requests wait")
+        state.pointee.heldInput.update(to: count, in: server.heldBytes)
     }
 
     /// Refuses a large request that has not arrived whole, if those of other clients take too much.
     func limitIncomplete(_ byteCount: Int, _ context: ChannelHandlerContext) {
-        countIncomplete(byteCount > Self.smallRequestLimit ? byteCount : 0)
-        let own = state.pointee.incompleteBytes
+        let own = byteCount > Self.smallRequestLimit ? byteCount : 0
+        state.pointee.incompleteInput.update(to: own, in: server.incompleteBytes)
         guard own > 0,
             server.incompleteBytes.load(ordering: .relaxed) - own
                 > server.settings.totalHeldInputLimit
@@ -57,17 +54,9 @@ extension RESPConnection {
         thread.state.pointee.reply.error(
             "ERR large requests of other clients use up --client-buffers-mb; try again")
         write(context)
-        countIncomplete(0)
+        state.pointee.incompleteInput.update(to: 0, in: server.incompleteBytes)
         state.pointee.backlog = ByteBuffer()
         state.pointee.phase = .closing
-    }
-
-    /// Updates this connection's part of the server's total.
-    func countIncomplete(_ count: Int) {
-        guard count != state.pointee.incompleteBytes else { return }
-        let change = count - state.pointee.incompleteBytes
-        server.incompleteBytes.wrappingAdd(change, ordering: .relaxed)
-        state.pointee.incompleteBytes = count
     }
 
     private func watch(_ context: ChannelHandlerContext) {
@@ -78,7 +67,7 @@ extension RESPConnection {
 
     private func currentStall(_ context: ChannelHandlerContext) -> ConnectionState.Stall {
         ConnectionState.Stall(
-            unreadBytes: unreadBytes(context), heldBytes: state.pointee.heldBytes,
+            unreadBytes: unreadBytes(context), heldBytes: state.pointee.heldInput.bytes,
             since: NodeClock.now())
     }
 
@@ -124,7 +113,7 @@ extension RESPConnection {
             metadata: [
                 "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
                 "unread_bytes": .stringConvertible(unread),
-                "held_request_bytes": .stringConvertible(state.pointee.heldBytes),
+                "held_request_bytes": .stringConvertible(state.pointee.heldInput.bytes),
             ])
         context.close(promise: nil)
     }

@@ -1,6 +1,6 @@
-// The way of replies: from the lane's memory to the socket. Replies that depend on effects which
-// are not safe yet are held before they reach NIO (DESIGN D6). Later replies of the same connection
-// wait behind them, whatever they depend on, so the order is kept.
+// The way of replies: from the I/O thread's memory to the socket. Replies that depend on effects
+// which are not safe yet are held before they reach NIO (DESIGN D6). Later replies of the same
+// connection wait behind them, whatever they depend on, so the order is kept.
 
 import ClusterService
 import DataPath
@@ -30,7 +30,7 @@ extension RESPConnection {
         server.statistics.outputBytes.wrappingAdd(
             UInt64(truncatingIfNeeded: count), ordering: .relaxed)
         let output = thread.takeOutput(context.channel.allocator)
-        guard server.published.effects.safeOffset == EffectProgress.unlimited,
+        guard server.serving.effects.safeOffset == EffectProgress.unlimited,
             state.pointee.heldReplies == 0
         else { return writeOrHold(output, context) }
         if thread.state.pointee.dependsOnKeys {
@@ -48,7 +48,7 @@ extension RESPConnection {
         }
     }
 
-    /// Lets the written replies go, if the kernel has their writes and this node has held the lease
+    /// Sends the written replies, if the kernel has their writes and this node has held the lease
     /// since it composed them. The clock is read again for that, because the process may have been
     /// stopped in between. No reply leaves by another way.
     ///
@@ -80,8 +80,8 @@ extension RESPConnection {
             return socket.write(output)
         }
         countHeldReply(1, bytes: output.readableBytes)
-        thread.hold(output, of: self)
-        // The end of the turn looks which replies may leave.
+        thread.held.hold(output, of: self)
+        // The end of the turn checks which replies may leave.
         thread.flushLater(self, on: context.eventLoop)
     }
 
@@ -89,7 +89,7 @@ extension RESPConnection {
         state.pointee.heldReplies += count
         state.pointee.heldReplyBytes += bytes
         server.heldBytes.wrappingAdd(bytes, ordering: .relaxed)
-        server.published.effects.noteWaiting(count)
+        server.serving.effects.noteWaiting(count)
         precondition(
             state.pointee.heldReplies >= 0 && state.pointee.heldReplyBytes >= 0,
             "\(state.pointee.heldReplies) held replies of \(state.pointee.heldReplyBytes) bytes")
@@ -105,7 +105,7 @@ extension RESPConnection {
         thread.flushLater(self, on: context.eventLoop)
     }
 
-    /// The replies must not leave, and the client must not take the silence for a refusal.
+    /// The replies must not leave. An error would be wrong too: the write may have happened.
     func closeWithoutReply(_ output: ByteBuffer) {
         countHeldReply(-1, bytes: -output.readableBytes)
         if let context = state.pointee.context { closeWithoutReply(context) }
@@ -120,7 +120,7 @@ extension RESPConnection {
         context.close(promise: nil)
     }
 
-    /// Draws the consequences of a batch whose replies are flushed.
+    /// Closes, pauses or resumes the connection after the replies of a batch are flushed.
     @inline(__always)
     func finishBatch(_ context: ChannelHandlerContext) {
         let isWritable = canWrite(context)
@@ -161,9 +161,9 @@ extension RESPConnection {
         else { return false }
         let waiting = unread + state.pointee.heldReplyBytes
         // A pipeline of small replies stops below this size.
-        let isNew = state.pointee.unreadBytes == 0
+        let isNew = state.pointee.unreadOutput.bytes == 0
         countUnread(waiting > 4 * server.settings.outputPauseBytes ? waiting : 0)
-        let own = state.pointee.unreadBytes
+        let own = state.pointee.unreadOutput.bytes
         let others = server.unreadBytes.load(ordering: .relaxed) - own
         var limit = server.settings.outputByteLimit
         if isNew, own > 0, others > 0 {
@@ -186,9 +186,7 @@ extension RESPConnection {
     /// Updates this connection's part of the server's total.
     @inline(__always)
     func countUnread(_ count: Int) {
-        guard count != state.pointee.unreadBytes else { return }
-        server.unreadBytes.wrappingAdd(count - state.pointee.unreadBytes, ordering: .relaxed)
-        state.pointee.unreadBytes = count
+        state.pointee.unreadOutput.update(to: count, in: server.unreadBytes)
     }
 
     private func closeWhenWritten(_ context: ChannelHandlerContext) {

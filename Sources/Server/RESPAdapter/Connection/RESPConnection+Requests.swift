@@ -1,12 +1,15 @@
-// The way of a request: from its bytes to the keyspace or to the command that the adapter executes.
+// The way of a request: from its bytes, through `dispatch`, to the keyspace or to the handler in
+// its row of `ServerCommand.all`.
 
 import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
+import HostSystem
 import Keyspace
 import Logging
 import RESPCodec
+import Synchronization
 
 extension RESPConnection {
     /// Executes the complete requests at the start of `input`, with their replies composed. The
@@ -20,7 +23,7 @@ extension RESPConnection {
         let connection = state
         let shared = thread.state
         let outputLimit = server.settings.outputPauseBytes
-        shared.pointee.reply.version = connection.pointee.version
+        shared.pointee.reply.version = connection.pointee.options.version
         var consumed = 0
         var commands = 0
         var errors = 0
@@ -30,7 +33,7 @@ extension RESPConnection {
             switch connection.pointee.parser.next(rest) {
             case .request(let frame, let count):
                 let mark = shared.pointee.reply.count
-                execute(frame, mark)
+                if let id = resolve(frame, since: mark) { dispatch(id, frame) }
                 if connection.pointee.phase != .serving, connection.pointee.isPostponed {
                     connection.pointee.isPostponed = false
                     pause = .phaseChanged
@@ -41,7 +44,7 @@ extension RESPConnection {
                 if shared.pointee.reply.hasOverflowed { replaceOverflow(since: mark) }
                 let reply = shared.pointee.reply.bytes
                 if reply.count > mark, reply[mark] == UInt8(ascii: "-") { errors &+= 1 }
-                if connection.pointee.replyMode != .on { keepOrDropReply(since: mark) }
+                if connection.pointee.options.replyMode != .on { keepOrDropReply(since: mark) }
                 if connection.pointee.phase != .serving {
                     pause = .phaseChanged
                     break reading
@@ -71,15 +74,64 @@ extension RESPConnection {
         return (consumed, pause)
     }
 
-    /// Writes the reply to one request, or arranges for it to be written later.
+    // MARK: Names
+
+    /// The command of a request. Nil after an error, which is written from `mark` on.
     @inline(__always)
-    private func execute(_ frame: CommandFrame, _ mark: Int) {
+    private func resolve(_ frame: CommandFrame, since mark: Int) -> CommandID? {
         let shared = thread.state
         guard let id = shared.pointee.commands.resolve(frame, into: &shared.pointee.reply) else {
-            return executeUnlisted(frame, since: mark)
+            return resolveUnlisted(frame, since: mark)
         }
         state.pointee.lastCommand = id
-        if state.pointee.isInTransaction || state.pointee.isAsking {
+        return id
+    }
+
+    /// The table has written an error. It is taken back if the request is an unlisted command.
+    @inline(never)
+    private func resolveUnlisted(_ frame: CommandFrame, since mark: Int) -> CommandID? {
+        let (shared, client) = (thread.state, Client(self))
+        if ServerCommand.table.command(named: frame[0]) == .exec {
+            shared.pointee.reply.truncate(to: mark)
+            client.withSession { $0.refuseExec(client, into: &shared.pointee.reply) }
+        } else if state.pointee.isInTransaction {
+            client.withSession { $0.abort() }
+        }
+        endAsking()
+        if equalsIgnoringCase(frame[0], "post") || equalsIgnoringCase(frame[0], "host:") {
+            closeHTTP()
+        }
+        guard let spec = ServerCommand.table.unlistedCommand(frame),
+            !state.pointee.isInTransaction || spec.inTransaction == .immediate,
+            ServerCommand.all[spec.id.serverIndex].accepts(sizeOf: frame)
+        else { return nil }
+        shared.pointee.reply.truncate(to: mark)
+        return spec.id
+    }
+
+    /// A web page can make a browser post to this port. As in Redis, the lines of its body must not
+    /// be executed as commands.
+    private func closeHTTP() {
+        state.pointee.phase = .closing
+        // A load balancer may send HTTP checks to this port every second, so log lines are limited.
+        let count = server.httpRequests.withLock {
+            $0.happened(at: thread.state.pointee.gate.refreshedAt)
+        }
+        guard let count else { return }
+        server.logger.warning(
+            "connection closed: it speaks HTTP, perhaps on behalf of a web page",
+            metadata: ["client": "\(info.address)", "times": "\(count)"])
+    }
+
+    // MARK: Dispatch
+
+    /// Executes, queues or postpones one command.
+    ///
+    /// Every command of a client passes here, so a check for all commands belongs here. A postponed
+    /// command passes again. A queued one passes when it is queued, and not at `EXEC`.
+    @inline(__always)
+    private func dispatch(_ id: CommandID, _ frame: CommandFrame) {
+        if state.pointee.isInTransaction || state.pointee.options.isAsking {
             executeInContext(id, frame)
         } else if id.isKeyed {
             executeKeyed(id, frame)
@@ -99,6 +151,29 @@ extension RESPConnection {
             executeOther(id, frame)
         }
         if id != .asking, !state.pointee.isPostponed { endAsking() }
+    }
+
+    /// `ASKING` counts for one command. As in Redis, a transaction is one command.
+    private func endAsking() {
+        if !state.pointee.isInTransaction { state.pointee.options.isAsking = false }
+    }
+
+    private func executeInTransaction(_ id: CommandID, _ frame: CommandFrame) {
+        if mustWaitForSlots(id, frame) { return postpone() }
+        if id == .exec, mustThrottle(id) { return throttle() }
+        let (shared, client) = (thread.state, Client(self))
+        guard ServerCommand.table[id].inTransaction != .immediate else {
+            client.execute(id, frame, into: &shared.pointee.reply)
+            // Short requests that may execute many commands, or release many keys.
+            shared.pointee.gate.nextRefresh = 0
+            return
+        }
+        if mustWait, id.isKeyed || id.touchesAllKeys { return postpone() }
+        let room = isTotalUsedUp ? 0 : server.settings.heldInputLimit
+        if id.isKeyed { client.dependOnOpenSlots() }
+        client.withSession {
+            $0.queue(id, frame, byteLimit: room, client, into: &shared.pointee.reply)
+        }
     }
 
     @inline(__always)
@@ -121,7 +196,7 @@ extension RESPConnection {
     /// These replies wait for no effects, because the replica has executed them.
     @inline(never)
     private func executeElsewhere(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
-        let shared = thread.state
+        let (shared, readsCopies) = (thread.state, state.pointee.options.readsCopies)
         if shared.pointee.gate.isPaused(slot) { return postpone() }
         if let route = shared.pointee.gate.openRoute(slot, readsCopy: readsCopies && !id.isWrite) {
             return mustThrottle(id) ? throttle() : executeInOpenSlot(id, frame, by: route)
@@ -136,6 +211,19 @@ extension RESPConnection {
         guard !id.isWrite, isCopy || shared.pointee.gate.mayReadWhenDown(slot),
             server.keyspace.read(call, isCopy: isCopy, into: &shared.pointee.reply)
         else { return shared.pointee.gate.refuse(slot, into: &shared.pointee.reply) }
+    }
+
+    private func executeInOpenSlot(_ id: CommandID, _ frame: CommandFrame, by route: OpenRoute) {
+        let shared = thread.state
+        let call = KeyspaceCall(id, frame, slot: route.id, now: shared.pointee.wallMilliseconds)
+        let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
+        let admission = gate.execute(
+            call, by: route, isAsking: state.pointee.options.isAsking, in: server.keyspace,
+            into: &shared.pointee.reply)
+        guard admission != .postponed else { return postpone() }
+        if route.role != .replica { shared.pointee.dependsOnKeys = true }
+        if id.isWrite { noteWrite(shared.pointee.reply.bytes, since: mark) }
+        if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
     }
 
     @inline(__always)
@@ -161,6 +249,7 @@ extension RESPConnection {
     /// Whether the disk has room for the write. If not, it is refused or waits.
     @inline(never)
     private func hasRoom(for id: CommandID, _ frame: CommandFrame) -> Bool {
+        let gate = thread.state.pointee.gate
         switch gate.room(for: id, frame) {
         case .enough: return true
         case .afterRewrite: postpone()
@@ -198,11 +287,13 @@ extension RESPConnection {
             if !isAdmitted { shared.pointee.dependsOnKeys = depended }
             shared.pointee.gate.nextRefresh = 0
         } else {
-            executeHere(id, frame, into: &shared.pointee.reply)
-            // `INFO` and others look at all partitions or members.
+            Client(self).execute(id, frame, into: &shared.pointee.reply)
+            // `INFO` and others read all partitions or members.
             if id != .ping { shared.pointee.gate.nextRefresh = 0 }
         }
     }
+
+    // MARK: Replies
 
     @inline(never)
     private func replaceOverflow(since mark: Int) {
@@ -224,17 +315,17 @@ extension RESPConnection {
     func keepOrDropReply(since mark: Int) {
         // A reply that is dropped has taken its time, too.
         thread.state.pointee.gate.nextRefresh &-= thread.state.pointee.reply.count &- mark
-        switch state.pointee.replyMode {
+        switch state.pointee.options.replyMode {
         case .on: break
         case .off: thread.state.pointee.reply.truncate(to: mark)
         case .skipNext:
             thread.state.pointee.reply.truncate(to: mark)
-            state.pointee.replyMode = .skipThis
+            state.pointee.options.replyMode = .skipThis
         case .skipThis:
             // A command that answers later is the one whose reply is left out.
             guard state.pointee.phase != .waiting else { break }
             thread.state.pointee.reply.truncate(to: mark)
-            state.pointee.replyMode = .on
+            state.pointee.options.replyMode = .on
         }
     }
 }

@@ -1,8 +1,12 @@
-// Commands that wait for the cluster. Their replies come later.
+// A request can wait in two ways. A postponed request stays in the input and is executed again. A
+// pending reply is written when its work has ended. Later requests wait behind both, so that
+// replies keep their order.
 
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
+import Keyspace
 import NIOCore
 import RESPCodec
 
@@ -22,24 +26,79 @@ enum LateReply: Sendable {
     case end
 }
 
+/// Work that ends with the reply of a command. It runs on the I/O thread between other requests.
+struct PendingReply: Sendable {
+    let work: @Sendable (ClusterService) async throws(ClusterError) -> LateReply
+
+    /// Answers `OK` when the change has succeeded.
+    static func ok(
+        after change: @escaping @Sendable (ClusterService) async throws(ClusterError) -> Void
+    ) -> PendingReply {
+        PendingReply { service throws(ClusterError) in
+            try await change(service)
+            return .ok
+        }
+    }
+}
+
 extension RESPConnection {
-    /// Does work that waits; the connection executes nothing until its reply is written. The result
-    /// for a connection that is gone is dropped.
+    // MARK: Postponed requests
+
+    /// Whether commands that need keys wait for the shard's primary to be decided. Reads from a
+    /// replica do not need one.
+    var mustWait: Bool { thread.state.pointee.gate.mustWait && !state.pointee.options.readsCopies }
+
+    /// Whether the command would read or change keys of a slot that changes hands. It waits for
+    /// some milliseconds, until the log has decided who owns the slot.
+    func mustWaitForSlots(_ id: CommandID, _ frame: CommandFrame) -> Bool {
+        let gate = thread.state.pointee.gate
+        guard gate.routing.hasPausedSlots || !gate.routing.claimed.isEmpty, gate.mayRead else {
+            return false
+        }
+        let transaction = id == .exec ? state.pointee.session?.transaction : nil
+        let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)
+        let writesAllKeys = transaction?.writesAllKeys ?? (id.touchesAllKeys && id.isWrite)
+        return gate.isPaused(route, writesAllKeys: writesAllKeys)
+    }
+
+    /// Makes the present request wait for a lease, a slot, or room on the disk.
+    @inline(never)
+    func postpone() {
+        state.pointee.phase = .yielding
+        state.pointee.isPostponed = true
+        thread.waits.resumeWhenServing(self)
+    }
+
+    /// Whether the command writes while the links of this node have too much to send.
+    func mustThrottle(_ id: CommandID) -> Bool {
+        guard thread.state.pointee.gate.isThrottled else { return false }
+        return id == .exec ? state.pointee.session?.transaction?.hasWrites == true : id.isWrite
+    }
+
+    /// Makes the present request wait until the links have sent more.
+    @inline(never)
+    func throttle() {
+        state.pointee.phase = .yielding
+        state.pointee.isPostponed = true
+        thread.waits.resumeWhenUnthrottled(self)
+    }
+
+    // MARK: Pending replies
+
+    /// The connection executes nothing until the reply is written. The reply is dropped if the
+    /// connection is gone by then.
     ///
     /// - Returns: The work, to cancel it. Nil if the connection is gone, or within `EXEC`.
     @discardableResult
-    func answerLater(
-        _ work: @escaping @Sendable () async throws(ClusterError) -> LateReply
-    ) -> Task<Void, Never>? {
+    func answerLater(_ pending: PendingReply) -> Task<Void, Never>? {
         guard let context = state.pointee.context, !state.pointee.isInExec else { return nil }
         state.pointee.phase = .waiting
-        let eventLoop = context.eventLoop
-        let channel = context.channel
+        let (eventLoop, channel, service) = (context.eventLoop, context.channel, server.service)
         let connection = NIOLoopBound(self, eventLoop: eventLoop)
         return Task(executorPreference: thread.executor) {
             let result: Result<LateReply, ClusterError>
             do throws(ClusterError) {
-                result = .success(try await work())
+                result = .success(try await pending.work(service))
             } catch {
                 result = .failure(error)
             }
@@ -54,7 +113,7 @@ extension RESPConnection {
         precondition(
             state.pointee.phase == .waiting, "a late reply in phase \(state.pointee.phase)")
         state.pointee.phase = .serving
-        thread.state.pointee.reply.version = state.pointee.version
+        thread.state.pointee.reply.version = state.pointee.options.version
         compose(result)
         keepOrDropReply(since: 0)
         if case .success(.end) = result { state.pointee.phase = .closing }
@@ -79,6 +138,39 @@ extension RESPConnection {
         case .success(.end): break
         case .failure(let error):
             thread.state.pointee.reply.error(text: RESPErrorTable.line(for: error))
+        }
+    }
+
+    // MARK: Half-closed clients
+
+    // TCP does not show whether a client has closed its socket, or only its sending side. The
+    // second kind gets its replies. The first kind must not keep its connection during a long wait.
+
+    /// The client sends nothing more. `WAIT` answers now, and every other wait gets a time limit.
+    func endWaits(_ context: ChannelHandlerContext) {
+        state.pointee.wait?.cancel()
+        closeIfStillWaiting(context)
+    }
+
+    /// A change that has begun goes on without its client, as in Redis.
+    private func closeIfStillWaiting(_ context: ChannelHandlerContext) {
+        guard context.channel.isActive else { return }
+        let unexecuted = state.pointee.backlog.readableBytes
+        let timeout = TimeAmount.nanoseconds(server.settings.halfClosedTimeout.wholeNanoseconds)
+        context.eventLoop.assumeIsolated().scheduleTask(in: timeout) { [weak self] in
+            guard let self, let context = state.pointee.context else { return }
+            guard isWaiting, state.pointee.backlog.readableBytes == unexecuted else {
+                return closeIfStillWaiting(context)
+            }
+            context.close(promise: nil)
+        }
+    }
+
+    /// Whether the client waits for this node. Otherwise this node waits for it to read.
+    private var isWaiting: Bool {
+        switch state.pointee.phase {
+        case .waiting, .yielding: true
+        case .serving, .closing: state.pointee.heldReplies > 0
         }
     }
 }

@@ -16,7 +16,7 @@ import Synchronization
 ///
 /// Backpressure: while a client leaves ``RESPServerSettings/outputPauseBytes`` of replies unread,
 /// its further requests are not executed. They are still read, up to a limit, because some clients
-/// write all requests before they read; see `RESPConnection+Held.swift`.
+/// write all requests before they read; see `RESPConnection+Backpressure.swift`.
 final class RESPConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -54,12 +54,12 @@ final class RESPConnection: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         state.pointee.context = nil
         state.pointee.wait?.cancel()
-        endSession()
+        Client(self).endSession()
         server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.
         state.pointee.backlog = ByteBuffer()
         countHeldInput(0)
-        countIncomplete(0)
+        state.pointee.incompleteInput.update(to: 0, in: server.incompleteBytes)
         countUnread(0)
     }
 
@@ -212,39 +212,11 @@ final class RESPConnection: ChannelInboundHandler {
         endIfServed()
     }
 
-    /// Whether commands that need keys wait for the shard's primary to be decided. Reads from a
-    /// replica do not need one.
-    var mustWait: Bool { thread.state.pointee.gate.mustWait && !state.pointee.readsCopies }
-
-    /// Has the present request wait until this node has a lease, or knows who has it. The requests
-    /// behind it wait too, so that replies keep their order.
-    @inline(never)
-    func postpone() {
-        state.pointee.phase = .yielding
-        state.pointee.isPostponed = true
-        thread.resumeWhenServing(self)
-    }
-
-    /// Whether the command writes while the links of this node have too much to send.
-    func mustThrottle(_ id: CommandID) -> Bool {
-        guard thread.state.pointee.gate.isThrottled else { return false }
-        return id.server == .exec
-            ? state.pointee.session?.transaction?.hasWrites == true : id.isWrite
-    }
-
-    /// Has the present request, and those behind it, wait until the links have sent more.
-    @inline(never)
-    func throttle() {
-        state.pointee.phase = .yielding
-        state.pointee.isPostponed = true
-        thread.resumeWhenUnthrottled(self)
-    }
-
     /// The rest of the input waits until other connections have had their turn.
     @inline(never)
     private func giveWay() {
         state.pointee.phase = .yielding
-        thread.resumeLater(self)
+        thread.waits.resumeLater(self)
     }
 
     /// The rest of the backlog is not a complete request.

@@ -22,7 +22,7 @@ final class ClientInfo: Sendable {
     private let activeAt: Atomic<Int64>
     /// Number of queued commands; -1 outside of a transaction.
     let transactionLength = Atomic<Int>(-1)
-    private let commandCode = Atomic<UInt16>(CommandID(.hello).rawValue)
+    private let commandCode = Atomic<UInt16>(CommandID.hello.rawValue)
 
     init(id: UInt64, channel: any Channel, at now: Instant) {
         self.id = id
@@ -52,13 +52,13 @@ final class ClientInfo: Sendable {
         let age = since.duration(to: now).components.seconds
         let idle = max(0, now.nanoseconds - activeAt.load(ordering: .relaxed)) / 1_000_000_000
         let queued = transactionLength.load(ordering: .relaxed)
-        let code = commandCode.load(ordering: .relaxed)
+        let command = ServerCommand.table[CommandID(rawValue: commandCode.load(ordering: .relaxed))]
         return """
             id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(details.name) age=\(age) \
             idle=\(idle) flags=\(queued < 0 ? "N" : "x") db=0 sub=0 psub=0 ssub=0 \
             multi=\(queued) qbuf=0 qbuf-free=0 argv-mem=0 \
             multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r \
-            cmd=\(CommandID(rawValue: code)) user=default redir=-1 resp=\(details.version) \
+            cmd=\(command.fullName) user=default redir=-1 resp=\(details.version) \
             lib-name=\(details.libraryName) lib-ver=\(details.libraryVersion)
             """
     }

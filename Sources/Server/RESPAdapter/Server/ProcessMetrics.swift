@@ -1,6 +1,6 @@
 import Glibc
 
-/// The kernel's figures about this process.
+/// What the kernel measures about this process.
 enum ProcessMetrics {
     static var processID: Int32 { getpid() }
 
@@ -12,9 +12,9 @@ enum ProcessMetrics {
         let text = [UInt8](unsafeUninitializedCapacity: 128) { buffer, count in
             count = max(0, read(descriptor, buffer.baseAddress, buffer.count))
         }
-        let words = text.split(separator: UInt8(ascii: " "))
-        guard words.count > 1 else { return 0 }
-        let pages = words[1].reduce(0) { $0 * 10 + Int($1 &- UInt8(ascii: "0")) }
+        let fields = text.split(separator: UInt8(ascii: " "))
+        guard fields.count > 1 else { return 0 }
+        let pages = fields[1].reduce(0) { $0 * 10 + Int($1 &- UInt8(ascii: "0")) }
         return pages * sysconf(Int32(_SC_PAGESIZE))
     }
 

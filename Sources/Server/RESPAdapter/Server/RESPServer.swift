@@ -39,7 +39,7 @@ package final class RESPServer: Sendable {
     /// Listens, and serves from now on.
     ///
     /// - Parameters:
-    ///   - service: The cluster; its board tells which slots are served here, and until when.
+    ///   - service: The cluster; its published state has the routing and the lease.
     ///   - keyspace: The keys. The server also removes expired and outdated ones.
     package static func start(
         _ settings: RESPServerSettings, service: ClusterService, keyspace: NodeKeyspace,
@@ -61,7 +61,7 @@ package final class RESPServer: Sendable {
             return RESPServer(
                 context, group: group, executors: threads.map(\.executor), listener: listener)
         } catch {
-            context.published.readers.removeAll()
+            context.serving.readers.removeAll()
             try? await group.shutdownGracefully()
             let place = NodeAddress.authority(settings.host, settings.port)
             throw RESPServerError(
@@ -77,7 +77,7 @@ package final class RESPServer: Sendable {
     package var totals: RESPServerTotals { context.statistics.totals }
 
     /// Waits until clients have gone elsewhere: none has sent a command for `silence`. A client
-    /// that sends one is told the new primary, which is better than a connection that ends.
+    /// that sends one is redirected to the new primary, which is better than a closed connection.
     package func waitUntilQuiet(for silence: Duration, within limit: Duration) async {
         let end = NodeClock.now().advanced(by: limit)
         let start = NodeClock.now()
@@ -110,7 +110,7 @@ package final class RESPServer: Sendable {
         await context.registry.waitUntilEmpty()
         deadline.cancel()
         for executor in executors { executor.close() }
-        context.published.readers.removeAll()
+        context.serving.readers.removeAll()
         try? await group.shutdownGracefully()
     }
 
@@ -164,7 +164,7 @@ package struct RESPServerError: ListenError, CustomStringConvertible {
     package var isPortBusy = false
 }
 
-/// A connection too many: told so, and closed.
+/// Answers a connection above the limit with an error, and closes it.
 private final class RefusedConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer

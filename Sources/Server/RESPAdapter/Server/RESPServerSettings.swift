@@ -38,7 +38,7 @@ package struct RESPServerSettings: Sendable {
     /// usually gone. Lower: tools such as `nc` miss slow replies. Higher: clients that give up keep
     /// their places among ``connectionLimit`` for longer.
     package var halfClosedTimeout = Duration.seconds(2)
-    /// How long `EXEC` goes on with commands that look at many keys, such as `KEYS`. Later ones get
+    /// How long `EXEC` goes on with commands that read many keys, such as `KEYS`. Later ones get
     /// an error; writes are always executed. Lower: fewer of them fit into one transaction. Higher:
     /// all clients wait longer.
     package var transactionTimeLimit = Duration.seconds(2)
@@ -60,7 +60,7 @@ package struct RESPServerSettings: Sendable {
 
     package init() {}
 
-    /// Everything that is wrong with the settings, in words.
+    /// One sentence for each invalid setting; empty if all are valid.
     package var problems: [String] {
         let checks: [(Bool, String)] = [
             ((1...64).contains(threads), "RESP threads must be from 1 to 64"),

@@ -1,4 +1,5 @@
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
@@ -10,6 +11,8 @@ final class ServerContext: Sendable {
     let settings: RESPServerSettings
     let service: ClusterService
     let published: PublishedState
+    /// That of ``published``, one load nearer to the path of a request.
+    let serving: ServingState
     let keyspace: NodeKeyspace
     /// Nil when the keys are in memory only.
     let persistence: (any KeyPersistence)?
@@ -43,6 +46,7 @@ final class ServerContext: Sendable {
         self.keyspace = keyspace
         self.logger = logger
         published = service.published
+        serving = service.published.serving
         persistence = service.persistence
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }

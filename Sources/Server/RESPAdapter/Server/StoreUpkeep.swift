@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
@@ -24,7 +25,7 @@ final class StoreUpkeep: @unchecked Sendable {
     private let server: ServerContext
     private let loop: any EventLoop
     private var next: Scheduled<Void>?
-    /// Whether the last look has found the store full; nil before the first one.
+    /// Whether the last check has found the store full; nil before the first one.
     private var isFull: Bool?
 
     init(_ server: ServerContext, on loop: any EventLoop) {
@@ -55,8 +56,8 @@ final class StoreUpkeep: @unchecked Sendable {
     /// Loads the topology here too, for a node without client commands.
     private func followTopology() {
         let now = NodeClock.now()
-        server.keyspace.follow(server.published.routing.owned, at: now)
-        // Keys that have migrated are dropped before that, and nobody need hear of them.
+        server.keyspace.follow(server.serving.routing.owned, at: now)
+        // Keys that have migrated are dropped before that, and need no log line.
         let found = server.keyspace.takeFoundOutdated(since: now.advanced(by: .seconds(-5)))
         guard found.keys > 0 else { return }
         let delay = server.settings.outdatedKeyLifetime

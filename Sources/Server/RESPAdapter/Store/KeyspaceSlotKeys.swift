@@ -9,7 +9,7 @@ package struct KeyspaceSlotKeys: SlotKeys {
     private let keyspace: NodeKeyspace
     private let published: PublishedState
 
-    /// - Parameter board: Defines which keys are served.
+    /// - Parameter published: Defines which keys are served.
     package init(_ keyspace: NodeKeyspace, following published: PublishedState) {
         self.keyspace = keyspace
         self.published = published

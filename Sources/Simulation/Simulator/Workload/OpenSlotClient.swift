@@ -123,8 +123,6 @@ private struct OpenSlotThread: CommandThread {
         preconditionFailure("\(id) in a transaction of a simulated client")
     }
 
-    func protocolVersion(setBy hello: CommandFrame) -> RESPVersion? { nil }
-
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
         preconditionFailure("simulated clients change no slots by transactions")
     }

@@ -125,7 +125,7 @@ final class RESPClient: Sendable {
         return String(decoding: bytes, as: UTF8.self)
     }
 
-    /// Returns when the condition holds, which is looked at between round trips.
+    /// Returns when the condition holds, which is checked between round trips.
     func wait(until isSo: () -> Bool) async throws {
         let deadline = ContinuousClock.now.advanced(by: .seconds(60))
         while !isSo() {
@@ -154,7 +154,7 @@ private final class Inbox: Sendable {
         var start = 0
         var isClosed = false
         var isOverdue = false
-        /// Counts arrivals, so that none is missed between a look and a wait.
+        /// Counts arrivals, so that none is missed between a check and a wait.
         var changes: UInt64 = 0
         var waiting: CheckedContinuation<Void, Never>?
     }
@@ -204,7 +204,7 @@ private final class Inbox: Sendable {
         await wait(on: loop) { $0.isClosed ? true : nil } ?? false
     }
 
-    /// Looks after each arrival, until there is a value, the end of the connection, or the time is
+    /// Checks after each arrival, until there is a value, the end of the connection, or the time is
     /// over.
     private func wait<Value: Sendable>(
         on loop: any EventLoop, _ take: (inout State) -> Value?

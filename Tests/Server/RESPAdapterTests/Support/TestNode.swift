@@ -7,7 +7,7 @@ import Logging
 import RESPAdapter
 import Synchronization
 
-/// A control plane whose answers are scripted, over a real board.
+/// A control plane whose answers are scripted, over a real published state.
 final class ScriptedControlPlane: ControlPlane {
     typealias Script = @Sendable (EngineCall) async throws(ClusterError) -> EngineAnswer
 
@@ -26,7 +26,7 @@ final class ScriptedControlPlane: ControlPlane {
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {
-        // The view on the board is always the newest.
+        // The published view is always the newest.
         if call == .readIndex { return .readable(0) }
         received.withLock { $0.append(call) }
         return try await script(call)

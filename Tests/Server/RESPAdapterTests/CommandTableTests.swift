@@ -4,14 +4,16 @@ import RESPCodec
 import RedisTools
 import Testing
 
+@testable import RESPAdapter
+
 @Suite struct CommandTableTests {
-    private let table = CommandTable.standard
+    private let table = ServerCommand.table
 
     /// The full name of the command that a request asks for.
     private func resolve(_ words: String...) -> String? {
         var reply = ReplyWriter()
         return withCommandFrame(words.map { Array($0.utf8) }) { frame in
-            table.resolve(frame, into: &reply)?.description
+            table.resolve(frame, into: &reply).map { table[$0].fullName }
         }
     }
 
@@ -32,11 +34,11 @@ import Testing
             for name in [spec.name.description, spec.name.description.uppercased()] {
                 let found = Array(name.utf8).withUnsafeBytes { name in
                     if let container = spec.container {
-                        return table.subcommand(named: name, of: CommandID(container))
+                        return table.subcommand(named: name, of: self.spec("\(container)").id)
                     }
                     return table.command(named: name)
                 }
-                #expect(found == id, "\(name)")
+                #expect(found == (spec.isListed ? id : nil), "\(name)")
             }
         }
     }
@@ -59,6 +61,34 @@ import Testing
         #expect(resolve("CLUSTER", "KEYSLOT") == nil)
         #expect(resolve("GET", "a") == "get")
         #expect(resolve("GET") == nil)
+    }
+
+    /// Recorded from Redis 7.0.15.
+    @Test(arguments: [
+        ("CLUSTER KEYSLOT", "wrong number of arguments for 'cluster|keyslot' command"),
+        ("CLUSTER KEYSLOT a b", "wrong number of arguments for 'cluster|keyslot' command"),
+        (
+            "cluster Count-Failure-Reports",
+            "wrong number of arguments for 'cluster|count-failure-reports' command"
+        ),
+        ("CLIENT nosuch", "unknown subcommand 'nosuch'. Try CLIENT HELP."),
+        ("CLIENT", "wrong number of arguments for 'client' command"),
+        ("CLIENT SETNAME", "wrong number of arguments for 'client|setname' command"),
+        ("CONFIG nosuch", "unknown subcommand 'nosuch'. Try CONFIG HELP."),
+        ("CONFIG GET", "wrong number of arguments for 'config|get' command"),
+        ("COMMAND nosuch", "unknown subcommand 'nosuch'. Try COMMAND HELP."),
+        ("COMMAND GETKEYS GET", "wrong number of arguments for 'command|getkeys' command"),
+        ("SELECT", "wrong number of arguments for 'select' command"),
+        ("ECHO", "wrong number of arguments for 'echo' command"),
+        ("READONLY x", "wrong number of arguments for 'readonly' command"),
+    ])
+    func `a request that fits no row gets the error of Redis`(request: String, error: String) {
+        var reply = ReplyWriter()
+        let id = withCommandFrame(request.split(separator: " ").map { Array($0.utf8) }) {
+            table.resolve($0, into: &reply)
+        }
+        #expect(id == nil)
+        #expect(String(decoding: reply.bytes, as: UTF8.self) == "-ERR \(error)\r\n")
     }
 
     @Test func `COMMAND describes commands as Redis 7.0.15 does`() {
@@ -105,9 +135,9 @@ import Testing
         var reply = ReplyWriter()
         table.describeAll(into: &reply)
         let text = String(decoding: reply.bytes, as: UTF8.self)
-        let topLevel = table.all.filter { $0.container == nil }
+        let topLevel = table.all.filter { $0.container == nil && $0.isListed }
         #expect(text.hasPrefix("*\(topLevel.count)\r\n*10\r\n$4\r\nping\r\n"))
-        #expect(text.split(separator: "*10\r\n").count - 1 == table.all.count)
+        #expect(text.split(separator: "*10\r\n").count - 1 == table.all.count(where: \.isListed))
     }
 
     @Test func `requests go where their keys are`() {
@@ -127,24 +157,38 @@ import Testing
         #expect(route("MGET", "a", "a", "b") == .crossSlot)
         #expect(route("MSET", "a", "b", "{a}1", "c") == .slot(keySlot("a")))
         #expect(route("MSET", "a", "1", "b", "2") == .crossSlot)
-        // The missing value is the store's error; the keys are looked at before (as in Redis).
+        // The missing value is the store's error; the keys are checked before (as in Redis).
         #expect(route("MSET", "a", "1", "b") == .crossSlot)
     }
 
     @Test func `the keyspace executes what has a place in a family, the adapter the others`() {
-        #expect(ServerCommand.allCases.map { CommandID($0) } == serverCommandIDs)
+        let own = table.all.filter { !$0.id.isExecutedByKeyspace }
+        #expect(own.map(\.id.serverIndex) == Array(ServerCommand.all.indices))
+        #expect(own.map(\.fullName) == ServerCommand.all.map(\.spec.fullName))
         for spec in table.all {
             // These name keys, but the connection executes them.
-            let hasKeys = !spec.keys.isEmpty && spec.id != .watch && spec.id != .migrate
+            let hasKeys = !spec.keys.isEmpty && !["watch", "migrate"].contains(spec.fullName)
             #expect(spec.id.isKeyed == hasKeys, "\(spec.fullName)")
-            #expect(spec.id.isExecutedByKeyspace == (spec.id.server == nil), "\(spec.fullName)")
+            #expect(spec.id.isWrite == spec.flags.contains(.write), "\(spec.fullName)")
+            guard spec.id.isExecutedByKeyspace else { continue }
+            #expect(CommandTable.standard[spec.id].fullName == spec.fullName)
         }
+        #expect(spec("migrate").id.isWrite && !spec("migrate").id.isKeyspaceWrite)
         #expect(spec("scan").id.touchesAllKeys && !spec("dbsize").id.touchesAllKeys)
         #expect(spec("append").id.mayTakeLong && !spec("get").id.mayTakeLong)
     }
 
-    private var serverCommandIDs: [CommandID] {
-        table.all.map(\.id).filter { $0.server != nil }
+    @Test func `no two rows have the same name`() {
+        #expect(Set(table.all.map(\.fullName)).count == table.all.count)
+    }
+
+    @Test func `a command that always answers later is never queued like others`() {
+        for command in ServerCommand.all where command.spec.isListed {
+            guard case .later = command.handler else { continue }
+            let spec = command.spec
+            #expect(
+                spec.inTransaction != .queued || spec.flags.contains(.noMulti), "\(spec.fullName)")
+        }
     }
 
     // MARK: Key specifications
@@ -167,7 +211,7 @@ import Testing
             [.readWrite, .access, .delete, .incomplete]),
     ]
 
-    @Test func `keys stand at fixed places, behind their number, or behind a word`() {
+    @Test func `keys stand at fixed places, behind their number, or behind a keyword`() {
         #expect(positions(spec("mset").keys, "mset a 1 b 2 c") == [1, 3, 5])
         #expect(positions(spec("del").keys, "del a b c") == [1, 2, 3])
         #expect(positions(spec("get").keys, "get a") == [1])
@@ -206,13 +250,13 @@ import Testing
         "cluster|slot-stats",
     ]
 
-    @Test func `redis-server describes every command in the same words`() throws {
+    @Test func `redis-server describes every command with the same bytes`() throws {
         let redis = try RedisServer()
         // Not: one whose tips Redis lists in another order, and containers, which show their
         // subcommands.
         let known = table.all.filter { spec in
             !Self.newer.contains(spec.fullName) && spec.fullName != "randomkey"
-                && !table.all.contains { $0.container.map { CommandID($0) == spec.id } ?? false }
+                && spec.isListed && table.subcommands(of: spec.id).isEmpty
         }
         for spec in known {
             let request = ["COMMAND", "INFO", spec.fullName].map { Array($0.utf8) }
@@ -221,7 +265,7 @@ import Testing
         }
     }
 
-    @Test func `redis-server describes keys that move in the same words`() throws {
+    @Test func `redis-server describes keys that move with the same bytes`() throws {
         let redis = try RedisServer()
         for (name, keys) in [("xread", [Self.streams]), ("migrate", Self.migrated)] {
             let request = ["COMMAND", "INFO", name].map { Array($0.utf8) }

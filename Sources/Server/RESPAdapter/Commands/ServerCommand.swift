@@ -1,0 +1,92 @@
+import ClusterService
+import Keyspace
+import RESPCodec
+
+/// One row of the table of commands that the server executes itself. The commands on keys have
+/// their rows in the families of `Keyspace`.
+struct ServerCommand: Sendable {
+    /// The kinds differ in what the handler may reach. A row takes the first one that is enough.
+    enum Handler: Sendable {
+        /// Answers at once.
+        case now(@Sendable (Request, inout ReplyWriter) throws(CommandError) -> Void)
+        /// Checks the arguments, and returns the work that ends with the reply.
+        case later(@Sendable (Request) throws(CommandError) -> PendingReply)
+        /// Reads or changes the state of the connection.
+        case client(@Sendable (Request, Client, inout ReplyWriter) throws(CommandError) -> Void)
+
+        /// For a command that has only subcommands. Its arity keeps requests from coming here.
+        static let container = now { request, _ throws(CommandError) in throw request.arityError }
+    }
+
+    typealias SlotChangeParser = @Sendable (Request) throws(CommandError) -> SlotChange
+
+    /// All commands that a node answers: those of the keyspace, and ``all``.
+    static let table = CommandTable(serverCommands: all.map(\.spec))
+
+    /// Bytes of a request that carries neither keys nor values. Its arguments are turned into text,
+    /// compared and quoted, which costs more per byte than storing does. The longest one that makes
+    /// sense names every slot twice: 400 KB.
+    private static let controlByteLimit = 1 << 20
+
+    private(set) var spec: CommandSpec
+    let handler: Handler
+    let slotChange: SlotChangeParser?
+    private let carriesData: Bool
+
+    /// - Parameters:
+    ///   - arity: Number of arguments with the name; negative: at least that many.
+    ///   - isListed: See `CommandSpec.isListed`. Unless it is `.immediate`, an unlisted command is
+    ///     unknown in a transaction.
+    ///   - carriesData: Whether the arguments are keys or values, which may have any size.
+    ///   - slotChange: Reads the request as one step of a transaction of slot changes.
+    init(
+        _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec] = [],
+        _ categories: CommandCategories, tips: CommandTips = [],
+        inTransaction: TransactionRule = .queued, isListed: Bool = true, carriesData: Bool = false,
+        slotChange: SlotChangeParser? = nil, _ handler: Handler
+    ) {
+        spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
+        spec.inTransaction = slotChange == nil ? inTransaction : .slotChange
+        spec.isListed = isListed
+        (self.handler, self.slotChange, self.carriesData) = (handler, slotChange, carriesData)
+    }
+
+    func asSubcommand(of container: StaticString) -> ServerCommand {
+        var command = self
+        command.spec.container = container
+        return command
+    }
+
+    func accepts(sizeOf frame: CommandFrame) -> Bool {
+        carriesData || frame.byteCount <= Self.controlByteLimit
+    }
+
+    /// Runs the handler. The table has checked the number of arguments.
+    func execute(_ request: Request, for client: Client, into reply: inout ReplyWriter) {
+        guard accepts(sizeOf: request.frame) else {
+            return reply.error(
+                text: "ERR this command takes at most \(Self.controlByteLimit) bytes")
+        }
+        do throws(CommandError) {
+            switch handler {
+            case .now(let answer): try answer(request, &reply)
+            case .later(let begin): client.answerLater(try begin(request))
+            case .client(let answer): try answer(request, client, &reply)
+            }
+        } catch {
+            error.write(into: &reply)
+        }
+    }
+}
+
+/// The commands that the connection itself must recognize.
+extension CommandID {
+    static let asking = named("asking")
+    static let exec = named("exec")
+    static let hello = named("hello")
+    static let ping = named("ping")
+
+    private static func named(_ name: String) -> CommandID {
+        ServerCommand.table.topLevel.first { $0.fullName == name }!.id
+    }
+}

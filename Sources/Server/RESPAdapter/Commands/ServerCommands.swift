@@ -1,0 +1,284 @@
+// The table of the commands that the server executes itself, in the order of `COMMAND`. This is the
+// only place that names them. The descriptions are those of Redis 7.0.15; CLIENT SETINFO and
+// CLUSTER MYSHARDID have those of Redis 7.2. Positional: name, arity (negative: at least), flags,
+// ACL categories, handler.
+
+import ClusterService
+import EmberCluster
+import Keyspace
+import RESPCodec
+
+extension ServerCommand {
+    private typealias Row = ServerCommand
+
+    static let all: [ServerCommand] = {
+        let groups: [(StaticString, [Row])] = [
+            ("client", client), ("config", config), ("command", command), ("cluster", cluster),
+        ]
+        return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
+    }()
+
+    private static let topLevel: [Row] = [
+        Row(
+            "ping", -1, .fast, .fastConnection, tips: [.requestAllShards, .responseAllSucceeded],
+            carriesData: true, .now(ConnectionCommands.ping)),
+        Row(
+            "echo", 2, [.always, .fast], .fastConnection, carriesData: true,
+            .now { $1.bulk($0.frame[1]) }),
+        Row(
+            "hello", -1, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
+            .client(ConnectionCommands.hello)),
+        Row(
+            "quit", -1, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
+            inTransaction: .immediate, .client(ConnectionCommands.quit)),
+        Row(
+            "reset", 1, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
+            inTransaction: .immediate, .client(ConnectionCommands.reset)),
+        Row("select", 2, [.always, .fast], .fastConnection, .now(ConnectionCommands.select)),
+        Row("client", -2, [], .slow, .container),
+        Row("config", -2, [], .slow, .container),
+        Row(
+            "info", -1, .always, [.slow, .dangerous],
+            tips: [.nondeterministicOutput, .requestAllShards, .responseSpecial],
+            .now(InfoCommand.info)),
+        Row(
+            "command", -1, .always, .slowConnection, tips: [.nondeterministicOrder],
+            .now(IntrospectionCommands.info)),
+        Row("time", 1, [.always, .fast], .fast, tips: .varies, .now(ConnectionCommands.time)),
+        Row(
+            "role", 1, [.noScript, .always, .fast], [.admin, .fast, .dangerous],
+            .now(ReplicationCommands.role)),
+        Row("readonly", 1, [.always, .fast], .fastConnection, .setting { $0.readsCopies = true }),
+        Row(
+            "readwrite", 1, [.always, .fast], .fastConnection, .setting { $0.readsCopies = false }),
+        Row("cluster", -2, [], .slow, .container),
+        Row(
+            "multi", 1, [.noScript, .always, .fast, .allowBusy], [.fast, .transaction],
+            inTransaction: .immediate, .client(TransactionCommands.multi)),
+        Row(
+            "exec", 1, [.noScript, .always, .skipSlowlog], [.slow, .transaction],
+            inTransaction: .immediate, .client(TransactionCommands.exec)),
+        Row(
+            "discard", 1, [.noScript, .always, .fast, .allowBusy], [.fast, .transaction],
+            inTransaction: .immediate, .client(TransactionCommands.discard)),
+        Row(
+            "watch", -2, [.noScript, .always, .fast, .allowBusy],
+            keys: [.at(1, through: -1, [.readOnly])], [.fast, .transaction],
+            inTransaction: .immediate, carriesData: true, .client(TransactionCommands.watch)),
+        Row(
+            "unwatch", 1, [.noScript, .always, .fast, .allowBusy], [.fast, .transaction],
+            .client(TransactionCommands.unwatch)),
+        Row(
+            "wait", 3, .noScript, .slowConnection, tips: [.requestAllShards, .responseLeast],
+            .client(ReplicationCommands.wait)),
+        Row(
+            "save", 1, [.admin, .noScript, .noAsyncLoading, .noMulti], .slowAdmin,
+            .later(FileCommands.save)),
+        Row(
+            "bgsave", -1, [.admin, .noScript, .noAsyncLoading], .slowAdmin,
+            .client(FileCommands.saveInBackground)),
+        Row(
+            "lastsave", 1, [.always, .fast], [.admin, .fast, .dangerous], tips: .varies,
+            .now(FileCommands.lastSave)),
+        Row(
+            "sync", 1, [.admin, .noScript, .noAsyncLoading, .noMulti], .slowAdmin,
+            .client(FileCommands.sync)),
+        Row(
+            "psync", -3, [.admin, .noScript, .noAsyncLoading, .noMulti], .slowAdmin,
+            .now(FileCommands.refuseReplica)),
+        Row(
+            "replconf", -1, [.admin, .noScript, .always, .allowBusy], .slowAdmin,
+            .client(FileCommands.configureReplication)),
+        Row("asking", 1, .fast, .fastConnection, .setting { $0.isAsking = true }),
+        Row(
+            "migrate", -6, .write,
+            keys: [
+                .at(3, [.readWrite, .access, .delete]),
+                KeySpec(
+                    .keyword("KEYS", from: -2), .range(last: -1, step: 1, limit: 0),
+                    [.readWrite, .access, .delete, .incomplete]),
+            ], [.keyspace, .write, .slow, .dangerous], tips: .varies, inTransaction: .refused,
+            carriesData: true, .client(MigrateCommand.migrate)),
+        Row(
+            "auth", -1, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
+            inTransaction: .immediate, isListed: false, carriesData: true,
+            .now(ConnectionCommands.auth)),
+    ]
+
+    private static let client: [Row] = [
+        Row("getname", 2, [.noScript, .always], .slowConnection, .now(ClientCommands.getName)),
+        Row("help", 2, .always, .slowConnection, .now(ClientCommands.help)),
+        Row(
+            "id", 2, [.noScript, .always], .slowConnection, .now { $1.integer(Int64($0.sender.id)) }
+        ),
+        Row(
+            "info", 2, [.noScript, .always], .slowConnection, tips: .varies,
+            .now(ClientCommands.info)),
+        Row(
+            "list", -2, [.admin, .noScript, .always], [.slowAdmin, .connection], tips: .varies,
+            .now(ClientCommands.list)),
+        Row(
+            "no-evict", 3, [.admin, .noScript, .always], [.slowAdmin, .connection],
+            .now(ClientCommands.toggle)),
+        Row("setinfo", 4, [.noScript, .always], .slowConnection, .now(ClientCommands.setInfo)),
+        Row("setname", 3, [.noScript, .always], .slowConnection, .now(ClientCommands.setName)),
+        Row(
+            "getredir", 2, [.noScript, .always], .slowConnection, isListed: false,
+            .now { $1.integer(-1) }),
+        Row(
+            "kill", -2, [.admin, .noScript, .always], [.slowAdmin, .connection], isListed: false,
+            .later(ClientCommands.kill)),
+        Row(
+            "no-touch", 3, [.noScript, .always], .slowConnection, isListed: false,
+            .now(ClientCommands.toggle)),
+        Row(
+            "reply", 3, [.noScript, .always], .slowConnection, isListed: false,
+            .client(ClientCommands.setReplyMode)),
+        Row(
+            "tracking", -3, [.noScript, .always], .slowConnection, isListed: false,
+            .now(ClientCommands.tracking)),
+        Row(
+            "trackinginfo", 2, [.noScript, .always], .slowConnection, isListed: false,
+            .now(ClientCommands.trackingInfo)),
+        Row(
+            "unpause", 2, [.admin, .noScript, .always], [.slowAdmin, .connection], isListed: false,
+            .now { $1.ok() }),
+    ]
+
+    private static let config: [Row] = [
+        Row("get", -3, [.admin, .noScript, .always], .slowAdmin, .now(ConfigCommands.get)),
+        Row("help", 2, .always, .slow, .now(ConfigCommands.help)),
+        Row(
+            "resetstat", 2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
+            .now(ConfigCommands.resetStatistics)),
+        Row(
+            "rewrite", 2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
+            .now { $1.error("ERR The server is running without a config file") }),
+        Row(
+            "set", -2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
+            .now(ConfigCommands.set)),
+    ]
+
+    private static let command: [Row] = [
+        Row("count", 2, .always, .slowConnection, .now { $1.integer(table.topLevel.count) }),
+        // The descriptions are in the documentation of Redis.
+        Row(
+            "docs", -2, .always, .slowConnection, tips: [.nondeterministicOrder], .now { $1.map(0) }
+        ),
+        Row(
+            "getkeys", -4, .always, .slowConnection, carriesData: true,
+            .now(IntrospectionCommands.getKeys)),
+        Row("help", 2, .always, .slowConnection, .now(IntrospectionCommands.help)),
+        Row(
+            "info", -2, .always, .slowConnection, tips: [.nondeterministicOrder],
+            .now(IntrospectionCommands.info)),
+        Row(
+            "list", -2, .always, .slowConnection, tips: [.nondeterministicOrder],
+            .now(IntrospectionCommands.list)),
+    ]
+
+    private static let cluster: [Row] = [
+        Row(
+            "addslots", -3, .clusterChange, .slowAdmin, slotChange: SlotCommands.addition,
+            .later(SlotCommands.add)),
+        Row(
+            "addslotsrange", -4, .clusterChange, .slowAdmin, slotChange: SlotCommands.addition,
+            .later(SlotCommands.add)),
+        Row(
+            "bumpepoch", 2, .clusterChange, .slowAdmin, tips: .varies,
+            slotChange: { _ in .bumpEpoch }, .later(SlotCommands.bumpEpoch)),
+        Row(
+            "cancelslotmigrations", 2, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(MigrationCommands.cancelSlotMigrations)),
+        Row(
+            "count-failure-reports", 3, [.admin, .stale], .slowAdmin, tips: .varies,
+            .now(ClusterQueries.countFailureReports)),
+        Row(
+            "delslots", -3, .clusterChange, .slowAdmin, slotChange: SlotCommands.removal,
+            .later(SlotCommands.delete)),
+        Row(
+            "delslotsrange", -4, .clusterChange, .slowAdmin, slotChange: SlotCommands.removal,
+            .later(SlotCommands.delete)),
+        Row(
+            "failover", -2, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(ReplicationCommands.failOver)),
+        Row(
+            "flushslots", 2, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(SlotCommands.flush)),
+        Row(
+            "forget", 3, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(NodeCommands.forget)),
+        Row(
+            "getslotmigrations", 2, [.admin, .stale], .slowAdmin, tips: .varies,
+            .now(MigrationCommands.getSlotMigrations)),
+        Row("help", 2, .always, .slow, .now(ClusterQueries.help)),
+        Row("info", 2, .stale, .slow, tips: .varies, .now(ClusterQueries.info)),
+        Row(
+            "keyslot", 3, .stale, .slow, carriesData: true,
+            .now { $1.integer(keySlot($0.frame[2]).index) }),
+        Row("links", 2, .stale, .slow, tips: .varies, .now(ClusterQueries.links)),
+        Row(
+            "meet", -4, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(NodeCommands.meet)),
+        Row(
+            "migrateslots", -7, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(MigrationCommands.migrateSlots)),
+        Row(
+            "migration", -3, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .client(MigrationCommands.migration)),
+        Row("myid", 2, .stale, .slow, .now(ClusterQueries.myID)),
+        Row("myshardid", 2, .stale, .slow, tips: .varies, .now(ClusterQueries.myShardID)),
+        Row("nodes", 2, .stale, .slow, tips: .varies, ClusterQueries.topology(.nodes)),
+        Row(
+            "replicas", 3, [.admin, .stale], .slowAdmin, tips: .varies,
+            .now(ClusterQueries.replicas)),
+        Row(
+            "replicate", 3, .clusterChange, .slowAdmin, inTransaction: .refused,
+            .later(ReplicationCommands.replicate)),
+        Row(
+            "reset", -2, [.admin, .noScript, .stale], .slowAdmin, inTransaction: .refused,
+            .later(NodeCommands.reset)),
+        // Nothing is ever committed without being on disk.
+        Row("saveconfig", 2, .clusterChange, .slowAdmin, .now { $1.ok() }),
+        Row("set-config-epoch", 3, .clusterChange, .slowAdmin, .now(NodeCommands.setConfigEpoch)),
+        Row(
+            "setslot", -4, .clusterChange, .slowAdmin, slotChange: SlotCommands.stabilization,
+            .later(SlotCommands.setSlot)),
+        Row("shards", 2, .stale, .slow, tips: .varies, ClusterQueries.topology(.shards)),
+        Row(
+            "slaves", 3, [.admin, .stale], .slowAdmin, tips: .varies,
+            .now(ClusterQueries.replicas)),
+        Row(
+            "slot-stats", -4, .stale, .slow, tips: .varies, inTransaction: .refused,
+            .now(SlotStatsCommand.slotStats)),
+        Row("slots", 2, .stale, .slow, tips: .varies, ClusterQueries.topology(.slots)),
+    ]
+}
+
+extension ServerCommand.Handler {
+    /// Changes an option of the connection, and answers `OK`.
+    fileprivate static func setting(
+        _ change: @escaping @Sendable (inout ClientOptions) -> Void
+    ) -> Self {
+        .client { _, client, reply in
+            change(&client.options)
+            reply.ok()
+        }
+    }
+}
+
+extension CommandFlags {
+    /// Allowed while the node loads its keys, and on a stale replica.
+    fileprivate static let always: Self = [.loading, .stale]
+    fileprivate static let clusterChange: Self = [.admin, .stale, .noAsyncLoading]
+}
+
+extension CommandCategories {
+    fileprivate static let fastConnection: Self = [.fast, .connection]
+    fileprivate static let slowConnection: Self = [.slow, .connection]
+    fileprivate static let slowAdmin: Self = [.admin, .slow, .dangerous]
+}
+
+extension CommandTips {
+    fileprivate static let varies = nondeterministicOutput
+}

@@ -1,0 +1,153 @@
+import ClusterEngine
+import DataPath
+import EmberCluster
+import HostSystem
+import Keyspace
+import RESPCodec
+import Synchronization
+
+/// What the commands of a client have set for its later commands.
+struct ClientOptions {
+    /// `CLIENT REPLY`.
+    enum ReplyMode {
+        case on
+        case off
+        /// The reply to the next command is left out.
+        case skipNext
+        case skipThis
+    }
+
+    var version = RESPVersion.two
+    var replyMode = ReplyMode.on
+    /// `READONLY`: the client reads from replicas, and knows that they may be behind.
+    var readsCopies = false
+    /// Set by `ASKING`, until the next command or the next transaction has ended.
+    var isAsking = false
+    /// Whether the client is a server of Redis that wants to be a replica.
+    var isReplica = false
+}
+
+/// What a handler may do with its connection. Buffers, backpressure and the release of replies stay
+/// out of its reach.
+///
+/// Valid on the event loop of the connection only.
+struct Client {
+    private let connection: RESPConnection
+    private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
+
+    init(_ connection: RESPConnection) { self.connection = connection }
+
+    var options: ClientOptions {
+        get { state.pointee.options }
+        nonmutating set { state.pointee.options = newValue }
+    }
+
+    var thread: IOThread { connection.thread }
+    /// See ``RESPConnection/mustWait``.
+    var mustWait: Bool { connection.mustWait }
+    /// Whether `EXEC` executes the present command, which cannot wait then.
+    var isInExec: Bool { state.pointee.isInExec }
+    /// Whether the client sends nothing more, or the server stops.
+    var isLeaving: Bool { state.pointee.closesWhenServed }
+    /// Whether the buffers of all clients have reached their limit.
+    var isMemoryShort: Bool { connection.isTotalUsedUp }
+
+    /// Runs the handler of a command that the keyspace does not execute.
+    func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        ServerCommand.all[id.serverIndex].execute(request(id, frame), for: self, into: &reply)
+    }
+
+    private func request(_ id: CommandID, _ frame: CommandFrame) -> Request {
+        Request(id: id, frame: frame, server: connection.server, sender: connection.info)
+    }
+
+    // MARK: Replies
+
+    func answerLater(_ pending: PendingReply) { connection.answerLater(pending) }
+
+    /// Like ``answerLater(_:)``, but the work is cancelled when the client's input ends.
+    func block(on pending: PendingReply) { state.pointee.wait = connection.answerLater(pending) }
+
+    /// The connection closes when all replies are written.
+    func close() { state.pointee.phase = .closing }
+
+    /// Makes the reply wait for the lease and for the effects written so far (DESIGN D6).
+    func dependOnKeys() { thread.state.pointee.dependsOnKeys = true }
+
+    /// `ASK` says that a key is not here. It waits like a read, because a failover may bring the
+    /// key back.
+    func dependOnOpenSlots() { if gate.routing.hasOpenSlots, gate.mayRead { dependOnKeys() } }
+
+    /// A write has its reply at `mark`. Unless that is an error, it leaves only if the write is
+    /// kept.
+    func noteWrite(_ reply: borrowing ReplyWriter, since mark: Int) {
+        connection.noteWrite(reply.bytes, since: mark)
+    }
+
+    /// Lets the handler write to the channel itself.
+    ///
+    /// - Returns: False if it would overtake replies that wait for replicas or for the disk.
+    func shareChannel() -> Bool {
+        guard state.pointee.heldReplies == 0, !thread.state.pointee.dependsOnKeys else {
+            return false
+        }
+        connection.socket.share()
+        return true
+    }
+
+    // MARK: Transactions
+
+    /// Calls `body` with the session, which begins now if there is none. Then publishes its state.
+    func withSession(_ body: (ClientSession) -> Void) {
+        let session = state.pointee.session ?? ClientSession()
+        state.pointee.session = session
+        body(session)
+        guard !isInExec else { return }
+        let length = session.transaction?.count
+        state.pointee.isInTransaction = length != nil
+        connection.info.transactionLength.store(length ?? -1, ordering: .relaxed)
+        state.pointee.sessionMemory.update(to: session.byteCount, in: connection.server.heldBytes)
+    }
+
+    /// Ends transaction and watches: the client leaves, or sends `RESET`.
+    func endSession() {
+        if state.pointee.session != nil { withSession { $0.reset(self) } }
+    }
+}
+
+extension Client: CommandThread {
+    var commands: CommandTable { thread.state.pointee.commands }
+    var gate: ServingGate { thread.state.pointee.gate }
+    var keyspace: NodeKeyspace { connection.server.keyspace }
+    var wallMilliseconds: Int64 { thread.state.pointee.wallMilliseconds }
+    var isAsking: Bool { options.isAsking }
+    var readsCopies: Bool { options.readsCopies }
+
+    func postpone() { connection.postpone() }
+
+    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        let mark = reply.count
+        state.pointee.isInExec = true
+        execute(id, frame, into: &reply)
+        state.pointee.isInExec = false
+        // The command wanted to answer later.
+        if reply.count == mark, !reply.hasOverflowed {
+            reply.error("ERR Command not allowed inside a transaction")
+        }
+    }
+
+    func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? {
+        guard id == .hello, ServerCommand.all[id.serverIndex].accepts(sizeOf: frame) else {
+            return nil
+        }
+        return try? ConnectionCommands.helloOptions(request(id, frame)).version
+    }
+
+    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
+        do throws(CommandError) {
+            answerLater(try SlotCommands.execute(transaction, request))
+        } catch {
+            error.write(into: &reply)
+        }
+    }
+}

@@ -1,0 +1,107 @@
+import ClusterEngine
+import DataPath
+import EmberCluster
+import NIOCore
+
+/// The connections of one I/O thread whose requests wait, and the timers that resume them.
+///
+/// Owner: the event loop. A timer runs only while its queue has a connection, and that connection
+/// keeps the state of the thread alive.
+final class WaitQueues {
+    /// Long enough to lie in the future when NIO checks for further tasks.
+    private static let turnPause = TimeAmount.microseconds(100)
+    /// How often the gate is refreshed while requests wait. A handover takes milliseconds.
+    private static let waitInterval = TimeAmount.milliseconds(1)
+
+    private let server: ServerContext
+    private let eventLoop: any EventLoop
+    private let state: UnsafeMutablePointer<IOThread.State>
+    /// Connections with more requests than fit one turn, in the order in which they resume.
+    private var yielding: [RESPConnection] = []
+    /// Connections that wait for a lease, for slots that change hands, or for room on the disk.
+    private var waiting: [RESPConnection] = []
+    /// Connections whose writes wait for the links, in the order in which they resume.
+    private var throttled: [RESPConnection] = []
+    /// The routing when the first of ``waiting`` began to wait for slots. Nil if one waits for a
+    /// lease, or for room on the disk.
+    private var routingOfWait: RoutingSnapshot?
+
+    init(
+        _ server: ServerContext, on eventLoop: any EventLoop,
+        state: UnsafeMutablePointer<IOThread.State>
+    ) {
+        (self.server, self.eventLoop, self.state) = (server, eventLoop, state)
+    }
+
+    /// Whether nothing has changed for ``waiting``. The keys of an open slot come and go under the
+    /// same routing.
+    private var waitGoesOn: Bool {
+        let gate = state.pointee.gate
+        return gate.mustWait
+            || gate.holdsLease && gate.routing === routingOfWait && !gate.routing.hasOpenSlots
+    }
+
+    /// Resumes the connection after the loop has polled its sockets.
+    ///
+    /// `execute` is not enough for that: NIO first runs all tasks that are ready, also new ones. So
+    /// a timer starts one connection at a time, and is set again only after that.
+    func resumeLater(_ connection: RESPConnection) {
+        yielding.append(connection)
+        if yielding.count == 1 { scheduleTurn() }
+    }
+
+    private func scheduleTurn() {
+        eventLoop.assumeIsolated().scheduleTask(in: Self.turnPause) {
+            // The connection stays in the list meanwhile, so that no second timer is set.
+            let connection = self.yielding[0]
+            connection.takeTurn()
+            precondition(self.yielding.first === connection, "two turns at a time")
+            self.yielding.removeFirst()
+            if !self.yielding.isEmpty { self.scheduleTurn() }
+        }
+    }
+
+    /// Resumes the connection when this node has a lease, or knows who has it.
+    func resumeWhenServing(_ connection: RESPConnection) {
+        let gate = state.pointee.gate
+        waiting.append(connection)
+        if gate.mustWait || gate.disk.isRewriting {
+            routingOfWait = nil
+        } else if waiting.count == 1 {
+            routingOfWait = gate.routing
+        }
+        if waiting.count == 1 { pollForService() }
+    }
+
+    private func pollForService() {
+        eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
+            self.state.pointee.refresh(self.server, at: 0)
+            guard !self.waitGoesOn else { return self.pollForService() }
+            let connections = self.waiting
+            self.waiting = []
+            for connection in connections { connection.takeTurn() }
+        }
+    }
+
+    /// Resumes the connection when the links have sent more.
+    func resumeWhenUnthrottled(_ connection: RESPConnection) {
+        throttled.append(connection)
+        if throttled.count == 1 { pollThrottle() }
+    }
+
+    /// A connection that uses the room up goes to the end of the list, so that all get their turn.
+    private func pollThrottle() {
+        eventLoop.assumeIsolated().scheduleTask(in: Self.waitInterval) {
+            // They stay in the list meanwhile, so that no second timer is set.
+            var count = 0
+            for connection in self.throttled {
+                self.state.pointee.refresh(self.server, at: 0)
+                guard !self.state.pointee.gate.isThrottled else { break }
+                connection.takeTurn()
+                count += 1
+            }
+            self.throttled.removeFirst(count)
+            if !self.throttled.isEmpty { self.pollThrottle() }
+        }
+    }
+}
