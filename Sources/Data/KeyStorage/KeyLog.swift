@@ -205,7 +205,8 @@ package struct KeyLog<Storage: Disk> {
     /// Waits for the disk. May run while others write. After an error the process must end.
     package static func carryOut(_ flush: Flush, on disk: Storage) throws(KeyLogError) {
         try onDisk { () throws(DiskError) in
-            for file in flush.files where !Mutant.keysNotFlushed.isPlanted {
+            for file in flush.files {
+                if Mutant.keysNotFlushed.isPlanted { continue }
                 try disk.flush(file)
             }
             if flush.hasNewNames { try disk.flushDirectory() }

@@ -245,8 +245,9 @@ package struct InSyncWatch: Sendable {
     private func isClose(
         _ replica: ReplicaProgress, _ limit: Duration, allowance: Duration = .zero
     ) -> Bool {
-        (replica.isComplete || Mutant.unfinishedInSync.isPlanted)
-            && max(replica.lag, replica.silence) <= limit + allowance
+        let isRecent = max(replica.lag, replica.silence) <= limit + allowance
+        if Mutant.unfinishedInSync.isPlanted { return isRecent }
+        return replica.isComplete && isRecent
     }
 
     /// How long a member may need for the bytes that it misses, at 16 MiB a second. It acknowledges

@@ -118,7 +118,7 @@ package struct PrimaryLink: Identifiable, Sendable {
             {
                 throw .primaryLostKeys
             }
-            let common = histories.commonEnd(with: place.history)
+            var common = histories.commonEnd(with: place.history)
             // This primary may have started without the keys of its shard. The replica may have the
             // only copy of them, and must keep it.
             if common == nil, place.history.shard == request.shard,
@@ -132,9 +132,8 @@ package struct PrimaryLink: Identifiable, Sendable {
             {
                 throw .primaryLostKeys
             }
-            if let common, place.offset <= common || Mutant.forkIgnored.isPlanted,
-                (start...end).contains(place.offset)
-            {
+            if Mutant.forkIgnored.isPlanted, common != nil { common = .max }
+            if let common, place.offset <= common, (start...end).contains(place.offset) {
                 (sent, acknowledged, isComplete) = (place.offset, place.offset, true)
                 if Mutant.backlogSentAgain.isPlanted { sent = start }
                 if Mutant.effectsSkipped.isPlanted { sent = end }
@@ -144,7 +143,8 @@ package struct PrimaryLink: Identifiable, Sendable {
         }
         (sent, isFull) = (end, true)
         phase = .copying(slot: 0)
-        let first = Mutant.copyOffByOne.isPlanted ? end + 1 : end
+        var first = end
+        if Mutant.copyOffByOne.isPlanted { first += 1 }
         let byteCount = UInt64(store.keyspace.copyByteCount)
         insert(.synchronise(histories, from: first, byteCount: byteCount), at: end)
     }

@@ -185,7 +185,8 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Whether the data goes no further.
     package var isQuiesced: Bool {
-        pause != nil && (primary == nil || Mutant.reportedDataMoves.isPlanted)
+        if Mutant.reportedDataMoves.isPlanted { return isPaused }
+        return isPaused && primary == nil
     }
 
     package func endTaking(at now: Instant) {

@@ -118,9 +118,9 @@ extension SlotMover {
 
     /// The replicas that could take over, and the disk, have the stream up to these offsets.
     package func secured(replicated: UInt64, flushed: UInt64, at now: Instant) {
-        let offset = min(
-            Mutant.commitBeforeReplicas.isPlanted ? .max : replicated,
-            Mutant.commitBeforeFlush.isPlanted ? .max : flushed)
+        var offset = min(replicated, flushed)
+        if Mutant.commitBeforeReplicas.isPlanted { offset = flushed }
+        if Mutant.commitBeforeFlush.isPlanted { offset = replicated }
         for index in receivers.indices { receivers[index].secured(through: offset) }
         actions += takeovers.secured(through: offset, timeout: settings.pauseLimit, at: now)
     }

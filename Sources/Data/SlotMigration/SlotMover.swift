@@ -325,7 +325,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     /// Clients have waited long enough, or wait in vain.
     private func endLatePause(at now: Instant) {
-        guard let pause, !Mutant.pauseNeverEnds.isPlanted else { return }
+        if Mutant.pauseNeverEnds.isPlanted { return }
+        guard let pause else { return }
         let isOfSender = pause.isComplete || sender?.pause == pause.entry.id
         guard !isOfSender || pause.since.duration(to: now) >= settings.pauseLimit,
             pause.askedAt.map({ $0.duration(to: now) >= settings.repetitionInterval }) ?? true

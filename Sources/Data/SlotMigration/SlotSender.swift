@@ -258,9 +258,10 @@ package struct SlotSender: Identifiable, Sendable {
             filter.pass(UnsafeRawBufferPointer(rebasing: $0[..<count]), into: &units)
         }
         sent += UInt64(count)
+        if Mutant.moveMissesWrites.isPlanted { units = [] }
         if filter.isVoid {
             try beginAgain(at: store.offset)
-        } else if !units.isEmpty, !Mutant.moveMissesWrites.isPlanted {
+        } else if !units.isEmpty {
             units.withUnsafeBytes { output.add(.units($0)) }
         }
         return true

@@ -135,7 +135,8 @@ package struct AssignmentDispatcher: Sendable {
     /// After a restart, a node may have read less of the log than its keys are from. The view then
     /// shows an earlier primary or shard, and the node would give up its keys for the keys of that.
     private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
-        if member != nil || Mutant.oldAssignmentFollowed.isPlanted { return true }
+        if Mutant.oldAssignmentFollowed.isPlanted { return true }
+        if member != nil { return true }
         guard let keys else { return false }
         // Another cluster has another log. An entry that names this process is newer than all keys.
         if keys.cluster != view.state.id || view.condition.knowsPast

@@ -168,8 +168,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     }
 
     private func nextRule(as assignment: ReplicationAssignment) -> ReplyRule {
-        guard assignment.isPrimary, settings.durability == .sync, !Mutant.promiseBroken.isPlanted
-        else { return .all }
+        if Mutant.promiseBroken.isPlanted { return .all }
+        guard assignment.isPrimary, settings.durability == .sync else { return .all }
         guard inSync.committed.isEmpty, settings.requiresReplicas else {
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
         }
@@ -196,9 +196,11 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         if let assignment = replicator.assignment {
             // A member that has not yet heard of the latest primary answers, too. Its report names
             // the primary that its data is from.
-            guard assignment.shard == request.shard, assignment.since <= request.primarySince,
-                assignment.since == request.primarySince || !Mutant.oldAssignmentFollowed.isPlanted
+            guard assignment.shard == request.shard, assignment.since <= request.primarySince
             else { return false }
+            if Mutant.oldAssignmentFollowed.isPlanted, assignment.since != request.primarySince {
+                return false
+            }
         } else if replicator.store.completeData(of: request.shard) == nil,
             !replicator.store.isDamaged, !replicator.store.hasFoundNothing
         {

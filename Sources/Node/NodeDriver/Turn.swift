@@ -44,22 +44,20 @@ package struct Turn: Sendable {
     /// 6. Answers. Callers then find their change in the view. If there are answers, messages and
     ///    writes leave after them, because callers are waiting.
     package func carryOut(through ports: some NodePorts) {
-        let isShorter = leaseDeadline < ports.publishedLease
-        let isEarly = isShorter && !Mutant.leaseEndsLate.isPlanted
-        if isEarly || Mutant.leaseBeforeRouting.isPlanted {
-            publishLease(through: ports)
-        }
+        var isShorter = leaseDeadline < ports.publishedLease
+        if Mutant.leaseEndsLate.isPlanted { isShorter = false }
+        if Mutant.leaseBeforeRouting.isPlanted, !isShorter { publishLease(through: ports) }
+        if isShorter { publishLease(through: ports) }
         let (tasks, answers, goesOn) = send(through: ports)
+        var unsent = answers[...]
         if Mutant.answerBeforeView.isPlanted {
-            for (id, result) in answers { ports.answer(id, result) }
+            while let (id, result) = unsent.popFirst() { ports.answer(id, result) }
         }
         if answers.isEmpty { handOver(tasks, to: ports) }
         if let view { ports.publish(view) }
         if goesOn { ports.resume() }
-        if !isEarly { publishLease(through: ports) }
-        if !Mutant.answerBeforeView.isPlanted {
-            for (id, result) in answers { ports.answer(id, result) }
-        }
+        if !isShorter { publishLease(through: ports) }
+        for (id, result) in unsent { ports.answer(id, result) }
         if !answers.isEmpty { handOver(tasks, to: ports) }
         for thread in probes { ports.probe(thread) }
         ports.wake(at: nextDeadline)

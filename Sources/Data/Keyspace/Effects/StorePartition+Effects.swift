@@ -133,6 +133,11 @@ extension StorePartition {
     mutating func apply(generation: Revision?, of slot: HashSlot, isEmptied: Bool) {
         let place = layout.place(of: slot)
         if isEmptied { drop(place) }
+        setGeneration(generation, at: place, isEmptied: isEmptied)
+    }
+
+    /// Replaces the slot's record, and propagates its new generation to replicas and the disk.
+    mutating func setGeneration(_ generation: Revision?, at place: Int, isEmptied: Bool) {
         keeping.records[place] = SlotKeeping.Record(generation: generation)
         propagateGeneration(at: place, isEmptied: isEmptied)
     }

@@ -53,17 +53,16 @@ extension StorePartition {
     /// - Returns: False if they are not there any more.
     mutating func endArrival(in slot: HashSlot, as generation: Revision) -> Bool {
         guard isArriving(slot) else { return false }
-        let place = layout.place(of: slot)
-        keeping.records[place] = SlotKeeping.Record(generation: generation)
         // The log may have decided already, against this shard.
         keeping.isAhead = true
-        propagateGeneration(at: place, isEmptied: false)
+        setGeneration(generation, at: layout.place(of: slot), isEmptied: false)
         return true
     }
 
     /// Drops the keys if they are still arriving.
     mutating func cancelArrival(in slot: HashSlot) {
-        guard isArriving(slot), !Mutant.stagingKept.isPlanted else { return }
+        if Mutant.stagingKept.isPlanted { return }
+        guard isArriving(slot) else { return }
         setEmpty(layout.place(of: slot), generation: 0)
     }
 
@@ -76,9 +75,11 @@ extension StorePartition {
     }
 
     private mutating func setEmpty(_ place: Int, generation: Revision) {
-        if !Mutant.attemptsMix.isPlanted { displace(place) }
-        keeping.records[place] = SlotKeeping.Record(generation: generation)
-        propagateGeneration(at: place, isEmptied: true)
+        if Mutant.attemptsMix.isPlanted {
+            return setGeneration(generation, at: place, isEmptied: true)
+        }
+        displace(place)
+        setGeneration(generation, at: place, isEmptied: true)
     }
 
     /// Whether `CLUSTER GETKEYSINSLOT` finds no keys of the slot. `redis-cli --cluster fix` takes a
@@ -95,8 +96,9 @@ extension StorePartition {
     mutating func dropOutdated(in slot: HashSlot) -> Bool {
         let place = layout.place(of: slot)
         guard keyCount(in: slot) > 0 else { return true }
-        let mayGo = keeping.records[place].outdatedSince != nil && !isOrphaned(place)
-        guard role == .primary, mayGo || Mutant.ownSlotTrimmed.isPlanted else { return false }
+        var mayGo = keeping.records[place].outdatedSince != nil && !isOrphaned(place)
+        if Mutant.ownSlotTrimmed.isPlanted { mayGo = true }
+        guard role == .primary, mayGo else { return false }
         dropOutdated(at: place)
         return true
     }

@@ -203,11 +203,14 @@ extension StorePartition {
             guard isKnown || record.generation == SlotKeeping.arriving else {
                 return keeping.serve(place, false)
             }
-            let isReplaced = record.generation != generation
-            if isReplaced, !Mutant.oldKeysServed.isPlanted { displace(place) }
-            keeping.records[place] = SlotKeeping.Record(generation: generation)
-            if isReplaced { propagateGeneration(at: place, isEmptied: true) }
-            return
+            guard record.generation != generation else {
+                return keeping.records[place] = SlotKeeping.Record(generation: generation)
+            }
+            if Mutant.oldKeysServed.isPlanted {
+                return setGeneration(generation, at: place, isEmptied: true)
+            }
+            displace(place)
+            return setGeneration(generation, at: place, isEmptied: true)
         }
         // If the applied state is older than the keys, it cannot show that they are outdated.
         let isOutdated =

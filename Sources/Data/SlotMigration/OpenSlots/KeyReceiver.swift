@@ -60,13 +60,9 @@ struct KeyReceiver: Identifiable, Sendable {
             guard let reply = try execute(entry, in: store, settings: settings, now: now())
             else { continue }
             let message = KeyMessage.reply(reply, entry.id, opening: entry.opening)
-            if entry.request == .discard([]) || reply.isRefusal
-                || Mutant.replyBeforeSecured.isPlanted
-            {
-                link.send(message)
-            } else {
-                held.append((store.offset, message))
-            }
+            var isImmediate = entry.request == .discard([]) || reply.isRefusal
+            if Mutant.replyBeforeSecured.isPlanted { isImmediate = true }
+            if isImmediate { link.send(message) } else { held.append((store.offset, message)) }
         }
     }
 
