@@ -26,15 +26,9 @@ package struct InputBytes: Sendable {
     package func read<Value>(
         _ body: (UnsafeRawBufferPointer) throws(ImportError) -> Value
     ) throws(ImportError) -> Value {
-        var result: Result<Value, ImportError>?
-        bytes.withUnsafeBytes { all in
-            let rest = UnsafeRawBufferPointer(rebasing: all[start...])
-            do throws(ImportError) { result = .success(try body(rest)) } catch {
-                result = .failure(error)
-            }
+        try bytes.withUnsafeBufferPointer { all throws(ImportError) in
+            try body(UnsafeRawBufferPointer(UnsafeBufferPointer(rebasing: all[start...])))
         }
-        guard let result else { preconditionFailure("the body was not called") }
-        return try result.get()
     }
 
     /// Takes a line without its end; nil while its end is missing.

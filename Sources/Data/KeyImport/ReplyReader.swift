@@ -123,7 +123,9 @@ package func appendRequest(_ words: [[UInt8]], to bytes: inout [UInt8]) {
     for word in words { appendWord(word, to: &bytes) }
 }
 
-package func request(_ words: String...) -> [UInt8] {
+package func request(_ words: String...) -> [UInt8] { request(words) }
+
+func request(_ words: [String]) -> [UInt8] {
     var bytes: [UInt8] = []
     appendRequest(words.map { Array($0.utf8) }, to: &bytes)
     return bytes

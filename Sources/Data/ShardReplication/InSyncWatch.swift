@@ -18,18 +18,6 @@ package struct ReplicaProgress: Hashable, Sendable {
     package let silence: Duration
     /// The stream's end when it was last heard.
     package let endWhenHeard: UInt64
-
-    package init(
-        member: InSyncMember, isComplete: Bool, acknowledged: UInt64, lag: Duration,
-        silence: Duration, endWhenHeard: UInt64
-    ) {
-        self.endWhenHeard = endWhenHeard
-        self.member = member
-        self.isComplete = isComplete
-        self.acknowledged = acknowledged
-        self.lag = lag
-        self.silence = silence
-    }
 }
 
 package struct InSyncSettings: Hashable, Sendable {
@@ -45,7 +33,7 @@ package struct InSyncSettings: Hashable, Sendable {
     package var joinLagLimit = Duration.milliseconds(500)
     /// A member that goes on acknowledging stays up to this lag. During a burst its lag is the
     /// queue that the writers have made, and they wait for it.
-    package var burstLagLimit: Duration
+    package var burstLagLimit = Duration.zero
 
     /// For `async`, where nothing waits and the set only says who may be promoted.
     package static let async = InSyncSettings(
@@ -55,16 +43,6 @@ package struct InSyncSettings: Hashable, Sendable {
     package static let sync = InSyncSettings(
         lagLimit: .seconds(1), absenceLimit: .milliseconds(150), joinDelay: .milliseconds(300),
         burstLagLimit: .seconds(10))
-
-    package init(
-        lagLimit: Duration, absenceLimit: Duration, joinDelay: Duration,
-        burstLagLimit: Duration = .zero
-    ) {
-        self.burstLagLimit = burstLagLimit
-        self.lagLimit = lagLimit
-        self.absenceLimit = absenceLimit
-        self.joinDelay = joinDelay
-    }
 }
 
 package struct InSyncWatch: Sendable {

@@ -151,9 +151,7 @@ extension [UInt8] {
     }
 
     private mutating func add(_ request: ReplicaRequest) {
-        add(request.node.high)
-        add(request.node.middle)
-        add(request.node.low)
+        add(request.node)
         add(request.boot.rawValue)
         add(request.shard)
         add(request.since)
@@ -163,10 +161,11 @@ extension [UInt8] {
         add(place.offset)
     }
 
-    package mutating func add(_ shard: ShardID) {
-        add(shard.high)
-        add(shard.middle)
-        add(shard.low)
+    /// Appends the id of a node, shard or cluster: 8, 8 and 4 bytes.
+    package mutating func add<Subject>(_ id: HexIdentifier<Subject>) {
+        add(id.high)
+        add(id.middle)
+        add(id.low)
     }
 
     private mutating func add(_ history: History) {
@@ -187,9 +186,7 @@ extension [UInt8] {
     /// Layout: head of StoreJournal.swift.
     mutating func add(_ place: JournalPlace) {
         add(place.cluster == nil ? 0 : 1 as UInt8)
-        add(place.cluster?.high ?? 0)
-        add(place.cluster?.middle ?? 0)
-        add(place.cluster?.low ?? 0)
+        add(place.cluster ?? ClusterID(high: 0, middle: 0, low: 0))
         add(place.offset)
         add(place.histories == nil ? 0 : 1 as UInt8)
         if let histories = place.histories { add(histories) }
@@ -371,5 +368,26 @@ package struct LinkInput: Sendable {
             try body(kind, content)
         }
         return true
+    }
+}
+
+extension [UInt8] {
+    /// Uses this array as the buffer for a unit of effects whose end has not arrived.
+    ///
+    /// - Parameter apply: Gets the buffered bytes and the new ones. It executes the whole units,
+    ///   and returns their number of bytes.
+    package mutating func feed(
+        _ bytes: UnsafeRawBufferPointer, _ apply: (UnsafeRawBufferPointer) throws(LinkEnd) -> Int
+    ) throws(LinkEnd) {
+        guard !isEmpty else {
+            let count = try apply(bytes)
+            self += bytes[count...]
+            return
+        }
+        self += bytes
+        let count = try withUnsafeBufferPointer { buffer throws(LinkEnd) in
+            try apply(UnsafeRawBufferPointer(buffer))
+        }
+        removeFirst(count)
     }
 }

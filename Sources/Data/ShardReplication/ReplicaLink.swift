@@ -98,11 +98,11 @@ package struct ReplicaLink: Identifiable, Sendable {
             self.histories = histories
             phase = .copying
         case (.effects(let bytes), .copying), (.effects(let bytes), .following):
-            try execute(bytes) { bytes throws(LinkEnd) in try store.apply(effects: bytes) }
+            try unit.feed(bytes) { bytes throws(LinkEnd) in try store.apply(effects: bytes) }
             primaryOffset = max(primaryOffset, store.offset)
         case (.copy(let bytes), .copying):
             copiedBytes += bytes.count
-            try execute(bytes) { bytes throws(LinkEnd) in try store.apply(copy: bytes) }
+            try unit.feed(bytes) { bytes throws(LinkEnd) in try store.apply(copy: bytes) }
         case (.complete, .copying):
             guard unit.isEmpty, let histories else { throw .malformed("a copy without its end") }
             store.endCopy(histories)
@@ -143,23 +143,6 @@ package struct ReplicaLink: Identifiable, Sendable {
         guard phase == .following, let goal, store.offset >= goal.end else { return }
         (current, self.goal) = (goal.heard, nil)
         store.noteCaughtUp()
-    }
-
-    /// Executes whole units and keeps the rest.
-    private mutating func execute(
-        _ bytes: UnsafeRawBufferPointer,
-        _ apply: (UnsafeRawBufferPointer) throws(LinkEnd) -> Int
-    ) throws(LinkEnd) {
-        guard !unit.isEmpty else {
-            let count = try apply(bytes)
-            unit += bytes[count...]
-            return
-        }
-        unit += bytes
-        let count = try unit.withUnsafeBufferPointer { buffer throws(LinkEnd) in
-            try apply(UnsafeRawBufferPointer(buffer))
-        }
-        unit.removeFirst(count)
     }
 
     // MARK: Acknowledging

@@ -16,20 +16,6 @@ package struct MigrationAssignment: Hashable, Sendable {
         package let options: MigrationOptions
         /// Whether the job's record says that something is in the way.
         package let isObstructed: Bool
-
-        package init(
-            job: JobID, slots: SlotSet, target: ShardID, targetSince: Revision, node: NodeID,
-            address: String, options: MigrationOptions, isObstructed: Bool
-        ) {
-            self.address = address
-            self.isObstructed = isObstructed
-            self.options = options
-            self.job = job
-            self.slots = slots
-            self.target = target
-            self.targetSince = targetSince
-            self.node = node
-        }
     }
 
     package let shard: ShardID
@@ -45,22 +31,10 @@ package struct MigrationAssignment: Hashable, Sendable {
     /// still here are of no use.
     package let abandoned: SlotSet
     /// The open slots of which this shard is the source or the target, ascending.
-    package private(set) var openSlots: [OpenSlotAssignment] = []
+    package let openSlots: [OpenSlotAssignment]
 
     /// The last entry that the threads of clients must have seen before keys may leave or come.
     package var barrier: Revision? { (pauses.map(\.id) + openSlots.map(\.entry.opening)).max() }
-
-    package init(
-        of shard: ShardID, since: Revision, slots: SlotSet, moves: [Move] = [],
-        pauses: [SlotPause] = [], abandoned: SlotSet = SlotSet()
-    ) {
-        self.abandoned = abandoned
-        self.shard = shard
-        self.slots = slots
-        self.since = since
-        self.moves = moves
-        self.pauses = pauses
-    }
 
     /// The duty of a node. Nil while it leads no shard, and for a new process of a
     /// primary, until the log says that it is the primary.
@@ -68,16 +42,15 @@ package struct MigrationAssignment: Hashable, Sendable {
         guard let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
             shard.primary == node, state.processes[node]?.boot == boot
         else { return nil }
-        let moves = state.migrationQueue.flatMap { job, plan in
+        moves = state.migrationQueue.flatMap { job, plan in
             plan.moves.compactMap {
                 Move($0, of: job, state.options(of: job, plan), from: shard.id, in: state)
             }
         }
-        let slots = state.slots.slots(of: shard.id)
-        self.init(
-            of: shard.id, since: shard.primarySince, slots: slots, moves: moves,
-            pauses: state.pausedSlots.filter { $0.move.source == shard.id },
-            abandoned: state.migratedSlots(of: shard.id).subtracting(slots))
+        (self.shard, since) = (shard.id, shard.primarySince)
+        slots = state.slots.slots(of: shard.id)
+        pauses = state.pausedSlots.filter { $0.move.source == shard.id }
+        abandoned = state.migratedSlots(of: shard.id).subtracting(slots)
         openSlots = OpenSlotAssignment.all(of: shard.id, in: state)
     }
 }

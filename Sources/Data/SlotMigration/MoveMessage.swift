@@ -102,9 +102,7 @@ extension [UInt8] {
         switch message {
         case .offer(let offer):
             add(64) { body in
-                body.add(offer.node.high)
-                body.add(offer.node.middle)
-                body.add(offer.node.low)
+                body.add(offer.node)
                 body.add(offer.source)
                 body.add(offer.sourceSince)
                 body.add(offer.target)

@@ -41,16 +41,9 @@ package struct SlotReceiver: Identifiable, Sendable {
     mutating func execute<Partitions, Log>(
         _ bytes: UnsafeRawBufferPointer, in store: ReplicatedStore<Partitions, Log>
     ) throws(LinkEnd) {
-        guard !unit.isEmpty else {
-            let count = try store.apply(arriving: bytes, in: batch)
-            unit += bytes[count...]
-            return
+        try unit.feed(bytes) { [batch] units throws(LinkEnd) in
+            try store.apply(arriving: units, in: batch)
         }
-        unit += bytes
-        let count = try unit.withUnsafeBufferPointer { buffer throws(LinkEnd) in
-            try store.apply(arriving: UnsafeRawBufferPointer(buffer), in: batch)
-        }
-        unit.removeFirst(count)
     }
 
     var isBetweenUnits: Bool { unit.isEmpty }

@@ -5,10 +5,7 @@ package struct SourcePermission: Sendable {
 
     private init(_ name: String, _ arguments: String...) {
         self.name = name
-        var bytes: [UInt8] = []
-        let words = name.split(separator: " ").map(String.init) + arguments
-        appendRequest(words.map { Array($0.utf8) }, to: &bytes)
-        request = bytes
+        request = KeyImport.request(name.split(separator: " ").map(String.init) + arguments)
     }
 
     /// `INFO` and `CLUSTER NODES` have answered already.

@@ -92,7 +92,7 @@ package final class SourceStream {
         var bytes = credentials?.request ?? []
         let options =
             ["capa", "eof", "capa", "psync2"] + (namesVersion ? ["version", "9.1.0"] : [])
-        appendRequest((["REPLCONF"] + options).map { Array($0.utf8) }, to: &bytes)
+        bytes += request(["REPLCONF"] + options)
         input = InputBytes()
         parser = RequestParser()
         phase = .greeting(credentials == nil ? 1 : 2)
@@ -164,8 +164,8 @@ package final class SourceStream {
                 hasCopied = true
                 return .copied
             case .live:
-                guard let event = try nextCommand() else { return nil }
-                if let event = event.event { return event }
+                guard let command = try nextCommand() else { return nil }
+                if let event = try self.event(of: command) { return event }
             case .ended: return nil
             }
         }
@@ -230,12 +230,7 @@ package final class SourceStream {
 
     // MARK: Commands
 
-    private struct Command {
-        /// Nil if the command means nothing here.
-        let event: Event?
-    }
-
-    private func nextCommand() throws(ImportError) -> Command? {
+    private func nextCommand() throws(ImportError) -> ReplicatedCommand? {
         let step = try input.read { (bytes) throws(ImportError) -> (ReplicatedCommand, Int)? in
             switch parser.next(bytes) {
             case .request(let frame, let consumed): return (ReplicatedCommand(frame), consumed)
@@ -247,7 +242,7 @@ package final class SourceStream {
         guard let (command, count) = step else { return nil }
         input.remove(count)
         position?.offset += Int64(count)
-        return Command(event: try event(of: command))
+        return command
     }
 
     private func event(of command: ReplicatedCommand) throws(ImportError) -> Event? {

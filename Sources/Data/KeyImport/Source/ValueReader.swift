@@ -55,7 +55,6 @@ struct ValueReader: Sendable {
     /// A server does nothing else while it lists a slot.
     private static let listingLimit = 8
 
-    var isIdle: Bool { backlog == 0 }
     /// Keys whose present value was not read yet, and slots that were not listed yet.
     var backlog: Int { waiting.count + asked.count + unlisted.count }
 

@@ -66,9 +66,7 @@ extension EmbeddedKeyspace {
             guard byteCount < byteLimit else { break }
             count += 1
             guard seen.insert(key).inserted else { continue }
-            let found = partitions.withPartition(layout.partition(of: slot)) {
-                $0.dump(key, in: slot, now: now)
-            }
+            let found = withPartition(of: slot) { $0.dump(key, in: slot, now: now) }
             guard let found else { continue }
             dumped.append(found)
             byteCount += key.count + found.payload.count

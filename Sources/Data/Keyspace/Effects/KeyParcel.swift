@@ -22,14 +22,12 @@ package struct KeyParcel: Sendable {
 extension EmbeddedKeyspace {
     /// - Parameter now: In Unix milliseconds.
     package func contains(_ key: [UInt8], in slot: HashSlot, now: Int64) -> Bool {
-        partitions.withPartition(layout.partition(of: slot)) {
-            $0.contains(key, in: slot, now: now)
-        }
+        withPartition(of: slot) { $0.contains(key, in: slot, now: now) }
     }
 
     /// Packs a key; nil if there is none.
     package func pack(_ key: [UInt8], in slot: HashSlot, now: Int64) -> KeyParcel? {
-        partitions.withPartition(layout.partition(of: slot)) { $0.pack(key, in: slot, now: now) }
+        withPartition(of: slot) { $0.pack(key, in: slot, now: now) }
     }
 
     /// Removes a key that has arrived at another server.

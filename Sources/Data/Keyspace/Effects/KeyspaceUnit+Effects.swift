@@ -40,22 +40,18 @@ extension KeyspaceUnit {
         _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot,
         into reply: inout ReplyWriter
     ) {
-        keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) {
-            $0.apply(command, arguments, in: slot, into: &reply)
-        }
+        keyspace.withPartition(of: slot) { $0.apply(command, arguments, in: slot, into: &reply) }
     }
 
     func apply(generation: Revision?, of slot: HashSlot, isEmptied: Bool) {
-        keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) {
+        keyspace.withPartition(of: slot) {
             $0.apply(generation: generation, of: slot, isEmptied: isEmptied)
         }
     }
 
     /// Whether the slot takes keys from another shard. If not, the unit from there does nothing.
     func admitsArrival(in slot: HashSlot) -> Bool {
-        let isArriving = keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) {
-            $0.isArriving(slot)
-        }
+        let isArriving = keyspace.withPartition(of: slot) { $0.isArriving(slot) }
         if !isArriving { output?.discardOriginal() }
         return isArriving
     }

@@ -53,7 +53,7 @@ extension EmbeddedKeyspace {
     /// The digest of the slot's keys, and the sink's offset at which they were so. O(bytes of the
     /// slot), and clients of its partition wait meanwhile.
     package func digest(of slot: HashSlot) -> (digest: SlotDigest, offset: UInt64) {
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             (partition.digest(of: slot), partition.effects?.sink.offset ?? 0)
         }
     }
@@ -75,7 +75,7 @@ extension EmbeddedKeyspace {
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         withGeneration: Bool = false, into stream: inout [UInt8]
     ) -> UInt64 {
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             if withGeneration, cursor.next == 0 {
                 partition.copyGeneration(of: slot, into: &stream)
             }
@@ -90,7 +90,7 @@ extension EmbeddedKeyspace {
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         deliver: (UnsafeRawBufferPointer) -> Void
     ) {
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             var stream: [UInt8] = []
             if cursor.next == 0 { partition.copyGeneration(of: slot, into: &stream) }
             partition.copyKeys(of: slot, from: &cursor, byteLimit: byteLimit, into: &stream)

@@ -61,14 +61,16 @@ struct ScanPosition {
     /// Within the slot's table.
     var tableCursor: UInt32
 
-    init(cursor: UInt64) {
-        rank = Int(cursor % UInt64(HashSlot.count))
-        tableCursor = UInt32(truncatingIfNeeded: cursor / UInt64(HashSlot.count))
-    }
-
     var cursor: UInt64 {
         guard rank < HashSlot.count else { return 0 }
         return UInt64(tableCursor) * UInt64(HashSlot.count) + UInt64(rank)
+    }
+}
+
+extension ScanPosition {
+    init(cursor: UInt64) {
+        rank = Int(cursor % UInt64(HashSlot.count))
+        tableCursor = UInt32(truncatingIfNeeded: cursor / UInt64(HashSlot.count))
     }
 }
 
@@ -206,12 +208,5 @@ extension StorePartition {
             next = nextServed(from: place + 1)
         }
         return nil
-    }
-}
-
-extension ScanPosition {
-    fileprivate init(rank: Int, tableCursor: UInt32) {
-        self.rank = rank
-        self.tableCursor = tableCursor
     }
 }

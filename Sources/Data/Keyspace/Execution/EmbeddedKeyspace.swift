@@ -41,12 +41,12 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     // MARK: Maintenance
 
     public func keyCount(in slot: HashSlot) -> Int {
-        partitions.withPartition(layout.partition(of: slot)) { $0.keyCount(in: slot) }
+        withPartition(of: slot) { $0.keyCount(in: slot) }
     }
 
     /// Keys, memory and traffic of the slot, even if another node serves it.
     package func load(of slot: HashSlot) -> SlotLoad {
-        partitions.withPartition(layout.partition(of: slot)) { $0.load(of: slot) }
+        withPartition(of: slot) { $0.load(of: slot) }
     }
 
     /// Weighs the slots that this node serves.
@@ -58,9 +58,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// To be called every few seconds, for ``SlotLoad/bytesPerSecond``.
     package func watchTraffic(at now: Instant) {
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.watchTraffic(at: now) }
-        }
+        forEachPartition { $0.watchTraffic(at: now) }
     }
 
     public func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
@@ -69,7 +67,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// The same, but the list ends with the key by which it exceeds `byteLimit`.
     package func keys(in slot: HashSlot, limit: Int, byteLimit: Int) -> [[UInt8]] {
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             var (keys, room) = ([[UInt8]](), byteLimit)
             partition.keys(in: slot, limit: limit) { key in
                 guard room >= 0 else { return }
@@ -95,9 +93,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// Sends the effects of all later writes to the sink, or to nobody.
     package func setSink(_ sink: (any EffectSink)?) {
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.setSink(sink) }
-        }
+        forEachPartition { $0.setSink(sink) }
     }
 
     /// Follows another store from now on, or nobody.
@@ -105,9 +101,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         guard role == .primary else { return withUnit(.allSlots) { $0.take(role) } }
         divideMemory()
         // A primary tells the generation of each slot that has changed hands, in a unit of its own.
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.take(role) }
-        }
+        forEachPartition { $0.take(role) }
     }
 
     /// Whether the store has a whole copy of another one. All partitions have one role.
@@ -118,9 +112,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// Refuses writes with `-NOREPLICAS` from now on, or takes them again.
     package func setLacksReplicas(_ lacksReplicas: Bool) {
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.lacksReplicas = lacksReplicas }
-        }
+        forEachPartition { $0.lacksReplicas = lacksReplicas }
     }
 
     /// Executes a read for which this node need not hold a lease.
@@ -207,11 +199,9 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     /// The store has keys of a former process, whose generations are of this cluster.
     package func takeRecovered(in cluster: ClusterID?) {
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) {
-                $0.keeping.cluster = cluster
-                $0.take(.recovered)
-            }
+        forEachPartition {
+            $0.keeping.cluster = cluster
+            $0.take(.recovered)
         }
     }
 
@@ -233,6 +223,18 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// - Returns: The number of freed keys.
     package func dropOutdated(since limit: Instant, count: Int) -> Int {
         sum { $0.dropOutdated(since: limit, count: count) }
+    }
+
+    /// Holds the lock of one partition at a time, so other threads may see a change in part.
+    func forEachPartition(_ body: (inout StorePartition) -> Void) {
+        for index in 0..<layout.partitionCount { partitions.withPartition(index) { body(&$0) } }
+    }
+
+    /// Calls `body` under the lock of the slot's partition.
+    func withPartition<Result>(
+        of slot: HashSlot, _ body: (inout StorePartition) -> sending Result
+    ) -> sending Result {
+        partitions.withPartition(layout.partition(of: slot), body)
     }
 
     private func sum(_ count: (inout StorePartition) -> Int) -> Int {
@@ -315,7 +317,7 @@ extension EmbeddedKeyspace {
         guard let slot = Int(exactly: number).flatMap({ HashSlot($0) }) else {
             return reply.error("ERR Invalid slot")
         }
-        let isHidden = partitions.withPartition(layout.partition(of: slot)) { $0.isHidden(slot) }
+        let isHidden = withPartition(of: slot) { $0.isHidden(slot) }
         reply.integer(isHidden ? 0 : keyCount(in: slot))
     }
 
@@ -327,7 +329,7 @@ extension EmbeddedKeyspace {
         guard let slot = Int(exactly: number).flatMap({ HashSlot($0) }), limit >= 0 else {
             return reply.error("ERR Invalid slot or number of keys")
         }
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             guard !partition.isHidden(slot) else { return reply.array(0) }
             reply.array(min(partition.keyCount(in: slot), Int(limit)))
             partition.keys(in: slot, limit: Int(limit)) { reply.bulk($0) }

@@ -68,14 +68,14 @@ extension EmbeddedKeyspace {
     package func watch(
         _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64
     ) -> WatchedKey {
-        partitions.withPartition(layout.partition(of: slot)) { $0.watch(key, in: slot, now: now) }
+        withPartition(of: slot) { $0.watch(key, in: slot, now: now) }
     }
 
     /// Ends watches. While a key is watched, each write in its partition looks for it. A watch that
     /// is dropped without a release ends by itself, but later.
     package func release(_ keys: [WatchedKey]) {
         for key in keys {
-            partitions.withPartition(layout.partition(of: key.slot)) { $0.watches.remove(key) }
+            withPartition(of: key.slot) { $0.watches.remove(key) }
         }
     }
 }
@@ -107,17 +107,13 @@ package struct KeyspaceUnit: ~Copyable {
 
     /// Whether the store has a whole copy of another one that serves the slot.
     package func isCopy(of slot: HashSlot) -> Bool {
-        keyspace.partitions.withPartition(keyspace.layout.partition(of: slot)) {
-            $0.isCopy(of: slot)
-        }
+        keyspace.withPartition(of: slot) { $0.isCopy(of: slot) }
     }
 
     /// Whether the key is as it was when the watch began. The unit must have been made with it.
     package func isUnchanged(_ key: WatchedKey, now: Int64) -> Bool {
         if Mutant.watchIgnored.isPlanted { return true }
-        return keyspace.partitions.withPartition(keyspace.layout.partition(of: key.slot)) {
-            $0.isUnchanged(key, now: now)
-        }
+        return keyspace.withPartition(of: key.slot) { $0.isUnchanged(key, now: now) }
     }
 }
 

@@ -38,9 +38,7 @@ extension EmbeddedKeyspace {
     /// Refuses commands that may need memory when the store has none left. Called once, before
     /// clients are served.
     package func limitMemory(to byteCount: Int) {
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.memory.limitOfStore = byteCount }
-        }
+        forEachPartition { $0.memory.limitOfStore = byteCount }
         _ = hasMemory(for: 0)
     }
 
@@ -56,9 +54,7 @@ extension EmbeddedKeyspace {
         guard limit != .max else { return true }
         let free = limit - bytesUsed()
         let part = free > 0 ? free / layout.partitionCount : free
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.memory.byteCount = $0.bytesUsed + part }
-        }
+        forEachPartition { $0.memory.byteCount = $0.bytesUsed + part }
         return byteCount <= free
     }
 

@@ -109,7 +109,7 @@ extension EmbeddedKeyspace {
     ///
     /// - Returns: False if this store serves one of them, or leads no shard.
     package func beginArrival(in slots: SlotSet) -> Bool {
-        slots.slots.allSatisfy { slot in at(slot) { $0.beginArrival(in: slot) } }
+        slots.slots.allSatisfy { slot in withPartition(of: slot) { $0.beginArrival(in: slot) } }
     }
 
     /// The keys are whole. The store serves them when the log gives it the slots with this
@@ -117,20 +117,24 @@ extension EmbeddedKeyspace {
     ///
     /// - Returns: False if some of them are not there any more, after `FLUSHALL` for example.
     package func endArrival(in slots: SlotSet, as generation: Revision) -> Bool {
-        slots.slots.allSatisfy { slot in at(slot) { $0.endArrival(in: slot, as: generation) } }
+        slots.slots.allSatisfy { slot in
+            withPartition(of: slot) { $0.endArrival(in: slot, as: generation) }
+        }
     }
 
     /// Whether keys of the slot are coming from another shard, and are not whole yet.
-    package func isArriving(_ slot: HashSlot) -> Bool { at(slot) { $0.isArriving(slot) } }
+    package func isArriving(_ slot: HashSlot) -> Bool {
+        withPartition(of: slot) { $0.isArriving(slot) }
+    }
 
     /// The generation that the stored keys of the slot are of; 0 if they are of none.
     package func generation(of slot: HashSlot) -> Revision {
-        at(slot) { $0.keeping.records[$0.layout.place(of: slot)].generation ?? 0 }
+        withPartition(of: slot) { $0.keeping.records[$0.layout.place(of: slot)].generation ?? 0 }
     }
 
     /// Drops the keys that are still arriving.
     package func cancelArrival(in slots: SlotSet) {
-        for slot in slots.slots { at(slot) { $0.cancelArrival(in: slot) } }
+        for slot in slots.slots { withPartition(of: slot) { $0.cancelArrival(in: slot) } }
     }
 
     /// Drops keys in slots that another shard has now. Otherwise that happens after a while.
@@ -138,13 +142,9 @@ extension EmbeddedKeyspace {
     /// - Returns: The slots that still have keys.
     package func dropOutdated(in slots: SlotSet) -> SlotSet {
         var left = SlotSet()
-        for slot in slots.slots where !at(slot, { $0.dropOutdated(in: slot) }) { left.insert(slot) }
+        for slot in slots.slots where !withPartition(of: slot, { $0.dropOutdated(in: slot) }) {
+            left.insert(slot)
+        }
         return left
-    }
-
-    private func at<Result>(
-        _ slot: HashSlot, _ body: (inout StorePartition) -> sending Result
-    ) -> sending Result {
-        partitions.withPartition(layout.partition(of: slot), body)
     }
 }

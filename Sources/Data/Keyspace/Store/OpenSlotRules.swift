@@ -135,7 +135,7 @@ extension KeyspaceUnit {
         on request: OpenSlotRequest, opening: Revision, now: Int64
     ) -> OpenSlotVerdict {
         let missing = missingKeys(of: request, now: now)
-        return keyspace.partitions.withPartition(keyspace.layout.partition(of: request.slot)) {
+        return keyspace.withPartition(of: request.slot) {
             // The data thread or the caller is about to hear of another entry.
             guard $0.openSlots[request.slot]?.opening == opening else { return .wait }
             return $0.openSlots[request.slot]?.verdict(on: request, missing: missing) ?? .wait
@@ -151,12 +151,12 @@ extension KeyspaceUnit {
 extension EmbeddedKeyspace {
     /// - Parameter rules: Nil when the slot is closed, or this node is no primary any more.
     package func setRules(_ rules: OpenSlotRules?, of slot: HashSlot) {
-        partitions.withPartition(layout.partition(of: slot)) { $0.openSlots[slot] = rules }
+        withPartition(of: slot) { $0.openSlots[slot] = rules }
     }
 
     /// Does nothing for a slot without rules.
     package func updateRules(of slot: HashSlot, _ change: (inout OpenSlotRules) -> Void) {
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             guard var rules = partition.openSlots.removeValue(forKey: slot) else { return }
             change(&rules)
             partition.openSlots[slot] = rules
@@ -165,7 +165,7 @@ extension EmbeddedKeyspace {
 
     /// Whether this store is a primary's, and has the valid keys of the slot.
     package func leads(_ slot: HashSlot) -> Bool {
-        partitions.withPartition(layout.partition(of: slot)) {
+        withPartition(of: slot) {
             $0.role == .primary && $0.keeping.isServed($0.layout.place(of: slot))
         }
     }

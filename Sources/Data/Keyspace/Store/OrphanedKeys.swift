@@ -95,9 +95,7 @@ extension StorePartition {
 extension EmbeddedKeyspace {
     /// Whether orphaned keys stay until ``saveOrphans(byteLimit:hasRoom:write:)`` has written them.
     package func setSavesOrphans(_ savesOrphans: Bool) {
-        for index in 0..<layout.partitionCount {
-            partitions.withPartition(index) { $0.keeping.savesOrphans = savesOrphans }
-        }
+        forEachPartition { $0.keeping.savesOrphans = savesOrphans }
     }
 
     /// Writes the next orphaned keys, if there are any. After that they are dropped like other

@@ -72,7 +72,7 @@ extension EmbeddedKeyspace {
     /// Clients of its partition wait meanwhile. So keys that belong together (`{tag}`) are of one
     /// moment, and no key is in the file twice, which Redis would refuse to load.
     package func copyKeys(of slot: HashSlot, to file: inout RDBFile) {
-        partitions.withPartition(layout.partition(of: slot)) { partition in
+        withPartition(of: slot) { partition in
             let place = layout.place(of: slot)
             guard partition.keeping.isServed(place) else { return }
             partition.contents.tables[place].forEach { entry in

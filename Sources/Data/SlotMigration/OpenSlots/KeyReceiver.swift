@@ -49,13 +49,14 @@ struct KeyReceiver: Identifiable, Sendable {
         for entry in pending {
             guard let open = imports(entry.id), open.entry.opening == entry.opening,
                 open.peer.shard == offer.source, open.peer.since >= offer.sourceSince,
-                store.keyspace.leads(entry.id), !awaitsRewrite(entry.request, in: store)
+                store.keyspace.leads(entry.id)
             else { continue }
+            // Keys wait for a rewrite that is about to free space, as the writes of clients do.
+            if case .store(let keys, _) = entry.request, store.awaitsRewrite(for: keys) { continue }
             // The next primary decides which keys are duplicates.
             guard open.peer.since == offer.sourceSince else {
                 throw .refused("the source has another primary")
             }
-            if case .store(let keys, _) = entry.request, store.awaitsRewrite(for: keys) { continue }
             pending[entry.id] = nil
             guard let reply = try execute(entry, in: store, settings: settings, now: now())
             else { continue }
@@ -64,14 +65,6 @@ struct KeyReceiver: Identifiable, Sendable {
             if Mutant.replyBeforeSecured.isPlanted { isImmediate = true }
             if isImmediate { link.send(message) } else { held.append((store.offset, message)) }
         }
-    }
-
-    /// Keys wait for a rewrite that is about to free space, as the writes of clients do.
-    private func awaitsRewrite<Partitions, Log>(
-        _ request: KeyRequest, in store: ReplicatedStore<Partitions, Log>
-    ) -> Bool {
-        guard case .store(let keys, _) = request else { return false }
-        return store.disk?.admission.isRewriting == true && !store.hasDiskRoom(for: keys)
     }
 
     private func execute<Partitions, Log>(
