@@ -105,7 +105,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         // Offset 0 is no place in a stream; see ``placeToContinue(in:)``.
         if offset == 0 { log.withBacklog { $0.restart(at: 1) } }
         let cut = min(cutBefore, history.since)
-        haveEverything()
+        markComplete()
         (cutBefore, self.isFollowed) = (cut, isFollowed)
         log.withBacklog { $0.journal?.hasPeers = isFollowed }
         if isEmptied { noteEndOfCopy() } else { note(.place) }
@@ -183,7 +183,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     }
 
     /// All that this process has acknowledged so far is in the store.
-    private func haveEverything() {
+    private func markComplete() {
         (isRecovered, keptBoot, isConfirmed) = (false, boot, true)
         (isDamaged, cutBefore, needsCopy) = (false, 0, false)
     }
@@ -200,7 +200,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     func noteCaughtUp() {
         isConfirmed = true
         guard keptBoot != boot else { return }
-        haveEverything()
+        markComplete()
         note(.place)
     }
 
@@ -221,7 +221,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
 
     func endCopy(_ histories: HistoryChain) {
         (self.histories, refusedByteCount) = (histories, nil)
-        haveEverything()
+        markComplete()
         keyspace.take(.replica)
         noteEndOfCopy()
     }

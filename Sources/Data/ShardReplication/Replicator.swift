@@ -196,7 +196,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         end(link.id, .roleChanged, at: now)
     }
 
-    package func goOn(at now: Instant) {
+    package func resume(at now: Instant) {
         guard pause != nil else { return }
         (pause, nextAttempt) = (nil, now)
         if case .primary? = assignment?.role { store.keyspace.take(.primary) }
@@ -312,7 +312,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func tick(at now: Instant) {
         excuseReplicas(at: now)
         clock.note(store.offset, at: now)
-        if let pause, pause.end <= now { goOn(at: now) }
+        if let pause, pause.end <= now { resume(at: now) }
         endTaking(at: now)
         if let link = primary, link.heard.duration(to: now) > settings.silenceLimit {
             // Nothing is read from the primary while too much waits for the disk.

@@ -31,7 +31,7 @@ extension SlotMover {
             try makeRoom(for: 0)
         case .secure(let number):
             try checkMemory()
-            receivers[index].settlements.append(
+            receivers[index].secureRequests.append(
                 SlotReceiver.SecureRequest(number: number, offset: store.offset))
         case .sample(let sample):
             guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
@@ -112,8 +112,8 @@ extension SlotMover {
     /// on the disk; nil when nobody waits for that.
     package var awaitedOffset: UInt64? {
         guard isMoving else { return nil }
-        let settlements = receivers.flatMap { $0.settlements.map { $0.offset } }
-        return (settlements + takeovers.awaitedOffsets).max()
+        let secureRequests = receivers.flatMap { $0.secureRequests.map { $0.offset } }
+        return (secureRequests + takeovers.awaitedOffsets).max()
     }
 
     /// The replicas that could take over, and the disk, have the stream up to these offsets.

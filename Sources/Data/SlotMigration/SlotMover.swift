@@ -199,7 +199,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             move.targetSince == sender?.move.targetSince
         else { return endSender(.roleChanged, at: now) }
         sender?.follow(move)
-        if sender?.goOn() == true { return }
+        if sender?.finishPortion() == true { return }
         guard move == dueMove(at: now) else { return endSender(.roleChanged, at: now) }
         beginBatch(of: move)
     }

@@ -18,7 +18,7 @@ package struct SlotReceiver: Identifiable, Sendable {
     package internal(set) var batch = SlotSet()
     package internal(set) var heard: Instant
     var input = LinkInput()
-    var settlements: [SecureRequest] = []
+    var secureRequests: [SecureRequest] = []
     /// The beginning of a unit whose rest has not come.
     private var unit: [UInt8] = []
     private var output: [UInt8] = []
@@ -31,7 +31,7 @@ package struct SlotReceiver: Identifiable, Sendable {
     mutating func begin(_ slots: SlotSet) {
         batch = slots
         unit = []
-        settlements = []
+        secureRequests = []
     }
 
     /// These slots are whole.
@@ -54,16 +54,16 @@ package struct SlotReceiver: Identifiable, Sendable {
     func checkInvariants() {
         precondition(offer != nil || batch.isEmpty, "link \(id) brings slots without an offer")
         precondition(
-            zip(settlements, settlements.dropFirst()).allSatisfy { $0.offset <= $1.offset },
-            "link \(id) waits for falling offsets: \(settlements)")
+            zip(secureRequests, secureRequests.dropFirst()).allSatisfy { $0.offset <= $1.offset },
+            "link \(id) waits for falling offsets: \(secureRequests)")
     }
 
     /// The replicas and the disk have the target's stream up to here.
     mutating func secured(through offset: UInt64) {
-        for secureRequest in settlements where secureRequest.offset <= offset {
+        for secureRequest in secureRequests where secureRequest.offset <= offset {
             output.add(.secured(secureRequest.number))
         }
-        settlements.removeAll { $0.offset <= offset }
+        secureRequests.removeAll { $0.offset <= offset }
     }
 
     mutating func heartbeat() { output.add(.heartbeat) }

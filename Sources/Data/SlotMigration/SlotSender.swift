@@ -145,7 +145,7 @@ package struct SlotSender: Identifiable, Sendable {
     /// The target has the portion now.
     ///
     /// - Returns: Whether the batch has more slots.
-    mutating func goOn() -> Bool {
+    mutating func finishPortion() -> Bool {
         batch = batch.subtracting(portion)
         guard !batch.isEmpty else { return false }
         secure(inRound: 0)

@@ -36,7 +36,7 @@ extension DataDriver {
         pauses = []
         timers.cancel(.drain)
         replies.endHandover()
-        replicator.goOn(at: now)
+        replicator.resume(at: now)
     }
 
     /// The leader asks again when an answer takes long, so all get the same one. It comes when all

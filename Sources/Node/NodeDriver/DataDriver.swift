@@ -91,7 +91,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             keyMover.follow(assignment, at: now)
         case .slotsQuiesced(let revision):
             mover.barrierPassed(through: revision, at: now)
-            keyMover.passedBarrier(revision, at: now)
+            keyMover.barrierPassed(through: revision, at: now)
         case .pause(let request): pause(request, at: now)
         case .resume: resume(at: now)
         case .query(.drain(let slot, let opening), _, let origin):

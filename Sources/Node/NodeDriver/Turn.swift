@@ -48,14 +48,14 @@ package struct Turn: Sendable {
         if Mutant.leaseEndsLate.isPlanted { isShorter = false }
         if Mutant.leaseBeforeRouting.isPlanted, !isShorter { publishLease(through: ports) }
         if isShorter { publishLease(through: ports) }
-        let (tasks, answers, goesOn) = send(through: ports)
+        let (tasks, answers, resumes) = send(through: ports)
         var unsent = answers[...]
         if Mutant.answerBeforeView.isPlanted {
             while let (id, result) = unsent.popFirst() { ports.answer(id, result) }
         }
         if answers.isEmpty { handOver(tasks, to: ports) }
         if let view { ports.publish(view) }
-        if goesOn { ports.resume() }
+        if resumes { ports.resume() }
         if !isShorter { publishLease(through: ports) }
         for (id, result) in unsent { ports.answer(id, result) }
         if !answers.isEmpty { handOver(tasks, to: ports) }
@@ -77,10 +77,10 @@ package struct Turn: Sendable {
     /// - Returns: What is left to do, and whether the data goes on.
     private func send(
         through ports: some NodePorts
-    ) -> (tasks: [StoreTask], answers: [Answer], goesOn: Bool) {
+    ) -> (tasks: [StoreTask], answers: [Answer], resumes: Bool) {
         var tasks: [StoreTask] = []
         var answers: [Answer] = []
-        var goesOn = false
+        var resumes = false
         for action in actions {
             ports.willCarryOut(action)
             switch action {
@@ -97,15 +97,15 @@ package struct Turn: Sendable {
             case .adopt(let stored): tasks.append(.adopt(stored))
             case .quiesce(let request, let id):
                 ports.quiesce(request, as: id)
-                goesOn = false
-            case .resume: goesOn = true
+                resumes = false
+            case .resume: resumes = true
             case .query(let question, let slots, let origin):
                 ports.query(question, of: slots, for: origin)
             case .answer(let id, let result): answers.append((id, result))
             case .log(let event): ports.note(event)
             }
         }
-        return (tasks, answers, goesOn)
+        return (tasks, answers, resumes)
     }
 }
 

@@ -45,7 +45,7 @@ import Testing
         #expect(primary.send("SET", "late", "1").hasPrefix("-CLUSTERDOWN "))
         #expect(primary.send("FLUSHALL").hasPrefix("-CLUSTERDOWN "))
         #expect(primary.replicator.store.offset == end)
-        primary.replicator.goOn(at: world.now)
+        primary.replicator.resume(at: world.now)
         #expect(primary.send("SET", "late", "1") == "+OK\r\n")
     }
 

@@ -52,7 +52,7 @@ private final class OpenSlotPair {
                 generations: state.generations.importing(Array(state.openSlots))),
             at: world.now)
         follow()
-        for mover in [source, target] { mover.passedBarrier(opening, at: world.now) }
+        for mover in [source, target] { mover.barrierPassed(through: opening, at: world.now) }
         _ = target.accept(at: world.now)
         exchange()
     }
@@ -70,9 +70,9 @@ private final class OpenSlotPair {
                 to.receive(bytes, on: to.links[0], at: now)
             }
         }
-        for effect in source.takeActions() {
-            if case .finish(_, let outcome) = effect { outcomes.append(outcome) }
-            guard case .propose(let command) = effect else { continue }
+        for action in source.takeActions() {
+            if case .finish(_, let outcome) = action { outcomes.append(outcome) }
+            guard case .propose(let command) = action else { continue }
             world.commit(command)
             follow()
         }

@@ -123,7 +123,7 @@ private final class OpenSlotWorld {
                 state: state, selfID: id(node), member: member, number: index)
             stores[node].keyspace.follow(routing.owned, at: now)
             movers[node].follow(MigrationAssignment(of: id(node), Self.boot, in: state), at: now)
-            movers[node].passedBarrier(index, at: now)
+            movers[node].barrierPassed(through: index, at: now)
         }
     }
 

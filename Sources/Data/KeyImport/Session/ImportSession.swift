@@ -95,7 +95,7 @@ package final class ImportSession {
     /// With fewer keys on their way, operators may cut over.
     private static let followingBacklog = 10_000
     /// A primary that takes no key for so long does not recover by itself.
-    private static let timeout = Duration.seconds(60)
+    private static let stallTimeout = Duration.seconds(60)
 
     /// - Parameter topology: Its primaries are known.
     package init(
@@ -253,7 +253,7 @@ package final class ImportSession {
         } else if isWritten {
             progress.trouble = nil
         } else if progress.phase == .copying, awaitsTargets,
-            lastTaken.duration(to: time.instant) > Self.timeout
+            lastTaken.duration(to: time.instant) > Self.stallTimeout
         {
             return end(.failed(.notTaken(progress.trouble ?? "no answer")))
         }

@@ -33,12 +33,12 @@ struct ValueReader: Sendable {
     }
 
     /// Reads in the order in which they were added; ``waiting`` has the same ones.
-    private var reads = Line<Read>()
+    private var reads = FIFOQueue<Read>()
     private var waiting: Set<Read> = []
     private var unlisted = SlotSet()
     private var listingCount = 0
-    private var asked = Line<Request>()
-    private var unconfirmed = Line<(name: [UInt8], answeredAt: Instant)>()
+    private var asked = FIFOQueue<Request>()
+    private var unconfirmed = FIFOQueue<(name: [UInt8], answeredAt: Instant)>()
     private var replies = ReplyReader()
     /// The replies to the first request so far.
     private var parts: [Reply] = []

@@ -18,7 +18,7 @@ struct KeyWriter: Sendable {
     }
 
     let node: NodeID
-    private var asked = Line<Request>()
+    private var asked = FIFOQueue<Request>()
     private var requests: [UInt8] = []
     private var replies = ReplyReader()
     /// Replies to ``TargetFence`` that are missing.

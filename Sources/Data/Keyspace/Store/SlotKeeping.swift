@@ -19,7 +19,7 @@ struct SlotKeeping {
         /// When the keys became outdated.
         var outdatedSince: Instant?
         /// Whether ``StorePartition/takeFound(since:)`` has told of them.
-        var isPropagated = false
+        var isReported = false
         /// Whether a file has the orphaned keys.
         var isSetAside = false
     }
@@ -181,7 +181,7 @@ extension StorePartition {
         let record = keeping.records[place]
         guard keeping.isServed(place) == isOwned, record.outdatedSince == nil else { return false }
         guard isOwned else { return contents.tables[place].count == 0 }
-        return record.generation == generation && !record.isPropagated
+        return record.generation == generation && !record.isReported
     }
 
     private mutating func judge(
@@ -246,9 +246,9 @@ extension StorePartition {
     package mutating func takeFound(since limit: Instant) -> OutdatedKeys {
         var found = OutdatedKeys()
         guard keeping.hasOutdated else { return found }
-        for place in keeping.records.indices where !keeping.records[place].isPropagated {
+        for place in keeping.records.indices where !keeping.records[place].isReported {
             guard let since = keeping.records[place].outdatedSince, since <= limit else { continue }
-            keeping.records[place].isPropagated = true
+            keeping.records[place].isReported = true
             found += OutdatedKeys(slots: 1, keys: Int(contents.tables[place].count))
         }
         return found

@@ -149,7 +149,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     }
 
     /// All threads of clients know the slots that were opened up to this index.
-    package func passedBarrier(_ revision: Revision, at now: Instant) {
+    package func barrierPassed(through revision: Revision, at now: Instant) {
         barrier = max(barrier, revision)
         advance(at: now)
     }

@@ -57,7 +57,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private var step = Step.idle
     private var orders: [Order] = []
     /// Those who wait for a ``DrainReport``.
-    private var inquirers: [KeyTicket] = []
+    private var drainQueries: [KeyTicket] = []
     /// Keys that may be at the target, too. They are pinned.
     private var duplicates: [[UInt8]] = []
     /// Whether all keys may be duplicates, and are not listed yet.
@@ -139,11 +139,11 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     func query(for ticket: KeyTicket) {
         if assignment.entry.isReturning { return actions.append(.report(.unknown, to: ticket)) }
         if hasKeys { return actions.append(.report(.hasKeys, to: ticket)) }
-        inquirers.append(ticket)
+        drainQueries.append(ticket)
     }
 
     /// The caller does not wait any longer.
-    func withdraw(_ ticket: KeyTicket) { inquirers.removeAll { $0 == ticket } }
+    func withdraw(_ ticket: KeyTicket) { drainQueries.removeAll { $0 == ticket } }
 
     func receive(_ reply: KeyReply, at now: Instant) throws(LinkEnd) {
         switch (step, reply) {
@@ -242,7 +242,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     private var hasWork: Bool {
         !isConfirmed || !duplicates.isEmpty || assignment.entry.isReturning || !orders.isEmpty
-            || !inquirers.isEmpty || assignment.isFinishing
+            || !drainQueries.isEmpty || assignment.isFinishing
     }
 
     private var hasKeys: Bool {
@@ -429,8 +429,8 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
     private func propose(_ command: ClusterCommand) { actions.append(.propose(command)) }
 
     private func report(_ report: DrainReport) {
-        actions += inquirers.map { .report(report, to: $0) }
-        inquirers = []
+        actions += drainQueries.map { .report(report, to: $0) }
+        drainQueries = []
     }
 
     private func dismissCallers(_ reason: String) {

@@ -1,5 +1,5 @@
 /// Elements that leave in the order in which they came.
-struct Line<Element: Sendable>: Sendable {
+struct FIFOQueue<Element: Sendable>: Sendable {
     private var elements: [Element?] = []
     private var start = 0
 
