@@ -1,4 +1,4 @@
-/// Elements that leave in the order in which they came.
+/// A first-in, first-out queue. Both operations take amortised constant time.
 struct FIFOQueue<Element: Sendable>: Sendable {
     private var elements: [Element?] = []
     private var start = 0

@@ -1,6 +1,6 @@
 package import Keyspace
 
-/// Why keys cannot be taken over, in words for the operator.
+/// Why keys cannot be imported. The description is written for the operator.
 package enum ImportError: Error, Hashable, Sendable {
     /// The bytes are no RDB file.
     case notRDB

@@ -12,7 +12,7 @@ package struct ImportProgress: Hashable, Sendable {
     package var phase = Phase.preparing
     /// Keys that this cluster has taken, each as often as it has changed.
     package var keyCount = 0
-    /// Keys in the sources when the copy began, as far as they have told.
+    /// Keys in the sources when the copy began, as far as they have reported.
     package var totalKeyCount: Int?
     /// Keys that were read from the snapshots.
     package var copiedKeyCount = 0
@@ -22,6 +22,7 @@ package struct ImportProgress: Hashable, Sendable {
     package var byteCount = 0
     /// Keys that were read or have changed, and that this cluster does not have yet.
     package var waitingKeyCount = 0
+    /// One example of each kind that a partial import has skipped, 32 at most.
     package var leftOut: [LeftOut] = []
     /// Why some keys are not taken at the moment.
     package var trouble: String?

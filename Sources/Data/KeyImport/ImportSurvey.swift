@@ -24,8 +24,9 @@ package struct ImportSurvey: Hashable, Sendable {
     /// The primaries of the source, or the file.
     package var sources: [String]
     package var leftOut: [LeftOut] = []
+    /// What would stop the import; empty if nothing is known to.
     package var blockers: [ImportError] = []
-    /// Not all keys were looked at.
+    /// Whether some keys were not examined.
     package var isIncomplete = false
     /// Modules may have data that belongs to no key. Only the snapshot shows that.
     package private(set) var hasModules = false

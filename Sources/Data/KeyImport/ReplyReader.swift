@@ -9,6 +9,7 @@ package enum Reply: Hashable, Sendable {
     case bulk([UInt8]?)
     case list([Reply])
 
+    /// A status or a bulk string as UTF-8; nil for any other reply.
     package var text: String? {
         switch self {
         case .status(let text): text
@@ -123,6 +124,7 @@ package func appendRequest(_ words: [[UInt8]], to bytes: inout [UInt8]) {
     for word in words { appendWord(word, to: &bytes) }
 }
 
+/// Encodes a command in RESP, as an array of bulk strings.
 package func request(_ words: String...) -> [UInt8] { request(words) }
 
 func request(_ words: [String]) -> [UInt8] {

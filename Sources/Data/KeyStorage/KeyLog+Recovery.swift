@@ -5,13 +5,15 @@ package import ShardReplication
 /// A log that is ready for more, and how it was found.
 package struct RecoveredKeyLog<Storage: Disk> {
     package let log: KeyLog<Storage>
+    /// Records that were replayed, from the last whole base on.
     package let recordCount: UInt64
+    /// Size of these records on the disk.
     package let byteCount: Int
-    /// What a crash had left, in words; nil when nothing was to be repaired.
+    /// A description of what a crash had left; nil when nothing had to be repaired.
     package let repair: String?
     /// What the log lacks.
     package let loss: JournalLoss
-    /// The damage in words, and the name of the files that it has made useless.
+    /// A description of the damage, and the name of the files that it has made useless.
     package let damage: (reason: String, setAside: SetAsideID)?
 }
 

@@ -90,8 +90,10 @@ package struct KeyLog<Storage: Disk> {
     /// Size of the part that begins with the last whole base.
     package var usedByteCount: Int { position - bases.start.position }
 
+    /// Whether a segment was written since the last flush began.
     package var isFlushDue: Bool { !dirty.isEmpty }
 
+    /// Whether a base or a copy has begun, and its end is not flushed yet.
     package var isBaseUnderWay: Bool { bases.isBaseUnderWay }
 
     /// Whether a copy of another store has begun and is not whole.

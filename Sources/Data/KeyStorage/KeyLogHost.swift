@@ -21,7 +21,7 @@ package protocol KeyLogHost: AnyObject, StoreDisk {
     func scheduleFlush()
     /// Passes the call on to the store's keyspace. Never called under the lock.
     func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool)
-    /// Files with this name have come. It is for operators.
+    /// Reports that files were set aside under this name, so that operators learn of them.
     func didSetAside(_ id: SetAsideID)
 }
 
@@ -135,6 +135,7 @@ extension KeyLogHost {
         }
     }
 
+    /// Whether so many bytes fit beside all files and the reserves. True if the space is unknown.
     package func hasRoom(for byteCount: Int) -> Bool {
         KeyLogWriter.hasRoom(for: byteCount, on: disk)
     }

@@ -19,6 +19,7 @@ package struct KeyDiskState: Hashable, Sendable {
     package fileprivate(set) var flushed: UInt64 = 0
     /// The device has the stream up to this offset.
     package fileprivate(set) var flushedOffset: UInt64 = 0
+    /// Which writes of clients the disk has room for.
     package fileprivate(set) var admission = DiskAdmission.unlimited
     /// The admission holds until the stream passes this offset. A commit renews it.
     package fileprivate(set) var admittedOffset = UInt64.max
@@ -182,7 +183,7 @@ package struct KeyLogWriter<Storage: Disk> {
         state.awaited = max(state.awaited, byteCount)
     }
 
-    /// Everybody who waits shares one flush.
+    /// All waiting callers share one flush.
     mutating func beginFlush() -> Flush? {
         guard wantsFlush else { return nil }
         defer { isTickDue = false }

@@ -10,8 +10,9 @@
 //       32      n  payload
 //
 // Records are written far more often than flushed, so a power cut may damage any record since the
-// last flush and leave later ones intact. Byte 24 tells such damage from a disk that has lost what
-// it had promised to keep. Older versions read a record with bit 63, and take it for no proof.
+// last flush and leave later ones intact. Byte 24 distinguishes such damage from a disk that has
+// lost what it had promised to keep. Older versions read a record with bit 63, and take it for no
+// proof.
 
 import ShardReplication
 import WireCodec
@@ -29,7 +30,7 @@ struct KeyRecord {
 
     var byteCount: Int { Self.headByteCount + payloadByteCount }
 
-    /// Reads the first bytes of a record; nil when they are none. The checksum is not looked at.
+    /// Reads the first bytes of a record; nil when they are none. The checksum is not verified.
     ///
     /// - Parameter byteLimit: Bytes from here to the end of the file.
     init?(_ bytes: UnsafeRawBufferPointer, byteLimit: Int) {

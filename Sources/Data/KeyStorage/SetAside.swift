@@ -64,6 +64,7 @@ package struct SetAsideFiles: Hashable, Sendable {
         return found
     }
 
+    /// Deletes the files durably. Nothing else holds their data.
     package func remove(from disk: some Disk) throws(DiskError) {
         for name in names { try disk.remove(name) }
         try disk.flushDirectory()

@@ -25,6 +25,7 @@ package struct GlobMatcher {
         reply.error("ERR the pattern takes too long to match; use a shorter one")
     }
 
+    /// Whether the whole text matches. False also when the matcher gives up; see ``isExhausted``.
     package mutating func matches(
         _ pattern: UnsafeRawBufferPointer, _ text: UnsafeRawBufferPointer
     ) -> Bool {

@@ -2,12 +2,13 @@ public import EmberCluster
 public import RESPCodec
 
 // Public, as is everything that `EmbeddedKeyspace.execute` touches, so that the adapter's compiler
-// can specialise it for the adapter's locks: it looks into no other module's `package` functions.
+// can specialise it for the adapter's locks: it inlines no other module's `package` functions.
 // Nothing here is part of a library product.
 
 /// One data command of one connection, resolved and checked: it has the right number of arguments,
 /// and its keys are all in `slot`.
 public struct KeyspaceCall {
+    /// Names the row of the command table that `arguments` was resolved to.
     public let command: CommandID
     /// Valid during the call only.
     public let arguments: CommandFrame
@@ -16,6 +17,9 @@ public struct KeyspaceCall {
     /// Wall clock in Unix milliseconds, read once for a batch of commands.
     public let time: Int64
 
+    /// Checks nothing: the caller has resolved and routed the request.
+    ///
+    /// - Parameter now: Unix milliseconds. Keys that expire before it count as missing.
     @inlinable @inline(__always)
     public init(
         _ command: CommandID, _ arguments: CommandFrame, slot: HashSlot, now: Int64

@@ -26,6 +26,7 @@ package struct BacklogSlice: Sendable {
 
     package var count: Int { range.count }
 
+    /// Needs no lock: the bytes never change, and the slice keeps their block allocated.
     package func withUnsafeBytes<Result>(
         _ body: (UnsafeRawBufferPointer) -> Result
     ) -> Result {
@@ -59,10 +60,10 @@ package struct Backlog: Sendable {
     private var used = 0
     /// Number of bytes that the stream has had so far.
     package private(set) var end: UInt64 = 0
-    /// Somebody has read everything and waits for more.
+    /// Whether a reader has read everything and waits for more.
     private var isAwaited = false
-    /// Whether the reader checks for new bytes by itself. Appending says that nobody waits then, so
-    /// the reader must read once more after it has stopped that.
+    /// Whether the reader polls for new bytes. `append` reports no waiting reader then, so the
+    /// reader must read once more after it stops polling.
     package var isPolled = false
     /// Whether there are replicas, or may soon be. Otherwise the bytes are only counted.
     package var isKept = true {
@@ -70,7 +71,7 @@ package struct Backlog: Sendable {
     }
     /// Bytes from this offset on are kept beyond the limit, because a link has yet to send them.
     package var retainedFrom = UInt64.max
-    /// On its way to the disk; nil when nobody keeps the store there.
+    /// The records on their way to the disk; nil for a store in memory only.
     package var journal: StoreJournal?
 
     package init(byteLimit: Int) { self.byteLimit = byteLimit }
@@ -106,7 +107,7 @@ package struct Backlog: Sendable {
         return endWait()
     }
 
-    /// Tells the disk where the store stands. The offset is the end of the stream.
+    /// Journals the store's place, with the end of the stream as its offset.
     mutating func note(
         _ kind: StoreJournal.Kind, _ place: JournalPlace, in cluster: EnteredCluster?
     ) {
@@ -115,7 +116,7 @@ package struct Backlog: Sendable {
         journal?.note(kind, place, in: cluster)
     }
 
-    /// Tells the disk that the generations of all slots are of this cluster.
+    /// Journals that the generations of all slots are of this cluster.
     package mutating func enter(_ cluster: EnteredCluster) {
         journal?.enter(cluster, offset: end)
     }

@@ -4,6 +4,7 @@
 
 @_spi(Mutants) package import EmberCluster
 
+/// Computes the limits for one group of links. Owner: the data thread.
 package struct FlowControl: Sendable {
     /// A link that reads the stream: to a replica, or to the target of a migration.
     package struct Reader: Sendable {
@@ -21,6 +22,7 @@ package struct FlowControl: Sendable {
         }
     }
 
+    /// Offsets of the stream; `max` means no limit.
     package struct Limits: Hashable, Sendable {
         /// The backlog keeps the stream from here on, however large its units are.
         package var retainedFrom = UInt64.max
@@ -71,8 +73,8 @@ package struct FlowControl: Sendable {
         for reader in readers {
             let lag = clock.lag(of: reader.sent, at: now)
             guard reader.isAwaited || lag <= delayLimit else { continue }
-            // A copy goes on only when the effects before its next part are sent. One that has
-            // stalled gains nothing from a short queue.
+            // A copy continues only when the effects before its next part are sent, so its window
+            // is small. A stalled copy gains nothing from that.
             let isShort = reader.isCopying && lag <= Self.sampleInterval * 3
             let window = isShort ? max(1, windowByteCount / 16) : windowByteCount
             limits.retainedFrom = min(limits.retainedFrom, reader.sent)

@@ -30,7 +30,8 @@ package struct History: Hashable, Sendable {
     }
 }
 
-/// Up to where somebody has the effects of a history and of those before it.
+/// A position in a shard's stream: a store there has the effects of the history up to the offset,
+/// and those of the histories before it.
 package struct StreamPlace: Hashable, Sendable {
     package let history: History
     package let offset: UInt64
@@ -69,18 +70,18 @@ package struct HistoryChain: Hashable, Sendable {
         // A replica can be promoted before it has reached the fork of its last primary.
         for index in former.indices { former[index].end = min(former[index].end, offset) }
         former.append(Former(history: current, end: offset))
-        // The oldest one stays: it tells whether this store had keys before another one.
+        // The oldest one stays: it shows whether this store had keys before another one.
         if former.count > Self.formerLimit { former.remove(at: 1) }
         current = history
     }
 
-    /// Whether this store may never have had the keys of the history: its own lineage begins no
-    /// earlier, and does not have it. The store may have been restarted since.
+    /// Whether this store may never have had the keys of the history, because none of its own
+    /// histories is older. The store may have been restarted since.
     func mayLackKeys(of history: History) -> Bool {
         (former.map(\.history) + [current]).allSatisfy { $0.since >= history.since }
     }
 
-    /// Up to which offset a store of the other lineage has the same effects as this one; nil when
+    /// Up to which offset a store of the other chain has the same effects as this one; nil when
     /// the two have no history in common.
     package func commonEnd(withAnyOf other: HistoryChain) -> UInt64? {
         if let end = commonEnd(with: other.current) { return end }

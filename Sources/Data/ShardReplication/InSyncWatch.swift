@@ -1,9 +1,8 @@
 // Which replicas a primary counts as in sync (DESIGN D6), and which writes it may acknowledge.
 //
-// The set is in the log. The primary asks for changes, and the rule that keeps acknowledged writes
-// is about the time between asking and knowing: it waits for a new member before it asks, and for
-// one that leaves until the log has removed it. So at each moment the writes that clients know of
-// are on every node that the log may count as in sync.
+// The set is in the log, and the primary proposes changes. Until it knows the result, it waits for
+// both sets: for a new member from before the proposal, and for a leaving one until the log has
+// removed it. So every acknowledged write is on every node that the log may list as in sync.
 
 @_spi(Mutants) package import EmberCluster
 
@@ -12,14 +11,17 @@ package struct ReplicaProgress: Hashable, Sendable {
     package let member: InSyncMember
     /// Whether its first synchronisation has ended.
     package let isComplete: Bool
+    /// The offset up to which it has executed the stream, and its disk has kept it.
     package let acknowledged: UInt64
-    /// For how long it has missed something.
+    /// The age of the oldest effect that it has not acknowledged.
     package let lag: Duration
+    /// The time since its last message.
     package let silence: Duration
     /// The stream's end when it was last heard.
     package let endWhenHeard: UInt64
 }
 
+/// When replicas join and leave the in-sync set. Each durability has its own values.
 package struct InSyncSettings: Hashable, Sendable {
     /// A member that misses something for longer leaves the set. In `sync` writes wait for so long.
     package var lagLimit: Duration
@@ -45,14 +47,16 @@ package struct InSyncSettings: Hashable, Sendable {
         burstLagLimit: .seconds(10))
 }
 
+/// Owner: the primary's member. Invariant: every member that the log may list is in ``awaited``.
 package struct InSyncWatch: Sendable {
     private struct Candidate {
         let member: InSyncMember
-        /// Since when it has been close.
+        /// Since when its lag has been below the limit for joining.
         let since: Instant
         /// Whether writes wait for it.
         var isAwaited = false
-        /// It must have this before the log is asked to add it, because clients know of it.
+        /// The offset that it must reach before it is proposed. Writes up to there may be
+        /// acknowledged.
         var needed: UInt64?
     }
 
@@ -67,7 +71,7 @@ package struct InSyncWatch: Sendable {
     private var isInDoubt = false
     /// Requests in a row that the log has refused.
     private var refusalCount = 0
-    /// When the log may be asked again after a refusal. Nil until the next look at the links.
+    /// When the log may be asked again after a refusal. Nil until the next update.
     private var pauseEnd: Instant? = .zero
     private var isPaused = false
     /// Members of sets that were asked for and may still be committed.
@@ -80,8 +84,8 @@ package struct InSyncWatch: Sendable {
     private var advances: [InSyncMember: (offset: UInt64, at: Instant?)] = [:]
     /// When members were last found unfit. Entries older than ``flapWindow`` are removed.
     private var departures: [InSyncMember: Instant] = [:]
-    /// Everybody who is in the set, or may be without this node's knowledge. Clients hear of no
-    /// write that one of them lacks.
+    /// All members that are in the set, or may be without this node's knowledge. No write is
+    /// acknowledged that one of them lacks.
     package private(set) var awaited: [InSyncMember] = []
     /// All that were awaited have the stream up to here. Never decreases under the same settings.
     package private(set) var released: UInt64 = 0
@@ -97,7 +101,7 @@ package struct InSyncWatch: Sendable {
 
     package init(_ settings: InSyncSettings) { self.settings = settings }
 
-    /// The members are the same, but clients may have heard of writes that some of them lack.
+    /// Changes the durability. The members stay, but some may lack writes that were acknowledged.
     package mutating func change(to settings: InSyncSettings) {
         self.settings = settings
         released = 0
@@ -107,10 +111,10 @@ package struct InSyncWatch: Sendable {
 
     // MARK: The log
 
-    /// The log has decided.
+    /// Takes the set that the applied log has, without the primary.
     package mutating func apply(_ committed: [InSyncMember]) {
         guard committed.sorted() != self.committed else { return }
-        // Until the next look at the links, nothing is wrong with the set.
+        // Until the next update, there is no reason to propose another set.
         if target == self.committed { target = committed.sorted() }
         self.committed = committed.sorted()
         // The log may now accept a change that it has refused.
@@ -130,8 +134,8 @@ package struct InSyncWatch: Sendable {
 
     /// The request has ended.
     ///
-    /// - Parameter isDecided: The log has accepted or refused it, and ``apply(_:)`` has told the
-    ///   result. What was asked before it cannot be committed any more.
+    /// - Parameter isDecided: The log has accepted or refused it, and ``apply(_:)`` was called with
+    ///   the result. What was asked before it cannot be committed any more.
     package mutating func answered(isDecided: Bool) {
         if isDecided, let request, request != committed {
             refusalCount += 1
@@ -246,7 +250,7 @@ package struct InSyncWatch: Sendable {
             var candidate =
                 candidates.first { $0.member == replica.member }
                 ?? Candidate(member: replica.member, since: now)
-            // Until the last look, replies may have left without waiting for it.
+            // Until the last update, replies may have left without waiting for it.
             if candidate.isAwaited, candidate.needed == nil { candidate.needed = end }
             let delay = departures[replica.member] == nil ? .zero : settings.joinDelay
             if candidate.since.duration(to: now) >= delay { candidate.isAwaited = true }

@@ -15,7 +15,7 @@ package enum LinkEnd: Error, Hashable, Sendable {
     case primaryLostKeys
     /// The other side has refused, with this reason.
     case refused(String)
-    /// The other side said something that makes no sense.
+    /// The other side has sent bytes that violate the protocol.
     case malformed(String)
     /// An effect could not be executed: the stores differ. The replica synchronises anew.
     case storesDiffer(String)
@@ -33,7 +33,7 @@ package enum LinkEnd: Error, Hashable, Sendable {
 }
 
 extension LinkEnd {
-    /// The reason as the other side gets it. That side adds that it was refused.
+    /// The reason that is sent to the other side, which adds the prefix "refused" itself.
     package var farewell: String {
         if case .refused(let reason) = self { reason } else { description }
     }

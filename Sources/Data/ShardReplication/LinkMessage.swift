@@ -7,8 +7,8 @@
 //
 // A body may grow at its end: what a reader does not know there it skips, as it skips messages of
 // unknown kinds. Numbers are little-endian. A history is a shard's id (8, 8 and 4 bytes), a
-// revision and a boot (8 each). A lineage is the number of former histories (1), each with its end
-// (8), and the current history.
+// revision and a boot (8 each). A chain of histories is the number of former histories (1), each
+// with its end (8), and the current history.
 
 package import EmberCluster
 package import Keyspace
@@ -25,6 +25,7 @@ package struct ReplicaRequest: Hashable, Sendable {
     package let place: StreamPlace?
 }
 
+/// A message of the replication protocol. Buffers in it are valid only while it is handled.
 package enum LinkMessage {
     // From the replica.
     case request(ReplicaRequest)
@@ -97,7 +98,7 @@ extension [UInt8] {
         add(kind: kind.rawValue, body)
     }
 
-    /// Adds a message of a dialogue that has its own kinds.
+    /// Appends a message of a protocol that has its own kinds, such as that of a migration.
     package mutating func add(kind: UInt8, _ body: UnsafeRawBufferPointer) {
         precondition(body.count <= LinkMessage.bodyByteLimit, "\(kind) of \(body.count) bytes")
         add(UInt32(body.count))
@@ -146,6 +147,7 @@ extension [UInt8] {
         }
     }
 
+    /// Appends the number little-endian, in its full width.
     package mutating func add(_ value: some FixedWidthInteger) {
         Swift.withUnsafeBytes(of: value.littleEndian) { self += $0 }
     }
@@ -244,10 +246,14 @@ extension LinkMessage {
 
 /// Reads the body of a message, field by field.
 package struct BodyReader {
+    /// The bytes that are not read yet.
     package var rest: UnsafeRawBufferPointer
 
     package init(_ body: UnsafeRawBufferPointer) { rest = body }
 
+    /// Reads a little-endian number.
+    ///
+    /// - Throws: ``LinkEnd/malformed(_:)`` if the body ends early.
     package mutating func next<Value: FixedWidthInteger & BitwiseCopyable>(
         _: Value.Type = Value.self
     ) throws(LinkEnd) -> Value {
@@ -315,13 +321,16 @@ package struct BodyReader {
 }
 
 extension JournalPlace {
+    /// Reads the payload of a record. The layout is at the head of StoreJournal.swift.
+    ///
+    /// - Throws: ``LinkEnd/malformed(_:)``.
     package init(_ bytes: UnsafeRawBufferPointer) throws(LinkEnd) {
         var reader = BodyReader(bytes)
         self = try reader.place()
     }
 }
 
-/// Cuts a stream of bytes into messages.
+/// Splits a stream of bytes into messages.
 package struct LinkInput: Sendable {
     private var bytes: [UInt8] = []
     private var position = 0

@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// Remembers when the stream had which offset, so that a lag in bytes is one in time, too.
+/// Remembers when the stream had which offset, to convert a lag in bytes into a lag in time.
 package struct OffsetClock: Sendable {
     private struct Sample {
         let offset: UInt64

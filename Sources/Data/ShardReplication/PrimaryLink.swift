@@ -10,6 +10,7 @@ import Keyspace
 /// Names a link within one process.
 package typealias LinkID = UInt64
 
+/// One replica's connection, as its primary sees it. Invariant: `acknowledged <= sent`.
 package struct PrimaryLink: Identifiable, Sendable {
     /// greeting → copying → following, or greeting → following.
     package enum Phase: Hashable, Sendable {
@@ -30,8 +31,10 @@ package struct PrimaryLink: Identifiable, Sendable {
     }
 
     package let id: LinkID
+    /// When the connection was accepted.
     package let since: Instant
     package private(set) var phase = Phase.greeting
+    /// Nil until the replica's first message has come.
     package private(set) var replica: ReplicaRequest?
     /// Whether the replica needed a copy.
     package private(set) var isFull = false
@@ -45,6 +48,7 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var hasRoom = false
     /// Whether the answer to the request is on its way.
     private var hasAnswered = false
+    /// When bytes came last. A stall of this node moves it forward.
     package private(set) var heard: Instant
     /// The stream's end at that time.
     package private(set) var endWhenHeard: UInt64 = 0
@@ -82,7 +86,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         self.input = input
     }
 
-    /// The primary could not hear the replica for so long, whatever that has said.
+    /// Does not count the time of a stall of this primary as silence of the replica.
     mutating func excuse(_ stall: Duration, end: UInt64, at now: Instant) {
         (heard, endWhenHeard) = (min(now, heard.advanced(by: stall)), end)
     }
@@ -180,7 +184,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         output.add(.alive(end: store.offset, wantsAnswer: true))
     }
 
-    /// The next bytes end with a question how far the replica is.
+    /// Makes the next write end with a request for an acknowledgement.
     mutating func ask() { isAsking = true }
 
     /// Says that the link is alive, and how far the stream is.

@@ -14,6 +14,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     package let id: LinkID
     package let primary: NodeID
     package private(set) var phase = Phase.asking
+    /// When bytes came last.
     package private(set) var heard: Instant
     /// The last end of the primary's stream that is known.
     package private(set) var primaryOffset: UInt64 = 0
@@ -23,6 +24,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     private var goal: (end: UInt64, heard: Instant)?
     /// Bytes of effects that the store had and the primary's history does not have.
     package private(set) var givenUp: UInt64 = 0
+    /// Bytes of the copy that this link has brought.
     package private(set) var copiedBytes = 0
     private var input = LinkInput()
     /// The beginning of a unit whose rest has not come.
@@ -34,7 +36,7 @@ package struct ReplicaLink: Identifiable, Sendable {
     /// has, and the primary counts on that.
     private let requestNeeds: UInt64
     private var progress = KeptProgress()
-    /// When the primary was told last how far the store is.
+    /// When the last acknowledgement was sent.
     private var acknowledged: Instant
     /// Whether the primary waits for the next progress.
     private var wantsAnswer = false
@@ -134,7 +136,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     ) {
         primaryOffset = max(primaryOffset, end)
         checkGoal(store)
-        // Under load the stream is always a little further when this is heard.
+        // An earlier goal stays. Under load the store would never reach the latest end of the
+        // stream.
         if goal == nil { goal = (end, now) }
         checkGoal(store)
     }
@@ -156,7 +159,7 @@ package struct ReplicaLink: Identifiable, Sendable {
         acknowledge(hasRoom: store.hasRoom, at: now)
     }
 
-    /// Answers the primary if it waits, and the disk has more than it was told.
+    /// Acknowledges if the primary waits for that, and the disk has more than was acknowledged.
     mutating func answer<Partitions, Log>(
         _ store: ReplicatedStore<Partitions, Log>, at now: Instant
     ) {
@@ -172,8 +175,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     }
 }
 
-/// How far a replica may say that it is (DESIGN D6): the store may be ahead of its disk, and the
-/// primary counts on what it hears.
+/// The offset that a replica may acknowledge (DESIGN D6). The store may be ahead of its disk, and
+/// the primary relies on each acknowledgement.
 private struct KeptProgress: Sendable {
     private struct Step {
         let offset: UInt64
@@ -182,8 +185,8 @@ private struct KeptProgress: Sendable {
         let needed: UInt64
     }
 
-    /// Memory for a slow disk. More steps are joined, so that the replica says less often how far
-    /// it is.
+    /// Bounds the memory while the disk is slow. Further steps are merged, so the replica
+    /// acknowledges less often.
     private static let stepLimit = 64
 
     private(set) var offset: UInt64 = 0

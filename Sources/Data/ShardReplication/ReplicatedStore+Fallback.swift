@@ -66,10 +66,10 @@ extension ReplicatedStore {
     }
 
     /// The place that a replica names to its primary. Offset 0 asks for a copy, because each stream
-    /// begins at 1. The history still tells an empty primary not to send one.
+    /// begins at 1. The history still keeps an empty primary from sending one.
     func placeToContinue(in shard: ShardID) -> StreamPlace? {
         guard let place = completeData(of: shard)?.place else { return nil }
-        // The stream may have more than fits before the deletions that have made the keys fewer.
+        // The stream may overflow the disk before its deletions arrive, while a copy fits.
         let wantsCopy = needsCopy || histories == nil || refusedByteCount.map(isOutgrown) == true
         return wantsCopy ? StreamPlace(history: place.history, offset: 0) : place
     }

@@ -75,6 +75,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Up to where the keys contain the stream. On a replica this changes by whole units.
     package var offset: UInt64 { log.offset }
 
+    /// Nil while the keys are of no history.
     package var place: StreamPlace? {
         histories.map { StreamPlace(history: $0.current, offset: offset) }
     }
@@ -82,15 +83,15 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Bytes that the journal has had so far.
     package var journaled: UInt64 { log.withBacklog { $0.journal?.byteCount ?? 0 } }
 
-    /// ``StoreDisk/kept``. What is in memory only is as safe as it gets.
+    /// ``StoreDisk/kept``; `max` for a store without a disk, which waits for nothing.
     var kept: UInt64 { disk?.kept ?? .max }
 
     // MARK: Roles
 
-    /// The store is that of the primary from now on, and what it has is the shard's.
+    /// Makes this the primary's store. Its keys are those of the shard from now on.
     ///
-    /// - Parameter isFollowed: Whether there are replicas. Without them the effects are told to the
-    ///   disk only, if to anybody: a later replica needs a copy first.
+    /// - Parameter isFollowed: Whether there are replicas. Without them, effects go to the disk
+    ///   only, if there is one. A later replica then needs a copy first.
     package func lead(_ history: History, isFollowed: Bool) {
         if isDamaged, !isFollowed, let disk { return disk.fail(Self.loneDamageMessage) }
         let wasIntact = !isDamaged && completeData(of: history.shard) != nil
@@ -99,7 +100,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         if wasIntact, isDamaged, let disk { return disk.fail(Self.lateDamageMessage) }
         // The log lacks some changes. No replica can continue from here if one offset is skipped.
         if hasUnloggedChanges || histories == nil { log.withBacklog { $0.restart(at: $0.end + 1) } }
-        // Writes that are told from now on belong to the new history, so the fork comes first.
+        // Later writes belong to the new history, so the fork comes first.
         if histories == nil { histories = HistoryChain(history) }
         histories?.fork(to: history, at: offset)
         // Offset 0 is no place in a stream; see ``placeToContinue(in:)``.
@@ -114,7 +115,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         journalCluster()
     }
 
-    /// - Returns: Whether the log hears of all effects from now on.
+    /// - Returns: Whether the log gets all effects from now on.
     private func attachLog() -> Bool {
         let isAttached = log.withBacklog { backlog in
             backlog.isKept = isFollowed == true || feedsMoves
@@ -160,13 +161,14 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         log.withBacklog { $0.isKept = true }
     }
 
-    /// Tells the disk whose generations the slots have. A replica's store does not tell it itself.
+    /// Journals which cluster the slots' generations are of. A replica's keyspace has no sink, so
+    /// it does not do that itself.
     package func journalCluster() {
         guard let cluster = keyspace.entered else { return }
         log.withBacklog { $0.enter(cluster) }
     }
 
-    /// Tells the disk where the store stands.
+    /// Journals the store's place.
     func note(_ kind: StoreJournal.Kind, settingAside number: UInt64? = nil) {
         var place = journalPlace
         place.setAsideNumber = number
@@ -182,7 +184,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         return place
     }
 
-    /// All that this process has acknowledged so far is in the store.
+    /// Records that the store has everything that this process has acknowledged so far.
     private func markComplete() {
         (isRecovered, keptBoot, isConfirmed) = (false, boot, true)
         (isDamaged, cutBefore, needsCopy) = (false, 0, false)
@@ -308,7 +310,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The process ends in order: no effect follows, and it waits until the disk has all of them.
     /// So the next process has everything, whatever happens to the machine meanwhile.
     package func noteStop() {
-        // Without a lineage there is a part of a copy, or nothing.
+        // Without a history there is a part of a copy, or nothing.
         guard histories != nil else { return }
         writer?.flushesFirst = true
         note(.place)

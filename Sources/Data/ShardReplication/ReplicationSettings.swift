@@ -3,7 +3,7 @@ package struct ReplicationSettings: Sendable {
     /// How often both ends say how far they are. The lag that others see is off by so much, and a
     /// smaller value costs two packets a link each time.
     package var heartbeatInterval = Duration.milliseconds(100)
-    /// Without a word for so long, a link is closed and opened again. A replica that executes a
+    /// After so much silence, a link is closed and opened again. A replica that executes a
     /// huge unit is silent meanwhile, so this is far above the interval.
     package var silenceLimit = Duration.seconds(10)
     /// The first pause before a lost link is opened again; doubled with each failure. A primary
@@ -15,8 +15,8 @@ package struct ReplicationSettings: Sendable {
     /// of a whole one, and without a pause there would be no end of them.
     package var copyRetryDelayMax = Duration.seconds(60)
 
-    /// A replica that stands still for a failover goes on after this time, if nobody tells it
-    /// anything (DESIGN D5).
+    /// A replica that is quiesced for a failover resumes after this time, if the leader has not
+    /// asked again (DESIGN D5).
     package var pauseLimit = Duration.seconds(2)
     /// How long a replica takes what a dead primary has sent. Lower: effects may be lost that were
     /// already on this machine. Higher: a failover waits longer when the primary is only cut off.

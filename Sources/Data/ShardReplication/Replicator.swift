@@ -46,16 +46,18 @@ package struct EndedLink: Hashable, Sendable {
     package let time: Instant
 }
 
+/// Owner: the data thread. Call ``takeActions()`` after each input.
 package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let store: ReplicatedStore<Partitions, Log>
     package let node: NodeID
-    /// That of the last duty.
+    /// The boot of the last assignment.
     package var boot: Boot { store.boot }
     package let settings: ReplicationSettings
+    /// Nil until the log has given this process a role.
     package private(set) var assignment: ReplicationAssignment?
-    /// To replicas. Few, so a walk finds one fast.
+    /// The links to replicas. They are few, so a linear search is fast.
     package private(set) var replicas: [PrimaryLink] = []
-    /// To the primary.
+    /// The link to the primary; nil on a primary, and between two attempts.
     package private(set) var primary: ReplicaLink?
     /// When the store last had everything that its primary had; nil: never.
     package private(set) var current: Instant?
@@ -63,7 +65,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package private(set) var primaryOffset: UInt64 = 0
     package private(set) var clock = OffsetClock()
     package private(set) var totals = ReplicationTotals()
-    /// The newest last.
+    /// The last 16 links that have ended, the newest last.
     package private(set) var ended: [EndedLink] = []
     /// A comparison of the stores that is under way, or the last one.
     package var verification: Verification?
@@ -99,7 +101,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         store.boot = boot
     }
 
-    /// Returns the tasks since the last call. Call this after each input.
+    /// Returns the actions since the last call. Call this after each input.
     package func takeActions() -> [ReplicatorAction] {
         defer { actions = [] }
         return actions
@@ -107,6 +109,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: The log
 
+    /// Takes a new role and ends all links. The same assignment again changes nothing.
     package func follow(_ assignment: ReplicationAssignment, at now: Instant) {
         guard assignment != self.assignment else { return }
         self.assignment = assignment
@@ -156,7 +159,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 node: target, end: .diskFull(waiting: store.waitingByteCount), time: now))
     }
 
-    // MARK: Standing still
+    // MARK: Quiescing
 
     /// Takes the effects up to `target`, and then nothing more from the primary, until the leader
     /// says so or has not been heard for a while.
@@ -183,12 +186,14 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         pause?.target ?? 0 > 0 && assignment?.isPrimary == false && !store.hasRoom
     }
 
-    /// Whether the data goes no further.
+    /// Whether the stream has stopped for a pause: no link brings more effects.
     package var isQuiesced: Bool {
         if Mutant.reportedDataMoves.isPlanted { return isPaused }
         return isPaused && primary == nil
     }
 
+    /// During a pause, closes the link to the primary once the target is reached or the drain time
+    /// is over.
     package func endTaking(at now: Instant) {
         guard let pause, let link = primary else { return }
         let isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
@@ -196,6 +201,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         end(link.id, .roleChanged, at: now)
     }
 
+    /// Ends a pause: a primary takes writes again, and a replica reconnects at once.
     package func resume(at now: Instant) {
         guard pause != nil else { return }
         (pause, nextAttempt) = (nil, now)
@@ -212,6 +218,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         return lastLink
     }
 
+    /// Takes the next bytes of a link, cut anywhere. A fault ends the link; see ``ended``.
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if primary?.id == id {
@@ -274,7 +281,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
     }
 
-    /// The disk may have more. The primary may wait for that.
+    /// Call this when the disk may have kept more. The primary may wait for an acknowledgement.
     package func diskHasMore(at now: Instant) { primary?.answer(store, at: now) }
 
     private func end(_ id: LinkID, _ reason: LinkEnd, at now: Instant) {
@@ -336,7 +343,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         ticked = now
         let stall = last.duration(to: now) - settings.heartbeatInterval
         guard stall > settings.heartbeatInterval else { return }
-        // One that was silent before may have stopped.
+        // A replica that was silent before the stall may have stopped, so it is not excused.
         for index in replicas.indices
         where replicas[index].heard.advanced(by: settings.heartbeatInterval * 3) >= last {
             replicas[index].excuse(stall, end: store.offset, at: now)
@@ -405,7 +412,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 }
 
-/// Counted since the start.
+/// Counters of a node's replication since the process started.
 package struct ReplicationTotals: Hashable, Sendable {
     /// Copies of the store that were begun for replicas.
     package internal(set) var fullCount = 0
@@ -413,7 +420,7 @@ package struct ReplicationTotals: Hashable, Sendable {
     package internal(set) var failedCount = 0
     /// Replicas that went on where they were.
     package internal(set) var partialCount = 0
-    /// Of the copies that came to their end.
+    /// Total duration of the copies that reached their end.
     package internal(set) var fullTime = Duration.zero
     /// Effects that this node has dropped, because a new primary lacked them.
     package internal(set) var givenUpBytes: UInt64 = 0

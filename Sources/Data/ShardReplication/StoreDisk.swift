@@ -28,7 +28,7 @@ package enum JournalLoss: Hashable, Sendable {
     case nothing
     /// Its end is torn, behind the last flush.
     case unflushed
-    /// It looks whole, and its checkpoint is lost. So it may have been cut between two records.
+    /// It seems whole, and its checkpoint is lost. So it may have been cut between two records.
     case unknown
     /// Damage has cut it before the last flush.
     case flushed

@@ -11,8 +11,8 @@
 //   copy      units that make some keys what they are at this point of the stream
 //   whole     a place. The keys that `restart` or `base` has announced are complete.
 //
-// A place is: has a cluster (1 byte), cluster (20), offset (8), has a lineage (1), lineage as in
-// LinkMessage.swift; since 0.2.0 also has a writer (1), its boot (8), place (8), and whether it
+// A place is: has a cluster (1 byte), cluster (20), offset (8), has histories (1), their chain as
+// in LinkMessage.swift; since 0.2.0 also has a writer (1), its boot (8), place (8), and whether it
 // flushes first (1); then, only if one of them is not 0: is damaged (1), cut before (8), set-aside
 // number (8). Numbers are little-endian. A place may grow at its end.
 
@@ -21,6 +21,7 @@ import Keyspace
 
 /// Gathers the records that are not written yet.
 package struct StoreJournal: Sendable {
+    /// The raw values are stored in the key log.
     package enum Kind: UInt8, Sendable {
         case effects = 1
         case copy
@@ -90,13 +91,13 @@ package struct StoreJournal: Sendable {
     }
 
     private var batch = Batch()
-    /// The last one, but for its offset.
+    /// The last place that was journaled. Its offset is not kept current.
     private var place: JournalPlace
     /// ``EnteredCluster/number`` of its cluster.
     private var clusterNumber: UInt64 = 0
     /// ``Batch/hasPeers``.
     var hasPeers: Bool?
-    /// Bytes that have come since the start. It tells whether anything is new.
+    /// Bytes that were journaled since the start. A place counts as one, so every record raises it.
     package private(set) var byteCount: UInt64
 
     /// - Parameters:

@@ -6,7 +6,7 @@ struct EffectFilter: Sendable {
     private enum Treatment {
         case skip
         case pass
-        /// The unit has effects on several slots, so it is looked at as a whole.
+        /// The unit has effects on several slots, so it is collected and then divided.
         case gather
     }
 

@@ -7,7 +7,7 @@ struct LeftBehindSlots: Sendable {
 
     var isEmpty: Bool { parts.isEmpty }
 
-    /// The time of the slots begins anew, also if they have been here and gone before.
+    /// Restarts the delay of the slots, also if they were added before.
     mutating func add(_ slots: SlotSet, at now: Instant) {
         for index in parts.indices { parts[index].slots = parts[index].slots.subtracting(slots) }
         parts.append((slots, now))

@@ -36,8 +36,8 @@ package struct MigrationAssignment: Hashable, Sendable {
     /// The last entry that the threads of clients must have seen before keys may leave or come.
     package var barrier: Revision? { (pauses.map(\.id) + openSlots.map(\.entry.opening)).max() }
 
-    /// The duty of a node. Nil while it leads no shard, and for a new process of a
-    /// primary, until the log says that it is the primary.
+    /// Derives the assignment of a node from the applied state. Nil while it leads no shard, and
+    /// for a new process of a primary, until the log says that it is the primary.
     package init?(of node: NodeID, _ boot: Boot, in state: ClusterState) {
         guard let shard = state.nodes[node].flatMap({ state.shards[$0.shard] }),
             shard.primary == node, state.processes[node]?.boot == boot
@@ -89,6 +89,7 @@ extension MigrationAssignment.Move {
     }
 }
 
+/// Timeouts and limits of the moves of whole slots.
 package struct MigrationSettings: Sendable {
     /// How long clients may wait for slots that change hands. After that the source goes on with
     /// them and tries again.

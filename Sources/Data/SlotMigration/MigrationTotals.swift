@@ -1,4 +1,4 @@
-/// Counted since the start.
+/// Counters of a node's migrations since the process started.
 package struct MigrationTotals: Hashable, Sendable {
     /// Slots that this node has handed over.
     package internal(set) var slotCount = 0
@@ -6,6 +6,7 @@ package struct MigrationTotals: Hashable, Sendable {
     package internal(set) var keyCount = 0
     /// Bytes that this node has sent to targets, also in vain.
     package internal(set) var byteCount = 0
+    /// Links to targets that have ended for another reason than a change of role or plan.
     package internal(set) var failureCount = 0
     /// How often the keys that had arrived here differed from their source's. Only a bug does that.
     package internal(set) var mismatchCount = 0

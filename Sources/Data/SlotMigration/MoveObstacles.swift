@@ -1,12 +1,13 @@
 import EmberCluster
 
-/// The obstacles that the records of migration jobs show. Each obstacle is told once.
+/// The obstacles that the records of migration jobs show. Each obstacle is proposed once.
 struct MoveObstacles: Sendable {
     private var reported: Set<JobID> = []
     /// The batch that a target has to make safe, and the time of the question.
     private var awaited: (phase: SlotSender.Phase, batch: SlotSet, since: Instant)?
 
-    /// - Parameter duty: That of a new primary. The former one may have told some obstacles.
+    /// - Parameter assignment: That of a new primary. The former one may have reported some
+    ///   obstacles.
     init(reportedBefore assignment: MigrationAssignment?) {
         reported = Set((assignment?.moves ?? []).filter(\.isObstructed).map(\.job))
     }

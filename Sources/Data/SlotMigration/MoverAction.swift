@@ -1,6 +1,7 @@
 package import EmberCluster
 package import ShardReplication
 
+/// What a ``SlotMover`` asks its owner to do, in order.
 package enum MoverAction: Sendable {
     /// Open a connection. ``SlotMover/write(_:into:limit:at:)`` has its first bytes.
     case connect(LinkID, to: NodeID)

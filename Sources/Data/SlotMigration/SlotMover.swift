@@ -16,6 +16,7 @@
 package import Keyspace
 package import ShardReplication
 
+/// Both ends of the moves of one primary. Owner: the data thread.
 package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     /// Slots of this shard that the log has paused.
     private struct OpenPause {
@@ -31,6 +32,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let node: NodeID
     package let settings: MigrationSettings
     package private(set) var assignment: MigrationAssignment?
+    /// A node sends to one target at a time; nil between two links.
     package private(set) var sender: SlotSender?
     package internal(set) var receivers: [SlotReceiver] = []
     package internal(set) var takeovers = Takeovers()
@@ -59,13 +61,13 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         self.settings = settings
     }
 
-    /// Returns the tasks since the last call. Call this after each input.
+    /// Returns the actions since the last call. Call this after each input.
     package func takeActions() -> [MoverAction] {
         defer { actions = [] }
         return actions
     }
 
-    /// Whether there is anything that ``tick(at:)`` moves on.
+    /// Whether ``tick(at:)`` has work.
     package var isBusy: Bool {
         isMoving || !leftBehind.isEmpty || assignment?.moves.isEmpty == false
     }
@@ -102,7 +104,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: The log
 
-    /// - Parameter duty: Nil for a node that is no primary.
+    /// - Parameter assignment: Nil for a node that is no primary.
     package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
         guard assignment != self.assignment else { return }
         var known = self.assignment?.abandoned ?? SlotSet()
@@ -249,12 +251,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         slots.slots.reduce(0) { $0 + store.keyspace.keyCount(in: $1) }
     }
 
-    /// The log has accepted or refused a change, and ``follow(_:at:)`` has told the result; or
-    /// nobody knows.
+    /// Call this when a proposed change has ended.
+    ///
+    /// - Parameter isDecided: The log has accepted or refused it, and ``follow(_:at:)`` was called
+    ///   with the result. False if the outcome is unknown.
     package func proposalEnded(_ command: ClusterCommand, isDecided: Bool, at now: Instant) {
         switch command {
         case .pauseSlots:
-            // It may still come. Then the pause is ended.
+            // The pause may still be committed. It is ended then, because it has no sender.
             if case .pausing = sender?.phase {
                 endSender(.refused("the log does not pause the slots"), at: now)
             }
@@ -263,7 +267,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             leftBehind.add(slots, at: now)
             actions += takeovers.updateClaim(at: now)
         case .advanceJob(let job, let phase) where !isDecided:
-            // People wait for this word.
+            // Operators wait for the phase "ready", so it is proposed again.
             guard let sender, sender.move.job == job, phase == "ready", sender.phase == .ready
             else { return }
             reportPhase(phase, of: sender.move)
@@ -287,7 +291,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         actions.append(.connect(lastLink, to: move.node))
     }
 
-    /// The next move whose target need not be left alone for a while.
+    /// The first move whose target is not in its retry delay.
     private func dueMove(at now: Instant) -> MigrationAssignment.Move? {
         assignment?.moves.first { delay(of: $0).map { $0.next <= now } ?? true }
     }
@@ -323,7 +327,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
                         targetSince: sender.move.targetSince, keyCount: keyCount(in: portion)))))
     }
 
-    /// Clients have waited long enough, or wait in vain.
+    /// Proposes to end a pause that has lasted too long, or that no sender can finish.
     private func endLatePause(at now: Instant) {
         if Mutant.pauseNeverEnds.isPlanted { return }
         guard let pause else { return }
@@ -344,6 +348,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         return lastLink
     }
 
+    /// Takes the next bytes of a link, cut anywhere. A fault ends the link, and the source tries
+    /// again.
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             if sender?.id == id {

@@ -9,12 +9,14 @@ import Keyspace
 package import ShardReplication
 
 package struct SlotSender: Identifiable, Sendable {
-    /// copying → settling → pausing → calming → finishing → complete, and again for the next batch.
-    /// The next portion of a batch begins with settling, and so does a cut-over that had to wait.
+    /// copying → securing → pausing → draining → finishing → complete, and again for the next
+    /// batch. The next portion of a batch begins with securing, and so does a cut-over that had to
+    /// wait.
     package enum Phase: Hashable, Sendable {
         /// The next part of the copy begins here.
         case copying(slot: Int)
-        /// The target makes safe what it has. So little is left to do while clients wait.
+        /// The target makes what it has safe on its replicas and its disk. So little is left to do
+        /// while clients wait.
         case securing(round: Int)
         /// The target has the keys, and gets what changes. The cut-over has to wait.
         case ready
@@ -267,7 +269,7 @@ package struct SlotSender: Identifiable, Sendable {
         return true
     }
 
-    /// All keys are gone, here but not at the target.
+    /// `FLUSHALL` has removed the keys here, but not at the target. The batch starts again.
     private mutating func beginAgain(at end: UInt64) throws(LinkEnd) {
         switch phase {
         case .copying, .securing, .ready: begin(batch, byteCount: 0, at: end)

@@ -44,7 +44,7 @@ package struct Takeovers: Sendable {
 
     /// Asks the log for the slots whose keys are safe. Their claim comes first.
     ///
-    /// - Parameter patience: How long clients may wait for the answer.
+    /// - Parameter timeout: How long clients may wait for the answer.
     mutating func secured(
         through offset: UInt64, timeout: Duration, at now: Instant
     ) -> [MoverAction] {
@@ -68,7 +68,7 @@ package struct Takeovers: Sendable {
 
     mutating func removeAll() { open = OrderedTable() }
 
-    /// Tells the threads of clients when other slots are claimed than before.
+    /// Returns a claim for the I/O threads if the claimed slots have changed.
     mutating func updateClaim(at now: Instant) -> [MoverAction] {
         let slots = open.filter { now < $0.claimedUntil ?? .zero }
             .reduce(SlotSet()) { $0.union($1.slots) }

@@ -13,9 +13,9 @@ package protocol AssignmentPorts {
     /// Nil until the keys of the former process are read.
     var foundKeys: FoundKeys? { get }
     func send(_ task: DataTask)
-    /// Sends the task when every I/O thread has polled the board after this call.
+    /// Sends the task when every I/O thread has polled the published state after this call.
     func send(afterThreadsPolled task: DataTask)
-    /// Shows the view to the threads of clients.
+    /// Publishes the view to the I/O threads.
     func show(_ view: ClusterView)
 }
 
@@ -34,14 +34,14 @@ package struct FoundKeys: Hashable, Sendable {
     }
 }
 
-/// Tells a node's data side and the threads of its clients what the log wants, in a safe order.
+/// Passes the log's decisions to a node's data thread and to its I/O threads, in a safe order.
 ///
-/// The data side hears of a duty before the threads do. It hears of a pause a second time, when no
-/// thread executes commands in the paused slots any more (DESIGN D7).
+/// The data thread gets an assignment before the I/O threads do. It gets a pause a second time,
+/// when no I/O thread executes commands in the paused slots any more (DESIGN D7).
 package struct AssignmentDispatcher: Sendable {
     private var member: MemberAssignment?
     private var migration: MigrationAssignment?
-    /// Where ``migration`` is from.
+    /// The entry of the log that ``migration`` was derived from.
     private var migrationsAt: (cluster: ClusterID, applied: LogIndex)?
 
     /// The number of the last barrier, and whether the data thread has passed it. Before its first
@@ -98,6 +98,7 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(afterThreadsPolled: task)
     }
 
+    /// Ends a pause. The lease is extended only after the data thread has resumed.
     package mutating func resume(through ports: some AssignmentPorts) {
         resumeCount += 1
         ports.send(.resume)
@@ -106,6 +107,7 @@ package struct AssignmentDispatcher: Sendable {
 
     // MARK: The log
 
+    /// Sends changed assignments to the data thread, and then shows the view to the I/O threads.
     package mutating func publish(_ view: ClusterView, through ports: some AssignmentPorts) {
         if mayFollow(view, with: ports.foundKeys), let assignment = MemberAssignment(view),
             assignment != member
@@ -119,8 +121,8 @@ package struct AssignmentDispatcher: Sendable {
         ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }
 
-    /// Clients may be served before the data thread has heard of the duty. So their replies are
-    /// held from here on, if the duty makes a new promise.
+    /// Clients may be served before the data thread has got the assignment. So their replies are
+    /// held from here on, if the assignment makes them wait for replicas.
     private mutating func follow(
         _ assignment: MemberAssignment, through ports: some AssignmentPorts
     ) {
@@ -132,8 +134,8 @@ package struct AssignmentDispatcher: Sendable {
         if isOtherRole { awaitData(through: ports) }
     }
 
-    /// After a restart, a node may have read less of the log than its keys are from. The view then
-    /// shows an earlier primary or shard, and the node would give up its keys for the keys of that.
+    /// After a restart, the applied log may be older than the keys. The view then shows an earlier
+    /// primary or shard, and following it would replace the newer keys with older ones.
     private func mayFollow(_ view: ClusterView, with keys: FoundKeys?) -> Bool {
         if Mutant.oldAssignmentFollowed.isPlanted { return true }
         if member != nil { return true }
@@ -149,7 +151,7 @@ package struct AssignmentDispatcher: Sendable {
 
     /// - Returns: Whether the log asks for other moves of slots.
     private mutating func followMoves(_ view: ClusterView) -> Bool {
-        // Nothing but entries of the log changes them.
+        // Only entries of the log change the moves.
         guard migrationsAt?.cluster != view.state.id || migrationsAt?.applied != view.raft.applied
         else { return false }
         migrationsAt = (view.state.id, view.raft.applied)

@@ -30,7 +30,7 @@ extension DataDriver {
         timers.set(.drain, to: now.advanced(by: replicator.settings.drainLimit))
     }
 
-    /// Drops the leader's questions.
+    /// Ends the pause, and drops the leader's requests that have no report yet.
     func resume(at now: Instant) {
         resumeCount += 1
         pauses = []
@@ -39,10 +39,10 @@ extension DataDriver {
         replicator.resume(at: now)
     }
 
-    /// The leader asks again when an answer takes long, so all get the same one. It comes when all
-    /// replies have left, whether they wait for replicas or for the disk. Otherwise their
-    /// connections would be closed when this node is no primary any more. A stalled disk holds
-    /// none back.
+    /// The leader repeats a request that takes long, so all pending requests get the same report.
+    /// The report waits until all replies have left, whether they wait for replicas or for the
+    /// disk. Otherwise their connections would be closed when this node is no primary any more. A
+    /// stalled disk holds no reply back.
     private func reportPause(at now: Instant) {
         guard let last = pauses.last, var report = member.quiescedReport else { return }
         var awaitsReplies = replies.areWaiting
@@ -86,7 +86,7 @@ extension DataDriver {
         step(at: now)
     }
 
-    /// The client is gone.
+    /// Ends the wait of a client that has disconnected. Its `answer` is still called.
     package func cancelWait(_ id: UInt64) { answerWaiters { $0.id == id } }
 
     private var mayWait: Bool {

@@ -14,7 +14,7 @@ struct FlushProgress {
 }
 
 extension DataDriver {
-    /// One step of a rewrite ends at either limit, after about a millisecond.
+    /// A step of a rewrite ends at either limit, which takes about a millisecond.
     private var rewriteStepLimit: (parts: Int, bytes: UInt64) {
         (2_048, 8 * UInt64(store.partByteLimit))
     }
@@ -47,8 +47,8 @@ extension DataDriver {
         ports.disk?.commit()
     }
 
-    /// The log gives slots to this shard when others could take over with their keys, and the disk
-    /// has them.
+    /// Reports how far arriving slots are safe. The log may give slots to this shard only when the
+    /// disk, and replicas that could take over, have their keys.
     func secureArrivals(at now: Instant) {
         guard let offset = mover.awaitedOffset else { return }
         let disk = ports.disk

@@ -43,6 +43,7 @@ extension DataDriver {
         }
     }
 
+    /// Takes the next bytes of a link. They may be cut anywhere.
     package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
         switch link.kind {
         case .replication:
@@ -56,7 +57,7 @@ extension DataDriver {
 
     /// The connection has been opened, or takes more.
     package func becameWritable(_ link: DataLink, at now: Instant) {
-        // This comes from a write to the link, and the writer checks again by itself.
+        // During a step, a write to the link has caused this event, and the writer checks again.
         if !isStepping { step(at: now) }
     }
 
@@ -79,7 +80,7 @@ extension DataDriver {
         for id in replicator.replicas.map(\.id) { write(to: DataLink(.replication, id), at: now) }
     }
 
-    /// A replica reads nothing while its disk takes nothing.
+    /// A replica does not read from its primary while its disk is congested.
     func writeToPrimary(at now: Instant) {
         guard let link = replicator.primary.map({ DataLink(.replication, $0.id) }) else { return }
         ports.setReading(replicator.isPaused || !store.isCongested, on: link)
@@ -117,7 +118,7 @@ extension DataDriver {
     func sendHeartbeats() {
         for id in replicator.replicas.map(\.id) {
             guard ports.isWritable(DataLink(.replication, id)) else {
-                // The next chunk of a saturated link tells the end of the stream.
+                // The next chunk of a saturated link carries the end of the stream.
                 replicator.askReplicas()
                 continue
             }

@@ -1,4 +1,4 @@
-// The driver's part in open slots: the callers of the key mover, and its effects.
+// The driver's part in open slots: the callers of the key mover, and its actions.
 
 import ClusterEngine
 package import EmberCluster
@@ -6,7 +6,7 @@ package import Keyspace
 import ShardReplication
 import SlotMigration
 
-/// Those who wait for the key mover.
+/// The callers that wait for the key mover, by their tickets.
 struct KeyCallers {
     var lastTicket: KeyTicket = 0
     var transfers: [KeyTicket: (KeyTransfer.Outcome) -> Void] = [:]

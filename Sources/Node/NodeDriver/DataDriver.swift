@@ -1,7 +1,7 @@
 // The only code that drives the data plane of a node (DESIGN D13). The runtime and the simulator
 // use it with different ports.
 //
-// Each input changes a machine and ends with `step`, which draws all consequences: bytes for the
+// Each input changes a machine and ends with `step`, which produces all outputs: bytes for the
 // links, the journal for the disk, proposals, answers and the next deadline.
 
 import ClusterEngine
@@ -18,7 +18,7 @@ import WireCodec
 /// Confined to the data thread. The threads of clients use the store and ``EffectProgress``
 /// meanwhile, which have their own locks.
 package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> {
-    /// How long effects may wait for others that go with them.
+    /// How long effects may wait to be sent in one batch.
     private static var batchInterval: Duration { .milliseconds(1) }
     private static var migrationTickInterval: Duration { .milliseconds(100) }
 
@@ -80,6 +80,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     // MARK: Inputs
 
+    /// Takes a task of another thread. Tasks after ``stop(at:)`` are dropped.
     package func handle(_ task: DataTask, at now: Instant) {
         guard !isStopped else { return }
         switch task {
@@ -102,7 +103,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             mover.proposalEnded(command, isDecided: isDecided, at: now)
             keyMover.proposalEnded(command, at: now)
             member.proposalEnded(command, isDecided: isDecided)
-            // More may have changed meanwhile. An attempt in vain is repeated with the next tick.
+            // The replicas may have changed meanwhile. An undecided proposal is repeated with the
+            // next tick.
             if isDecided { updateInSync(at: now) }
         case .barrier(let number): return ports.report(.barrier(number))
         case .effectsAppended: if beginBatches(at: now) { return armTimer() }
@@ -111,6 +113,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         step(at: now)
     }
 
+    /// Handles all deadlines that are due. An early or extra call does no harm.
     package func timerFired(at now: Instant) {
         guard !isStopped else { return }
         let due = timers.takeDue(at: now)
@@ -125,7 +128,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         step(at: now)
     }
 
-    /// The process ends in order. The owner closes the connections and flushes the disk then.
+    /// Stops the driver for an orderly shutdown, and answers all callers. The owner then closes the
+    /// connections and flushes the disk.
     package func stop(at now: Instant) {
         step(at: now)
         isStopped = true
@@ -161,8 +165,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         ports.note(.statusChanged)
     }
 
-    /// Clients may wait for a link that is not there. The next tick would be late to open it, or to
-    /// give it up.
+    /// Clients may be waiting for a missing link. These timers reopen it, or give it up, before the
+    /// next tick would.
     func linksChanged(at now: Instant) {
         updateInSync(at: now)
         guard needsTicks else { return }
@@ -181,7 +185,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     /// A replica that has caught up joins the in-sync set without a tick. The first update makes
-    /// replies wait for it, and the second finds what it must have.
+    /// replies wait for it, and the second fixes the offset that it must reach.
     func admitReplicas(at now: Instant) {
         for _ in 0..<2 where member.hasUnlistedReplicas { updateInSync(at: now) }
     }
@@ -232,10 +236,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         store.log.withBacklog { $0.isPolled = false }
     }
 
-    // MARK: Consequences
+    // MARK: Steps
 
-    /// Draws the consequences of an input. A port that reports an event meanwhile causes another
-    /// round.
+    /// Produces all outputs of an input. If a port reports an event meanwhile, the loop runs again.
     func step(at now: Instant) {
         isStepDue = true
         guard !isStepping, !isStopped else { return }
@@ -249,7 +252,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             writeToMigrations(at: now)
             writeToReplicas(at: now)
             limitWriters(at: now)
-            // The primary may count on what it hears next.
+            // The journal is written before the acknowledgement, because the primary relies on
+            // that.
             ports.disk?.commit()
             writeToPrimary(at: now)
             if carryOutActions() { isStepDue = true }
@@ -263,7 +267,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         ports.note(.stepped)
     }
 
-    /// - Returns: Whether there were any.
+    /// - Returns: Whether the machines had any actions.
     private func carryOutActions() -> Bool {
         let (replication, migration) = (replicator.takeActions(), mover.takeActions())
         for action in replication {

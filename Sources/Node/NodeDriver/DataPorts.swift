@@ -62,7 +62,7 @@ package enum DataEvent: Sendable {
     case replicationEnded(EndedLink)
     /// A migration from this node is interrupted, and goes on by itself.
     case migrationInterrupted(LinkEnd)
-    /// An input has had all its consequences.
+    /// All outputs of an input are carried out.
     case stepped
 }
 
@@ -84,7 +84,7 @@ package protocol KeyDiskPort {
 }
 
 package enum KeyDiskEvent: Sendable {
-    /// The disk has more, or has room for other things than before.
+    /// More bytes are flushed, or the disk admits other writes than before.
     case changed
     case rewriteMayContinue
 }

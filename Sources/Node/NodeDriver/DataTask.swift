@@ -16,10 +16,11 @@ package enum DataTask: Sendable {
     /// No I/O thread executes commands in slots that the log has paused up to this revision, and
     /// all know the slots that it has opened.
     case slotsQuiesced(through: Revision)
-    /// The leader compares the members of the shard. The data stops, and is reported.
+    /// The leader compares the members of the shard. The member quiesces and reports its position.
     case pause(PauseRequest)
-    /// The data goes on.
+    /// Ends the pause: replication and writes continue.
     case resume
+    /// A question to the primary of the slots. ``DataReport/answer(_:for:)`` answers.
     case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
     /// - isDecided: The log has accepted or refused the change, and an earlier task has brought the
     ///   result. False if nobody knows.
@@ -31,6 +32,7 @@ package enum DataTask: Sendable {
     case disk(KeyDiskEvent)
 }
 
+/// The leader's request to quiesce, on its way to the data thread.
 package struct PauseRequest: Sendable {
     let request: QuiesceRequest
     package let id: DataPauseID
@@ -52,7 +54,7 @@ package struct PauseRequest: Sendable {
 
 /// An answer of the ``DataDriver`` to the control thread.
 package enum DataReport: Sendable {
-    /// The data has stopped, and goes so far.
+    /// The member is quiesced at this position of the stream.
     case paused(DataPauseID, StreamReport)
     case answer(PrimaryAnswer, for: QueryOrigin)
     case barrier(Int)

@@ -16,7 +16,7 @@ struct DataTimers {
         case drain
         /// A client has waited long enough for replicas.
         case wait
-        /// Something is left to do that no event would bring about.
+        /// Work is left that no event would trigger.
         case step
     }
 

@@ -2,7 +2,7 @@ package import ClusterEngine
 package import EmberCluster
 package import ShardReplication
 
-/// The duties that the log gives to a node's data side.
+/// What the log assigns to a node's data plane: its role, its in-sync replicas and the settings.
 package struct MemberAssignment: Hashable, Sendable {
     package let replication: ReplicationAssignment
     /// The members that may be promoted, without the primary.

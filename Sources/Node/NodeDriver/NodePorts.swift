@@ -37,14 +37,14 @@ package protocol NodePorts {
     func publishLease(until deadline: Instant, orWaitUntil end: Instant)
     func publish(_ view: ClusterView)
 
-    /// Has the data of this node's shard stand still, and reports how far it goes with
-    /// ``ClusterEngine/settled(_:_:at:)`` in a later turn.
+    /// Quiesces the data of this node's shard, and reports its position with
+    /// ``ClusterEngine/quiesced(_:_:at:)`` in a later turn.
     func quiesce(_ request: QuiesceRequest, as id: DataPauseID)
 
-    /// The data need not stand still any more.
+    /// Ends the pause that ``quiesce(_:as:)`` began.
     func resume()
 
-    /// Answers for the slots, which this node serves, with ``ClusterEngine/inquired(_:for:at:)`` in
+    /// Answers for the slots, which this node serves, with ``ClusterEngine/queried(_:for:at:)`` in
     /// a later turn.
     func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin)
 
@@ -57,7 +57,7 @@ package protocol NodePorts {
     /// Calls ``ClusterEngine/tick(at:wallClock:)`` at the instant, or soon after.
     func wake(at deadline: Instant)
 
-    /// Receives each effect before it is carried out. Checkers use this.
+    /// Receives each action before it is carried out. Checkers use this.
     func willCarryOut(_ action: EngineAction)
 }
 

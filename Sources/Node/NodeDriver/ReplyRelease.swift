@@ -1,11 +1,11 @@
 import DataPath
 
-/// Tells the I/O threads which replies may leave.
+/// Publishes to the I/O threads which replies may leave.
 ///
 /// Confined to the data thread.
 final class ReplyRelease {
     let effects: EffectProgress
-    /// The last one that the data thread has heard of.
+    /// The last hold that the data thread has got from the control thread.
     var hold = EffectProgress.Hold()
 
     init(_ effects: EffectProgress) { self.effects = effects }
@@ -16,7 +16,7 @@ final class ReplyRelease {
     /// The leader waits until all replies have left. The next primary will have their effects.
     func handOver(through offset: UInt64) { effects.handOver(through: offset) }
 
-    /// The shard stays here, or it is another node's now. Replies need the lease again.
+    /// The handover has succeeded or failed. Replies need the lease again.
     func endHandover() { effects.handOver(through: 0) }
 
     func apply(_ rule: ReplyRule) {

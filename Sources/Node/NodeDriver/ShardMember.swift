@@ -1,21 +1,22 @@
-// A node's data as a member of its shard: what the log and the leader ask of it, around the
-// replicator.
+// Ties the replicator to the cluster: it applies the log's assignments, keeps the in-sync set,
+// decides which replies may leave, and reports to the leader during a failover.
 
 @_spi(Mutants) package import EmberCluster
 package import Keyspace
 package import ShardReplication
 package import WireCodec
 
-/// Which replies a member lets go (DESIGN D6).
+/// Which replies a member releases (DESIGN D6).
 package enum ReplyRule: Hashable, Sendable {
     case all
-    /// Those that depend on effects up to the offset: all replicas in sync have these.
+    /// Replies that depend on effects up to the offset. All replicas in sync have these.
     case through(UInt64)
     /// No replica is in sync, and the cluster wants one. Replies to writes with effects after the
     /// offset never leave. No further write is executed.
     case reads(abandoningAfter: UInt64)
 }
 
+/// Owner: the ``DataDriver``, on the data thread.
 package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let replicator: Replicator<Partitions, Log>
     /// Which replicas may be promoted. A replica that misses something for long may not.
@@ -24,7 +25,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
     private var rule = ReplyRule.all
     /// See ``MemberAssignment``.
     private var restraints: (unpromotable: [NodeID], pauseEnd: Int64) = ([], 0)
-    /// Told of each other rule, before the store takes a write under it.
+    /// Called when the rule changes, before the store takes a write under the new rule.
     private let release: (ReplyRule) -> Void
 
     package init(
@@ -36,7 +37,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     // MARK: The log
 
-    /// - Returns: Whether the node has another role now, or is another process for the others.
+    /// - Returns: Whether the role, the shard, its primary or this node's boot has changed.
     @discardableResult
     package func follow(_ asked: MemberAssignment, at now: Instant) -> Bool {
         let (assignment, settings) = (asked.replication, asked.settings)
@@ -83,8 +84,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             assignment.shard, primarySince: assignment.since, (members + [own]).sorted())
     }
 
-    /// - Parameter isDecided: The log has accepted or refused the change, and ``follow`` has told
-    ///   the result.
+    /// - Parameter isDecided: The log has accepted or refused the change, and ``follow`` was called
+    ///   with the result.
     package func proposalEnded(_ command: ClusterCommand, isDecided: Bool) {
         guard case .setInSync(let shard, let since, _) = command,
             let assignment = replicator.assignment,
@@ -94,8 +95,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         releaseReplies(as: assignment)
     }
 
-    /// Up to where the stream is as safe as writes have to be before clients hear of them. In
-    /// `async` one member that could take over must have it, if there is any.
+    /// The offset up to which the stream is as safe as an acknowledged write. In `async`, one
+    /// member that could take over must have it, if there is such a member.
     package var securedOffset: UInt64 {
         switch rule {
         case .all: inSync.committed.map { replicator.acknowledged(by: $0) ?? 0 }.max() ?? .max
@@ -104,7 +105,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         }
     }
 
-    /// Up to where all replicas have the stream that are in sync, or may be soon.
+    /// The offset that all replicas have reached that are in sync, or may be soon.
     var offsetOfAllInSync: UInt64 {
         guard case .all = rule else { return securedOffset }
         return inSync.awaited.map { replicator.acknowledged(by: $0) ?? 0 }.min() ?? .max
@@ -157,7 +158,8 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         releaseReplies(as: assignment)
     }
 
-    /// - Parameter again: The rule counts for something else now, even if it is the same.
+    /// - Parameter again: Publishes the rule even if it is unchanged, because the role or the
+    ///   durability has changed.
     private func releaseReplies(as assignment: ReplicationAssignment, again: Bool = false) {
         let next = nextRule(as: assignment)
         guard again || next != rule else { return }
@@ -174,7 +176,7 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
             return inSync.awaited.isEmpty ? .all : .through(inSync.released)
         }
         if case .reads = rule, lacksReplicas { return rule }
-        // Only then no write comes behind the last one that is given up.
+        // Writes are refused first, so that none follows the last one that is abandoned.
         setLacksReplicas(true)
         return .reads(abandoningAfter: inSync.released)
     }
@@ -189,9 +191,9 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
 
     // MARK: The leader
 
-    /// The leader compares the members of the shard, so the data must stand still.
+    /// Stops the stream, so that the leader can compare the members of the shard.
     ///
-    /// - Returns: False if this node has no such duty, or has heard of a later primary.
+    /// - Returns: False if this node is no member of that shard, or knows a later primary.
     package func quiesce(_ request: QuiesceRequest, at now: Instant) -> Bool {
         if let assignment = replicator.assignment {
             // A member that has not yet heard of the latest primary answers, too. Its report names
@@ -204,14 +206,16 @@ package final class ShardMember<Partitions: PartitionAccess, Log: BacklogAccess>
         } else if replicator.store.completeData(of: request.shard) == nil,
             !replicator.store.isDamaged, !replicator.store.hasFoundNothing
         {
-            // A primary that comes back has no duty yet. It may have its keys on its disk.
+            // A restarted primary has no assignment yet. It answers only from what it found on its
+            // disk.
             return false
         }
         replicator.quiesce(at: request.target ?? 0, now: now)
         return true
     }
 
-    /// How far the data goes; nil while it does not stand still, or replies wait for replicas.
+    /// The member's position for the leader; nil until it is quiesced and no reply waits for
+    /// replicas.
     package var quiescedReport: StreamReport? {
         guard replicator.isQuiesced else { return nil }
         let store = replicator.store
@@ -256,7 +260,7 @@ extension InSyncSettings {
 }
 
 extension FoundKeys {
-    /// - Parameter store: Before it has a duty.
+    /// - Parameter store: Recovered from the disk, and without an assignment yet.
     package init(_ store: ReplicatedStore<some PartitionAccess, some BacklogAccess>) {
         let history = store.histories?.current
         self.init(in: store.cluster, of: history?.shard, since: history?.since ?? 0)

@@ -1,4 +1,4 @@
-// The only code that carries out the engine's effects (DESIGN D13). The runtime, the simulator and
+// The only code that carries out the engine's actions (DESIGN D13). The runtime, the simulator and
 // the engine's tests use it with different ports.
 
 package import ClusterEngine
@@ -12,8 +12,10 @@ import WireCodec
 /// that immediately makes another request.
 package struct Turn: Sendable {
     package let actions: [EngineAction]
+    /// The data path may serve until this instant.
     package let leaseDeadline: Instant
     private let waitDeadline: Instant
+    /// When the engine needs its next tick.
     package let nextDeadline: Instant
     /// The sender identity of this turn. A readmitted node uses its old identity until the new one
     /// is on disk.
@@ -38,8 +40,7 @@ package struct Turn: Sendable {
     /// 2. Messages. None of them waits for this disk, and their receivers must write to disk too
     ///    (Raft thesis, 10.2.1). Messages that must wait are part of their write.
     /// 3. Writes.
-    /// 4. The view, with the routing for the data path. Data that stood still goes on in the role
-    ///    that it has by then.
+    /// 4. The view, with the routing for the data path. Quiesced data resumes in its new role.
     /// 5. A later lease end. It comes after the view, so that nobody uses the old routing with it.
     /// 6. Answers. Callers then find their change in the view. If there are answers, messages and
     ///    writes leave after them, because callers are waiting.
@@ -74,7 +75,7 @@ package struct Turn: Sendable {
 
     private typealias Answer = (CallID, Result<EngineAnswer, ClusterError>)
 
-    /// - Returns: What is left to do, and whether the data goes on.
+    /// - Returns: The tasks and answers that are left, and whether quiesced data resumes.
     private func send(
         through ports: some NodePorts
     ) -> (tasks: [StoreTask], answers: [Answer], resumes: Bool) {

@@ -79,7 +79,7 @@ import Testing
         let kept = try KeptStore(volume)
         kept.lead(since: 1)
         let value = String(repeating: "0123456789", count: 10_000)
-        for name in ["calm", "changing"] { kept.send("SET", "{t0}\(name)", value) }
+        for name in ["idle", "changing"] { kept.send("SET", "{t0}\(name)", value) }
         #expect(kept.store.beginBase())
         var stepCount = 0
         while kept.store.copyNext(byteLimit: 500) {

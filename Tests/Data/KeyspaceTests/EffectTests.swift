@@ -59,7 +59,7 @@ private struct TapeText {
 }
 
 @Suite struct EffectTests {
-    /// What the commands tell, in slot 0.
+    /// The effects of the commands, in slot 0.
     private func effects(
         after setup: [String] = [], of commands: [String]..., later: Int64 = 0
     ) -> [String] {
@@ -97,7 +97,7 @@ private struct TapeText {
                 == ["0: DEL a; DEL b"])
     }
 
-    @Test func `what changes nothing tells nothing`() {
+    @Test func `a command that changes nothing has no effect`() {
         for command in [
             ["GET", "k"], ["SET", "k", "v", "NX"], ["SETNX", "k", "v"], ["INCR", "k"],
             ["DEL", "x"], ["PERSIST", "k"], ["EXPIRE", "x", "1"], ["GETDEL", "x"],
@@ -117,7 +117,7 @@ private struct TapeText {
         #expect(effects(after: expiring, of: ["GET", "k"], later: 500) == [])
     }
 
-    @Test func `a client's own request is told as it came`() {
+    @Test func `a client's own request is propagated as it came`() {
         let store = StoreHarness()
         let tape = EffectTape()
         store.keyspace.setSink(tape)
@@ -129,7 +129,7 @@ private struct TapeText {
         #expect(text.next(tape).last == "\(keySlot("k")): set k a b")
     }
 
-    @Test func `a unit of several commands tells one unit, in order`() {
+    @Test func `a unit of several commands propagates one unit, in order`() {
         let store = StoreHarness()
         let tape = EffectTape()
         store.keyspace.setSink(tape)
@@ -147,7 +147,7 @@ private struct TapeText {
             ])
     }
 
-    @Test func `the active step tells each key that it removes`() {
+    @Test func `the active step propagates each key that it removes`() {
         var store = StoreHarness()
         _ = store.send("SET", "a", "1", "PX", "1")
         _ = store.send("SET", "b", "1", "PX", "2")
@@ -240,7 +240,7 @@ private struct TapeText {
 
     // MARK: Copies and digests
 
-    @Test func `a digest tells keys, values and expiry times apart, not their order`() {
+    @Test func `a digest depends on keys, values and expiry times, not on their order`() {
         func digest(_ commands: [String]...) -> SlotDigest {
             var store = StoreHarness(seed: UInt64(commands.count))
             store.usesOneSlot = true
@@ -348,7 +348,7 @@ private struct TapeText {
 }
 
 extension EffectTests {
-    /// To pack a key removes it if its time is over, and no command follows that tells so.
+    /// Packing a key removes it if it has expired, and no later command propagates that.
     @Test func `replicas hear that a key which was to leave has expired`() throws {
         var primary = StoreHarness(partitionCount: 1, seed: 1)
         let replica = StoreHarness(partitionCount: 1, seed: 2)

@@ -42,8 +42,7 @@ import Testing
         #expect(fill(store) { "{\($0)}" } >= count - 1)
     }
 
-    @Test func `what a primary tells is executed, and so is a transaction that was let in`() throws
-    {
+    @Test func `a primary's effects are executed, and so is an admitted transaction`() throws {
         let primary = StoreHarness()
         let tape = EffectTape()
         primary.keyspace.setSink(tape)
@@ -59,7 +58,7 @@ import Testing
         #expect(replica.keyspace.storedKeyCount() == 21)
     }
 
-    @Test func `a replica that takes over counts what its primary has told`() throws {
+    @Test func `a replica that takes over counts the memory of its primary's effects`() throws {
         let primary = StoreHarness()
         let tape = EffectTape()
         primary.keyspace.setSink(tape)

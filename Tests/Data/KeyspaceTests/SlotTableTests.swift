@@ -53,7 +53,7 @@ import Testing
         #expect(sawRehash)
     }
 
-    @Test func `keys whose hashes collide are chained and told apart`() {
+    @Test func `keys whose hashes collide are chained and kept apart`() {
         var table = SlotTable()
         var entries: [Entry] = []
         for index in 0..<50 {

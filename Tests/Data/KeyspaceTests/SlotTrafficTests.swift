@@ -12,7 +12,7 @@ import Testing
         var traffic = SlotTraffic(slotCount: 2)
         var total: UInt64 = 1_000_000
         traffic.sample(at: instant(100)) { $0 == 0 ? total : 0 }
-        // What came before the first look has no time.
+        // What came before the first sample has no time.
         #expect(traffic.bytesPerSecond(at: 0) == 0)
         for step in 1...60 {
             total += 50_000

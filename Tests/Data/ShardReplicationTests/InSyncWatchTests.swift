@@ -173,7 +173,7 @@ import Testing
         let replicas = [progress(restarted, 50), progress(Self.second, 50)]
         watch.update(replicas, end: 50, at: time(0))
         #expect(watch.takeRequest() == nil)
-        // Replies wait for it from the first of these looks on, and the second one lets it join.
+        // Replies wait for it from the first of these updates on, and the second one lets it join.
         for moment in [1_000, 1_100] { watch.update(replicas, end: 50, at: time(moment)) }
         #expect(watch.takeRequest() == [restarted, Self.second])
     }

@@ -60,7 +60,7 @@ import WireCodec
         #expect(primary.replicas.map(\.acknowledged) == [primary.store.offset])
     }
 
-    @Test func `a new link tells the primary nothing that the disk does not have`() {
+    @Test func `a new link reports nothing that the disk does not have`() {
         let disk = HeldDisk()
         let world = shard(disk)
         let primary = world.nodes[0].replicator

@@ -20,7 +20,7 @@ import WireCodec
                 role, of: ShardWorld.shard, since: since, as: Boot(epoch: boot, nonce: 1)))
     }
 
-    /// The position that the member reports when the leader looks for a successor of the primary.
+    /// The position that the member reports when the leader chooses a successor of the primary.
     private func position(of member: Member, primarySince: Revision) -> StreamPosition? {
         let request = QuiesceRequest(
             shard: ShardWorld.shard, primarySince: primarySince, target: nil)
@@ -29,7 +29,7 @@ import WireCodec
         return member.quiescedReport?.position
     }
 
-    @Test func `a replica that has not heard of the last primary tells what it has`() {
+    @Test func `a replica that has not heard of the last primary reports what it has`() {
         let node = TestNode(1, boot: 1, backlog: 30_000)
         let member = Member(node.replicator)
         member.follow(assignment(.primary(isFollowed: true), since: 1, as: 1), at: now)

@@ -36,7 +36,7 @@ import Testing
         #expect(world.nodes[1].send("SET", "key", "v").hasPrefix("-CLUSTERDOWN "))
     }
 
-    @Test func `a primary that stands still takes no write behind the end it tells`() {
+    @Test func `a quiesced primary takes no write behind the end it reports`() {
         let world = shard()
         let primary = world.nodes[0]
         primary.replicator.quiesce(now: world.now)
@@ -49,7 +49,8 @@ import Testing
         #expect(primary.send("SET", "late", "1") == "+OK\r\n")
     }
 
-    /// The primary tells the log this boot. With the old one the replica would never be in sync.
+    /// The primary proposes this boot to the log. With the old one the replica would never be in
+    /// sync.
     @Test func `a replica that is readmitted is known under its new boot`() throws {
         let world = shard()
         let former = try #require(world.nodes[1].replicator.assignment)
@@ -171,7 +172,7 @@ import Testing
         #expect(world.nodes[1].replicator.totals == ReplicationTotals(partialCount: 1))
     }
 
-    @Test func `a replica stands still at an offset, and goes on by itself`() {
+    @Test func `a replica quiesces at an offset, and resumes by itself`() {
         let world = shard()
         let (primary, replica) = (world.nodes[0].replicator, world.nodes[1].replicator)
         world.nodes[0].send("SET", "key1", "before")

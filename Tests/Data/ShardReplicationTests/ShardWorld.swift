@@ -87,7 +87,7 @@ final class ShardWorld {
     let backlog: Int
     private var boots: UInt64 = 1
     private var nextHeartbeat = Instant.zero
-    /// Gives a node its duty.
+    /// Gives a node its assignment.
     lazy var follow: (Int, ReplicationAssignment) -> Void = { [unowned self] index, assignment in
         nodes[index].replicator.follow(assignment, at: now)
     }
@@ -102,7 +102,7 @@ final class ShardWorld {
         generator = TestGenerator(state: seed)
     }
 
-    /// Tells the nodes who the primary is.
+    /// Announces the primary to the nodes.
     func lead(_ primary: Int, since: Revision, to informed: [Int]? = nil) {
         for index in informed ?? Array(nodes.indices) {
             let role: ReplicationAssignment.Role =

@@ -6,8 +6,8 @@ import WireCodec
 
 @testable import ShardReplication
 
-/// Durability `sync` (DESIGN D6): what a client was told is on every node that the log counts as in
-/// sync, at each moment. The log is a model that decides late, and sometimes without a word.
+/// Durability `sync` (DESIGN D6): an acknowledged write is on every node that the log counts as in
+/// sync, at each moment. The log is a model that decides late, and sometimes without an answer.
 @Suite struct SyncTests {
     private typealias Member = ShardMember<UnguardedPartitions, UnguardedBacklog>
 
@@ -198,7 +198,7 @@ import WireCodec
     }
 
     @Test(arguments: 1...12 as ClosedRange<UInt64>)
-    func `whoever takes over has what clients were told`(seed: UInt64) {
+    func `whoever takes over has every acknowledged write`(seed: UInt64) {
         let run = Run(seed: seed, seed.isMultiple(of: 2) ? .refuse : .degrade)
         for _ in 0..<4_000 {
             run.strike()
@@ -208,7 +208,7 @@ import WireCodec
         #expect((run.refusalCount > 0) == seed.isMultiple(of: 2), "seed \(seed)")
     }
 
-    @Test func `a handover waits until replicas have what clients were told`() {
+    @Test func `a handover waits until replicas have every acknowledged write`() {
         let run = Run(nodes: 2, seed: 20, .refuse)
         while run.rules[0] == .all || run.inSync.count < 2 { run.step() }
         run.isWriting = false

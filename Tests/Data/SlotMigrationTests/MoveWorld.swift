@@ -43,7 +43,7 @@ final class MoveWorld {
     var lostAnswers = 0
     /// Whether replicas and disks take what comes.
     var isSecuring = true
-    /// What clients have been told.
+    /// The writes that were acknowledged to clients.
     private(set) var model: [String: String] = [:]
 
     static func id(_ number: Int) -> NodeID { NodeID(high: 0, middle: 0, low: UInt32(number + 1)) }
@@ -215,7 +215,7 @@ final class MoveWorld {
         return moves
     }
 
-    /// Keys that are not what clients have been told, or are counted where nobody serves them.
+    /// Keys that differ from the acknowledged writes, or are counted where nobody serves them.
     var mistakes: [String] {
         var found = model.filter { key, value in
             send("GET", key).map { $0 != "$\(value.utf8.count)\r\n\(value)\r\n" } ?? false

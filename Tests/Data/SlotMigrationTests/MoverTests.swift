@@ -162,7 +162,7 @@ import Testing
         #expect(world.mistakes == [])
     }
 
-    @Test func `a transaction that looks at all keys does not void a copy`() {
+    @Test func `a transaction that reads all keys does not void a copy`() {
         let world = MoveWorld(seed: 5)
         for number in 0..<300 { world.set("key\(number)", "old") }
         #expect(world.startMove() != nil)

@@ -133,7 +133,7 @@ import Testing
         #expect(world.mistakes == [])
     }
 
-    @Test func `a source tells how far it is`() throws {
+    @Test func `a source reports its progress`() throws {
         let world = MoveWorld(seed: 8)
         let value = String(repeating: "x", count: 1_000)
         for number in 0..<1_000 { world.set("key\(number)", value) }

@@ -224,7 +224,7 @@ package struct RDBStream: Sendable {
         }
     }
 
-    /// - Parameter scanned: So many bytes of the value were looked at before.
+    /// - Parameter scanned: So many bytes of the value were scanned before.
     private mutating func takeValue(
         _ type: RDBType, _ name: [UInt8], _ walk: inout RDBWalk, _ scanned: Int,
         _ cursor: inout RDBCursor

@@ -18,8 +18,10 @@ package struct ImportLink: Hashable, Sendable {
     package var leadsToTarget: Bool { if case .target = purpose { true } else { false } }
 }
 
+/// What an ``ImportSession`` asks its owner to do, in order.
 package enum ImportAction: Hashable, Sendable {
     case open(ImportLink, ImportAddress)
+    /// Read the RDB file of the import, as if it came over this link.
     case openFile(ImportLink)
     case send(ImportLink, [UInt8])
     /// Closes the connection. Nothing more is reported of it.

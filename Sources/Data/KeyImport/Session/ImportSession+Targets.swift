@@ -13,7 +13,7 @@ extension ImportSession {
     /// The slots have moved, or a shard has another primary.
     ///
     /// Writes under way are answered first. Otherwise an old value could arrive after a new one
-    /// that took the other way. The next input returns the effects.
+    /// that took the other way. The next input returns the actions.
     package func follow(_ routes: ImportRoutes) {
         newRoutes = routes
         adoptRoutes()

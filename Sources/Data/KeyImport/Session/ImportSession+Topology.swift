@@ -146,8 +146,8 @@ extension ImportSession {
             && sourceSlots[index].changedAt <= sources[number].addedAt
     }
 
-    /// Rule 3. An import that merges cannot tell its own keys in this cluster from others. It goes
-    /// on only if the streams name every key that the source removes.
+    /// Rule 3. An import that merges cannot distinguish its own keys in this cluster from others.
+    /// It goes on only if the streams name every key that the source removes.
     func recheck(_ slots: SlotSet, mayMissDeletions: Bool) {
         guard !slots.isEmpty else { return }
         if merges, mayMissDeletions {

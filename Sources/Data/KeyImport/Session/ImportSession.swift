@@ -5,7 +5,7 @@
 //             ◀── DUMP ────────────┘
 //             ── values ───────────────────────────────▶ RESTORE, DEL ──▶ "
 //
-// Commands of clients, such as INCR, are not repeated here. They only tell which keys to read from
+// Commands of clients, such as INCR, are not repeated here. They only name the keys to read from
 // the source again. So it does no harm if a connection breaks, a slot moves or a primary fails in
 // the middle: the key is read and written once more. The cluster has what the source has when no
 // changed key is left and the source changes no more.
@@ -111,6 +111,7 @@ package final class ImportSession {
         _ = assignSlots(by: topology)
     }
 
+    /// An import of an RDB file of so many bytes. It ends by itself when all keys are written.
     package init(fileOf byteCount: Int, isPartial: Bool) {
         credentials = nil
         self.isPartial = isPartial
@@ -140,6 +141,7 @@ package final class ImportSession {
         }
     }
 
+    /// A connection is established. Events of a link that was given up are ignored.
     package func opened(_ link: ImportLink, at now: ImportTime) -> [ImportAction] {
         step(at: now) { () throws(ImportError) in
             guard isCurrent(link) else { return }
@@ -159,6 +161,7 @@ package final class ImportSession {
         }
     }
 
+    /// Takes the next bytes of a link, cut anywhere.
     package func received(
         _ bytes: [UInt8], on link: ImportLink, at now: ImportTime
     ) -> [ImportAction] {
@@ -176,6 +179,7 @@ package final class ImportSession {
         }
     }
 
+    /// A connection has ended, or could not be opened. A later tick opens it again.
     package func closed(
         _ link: ImportLink, _ reason: String, at now: ImportTime
     ) -> [ImportAction] {
@@ -192,7 +196,8 @@ package final class ImportSession {
             // Servers close connections that are idle.
             case .values(let number): sources[number].valuesLink.closed(at: now.instant)
             case .target(let number):
-                // The shard may get another primary. No key taken for long is what counts.
+                // The shard may get another primary. The import fails only if no key is taken for a
+                // long time.
                 targets[number].link.closed(at: now.instant)
                 progress.trouble = "node \(targets[number].node.short): \(reason)"
                 for answer in targets[number].writer.reset(reason) { take(answer, of: number) }

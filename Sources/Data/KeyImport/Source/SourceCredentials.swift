@@ -8,6 +8,7 @@ package struct SourceCredentials: Sendable, CustomStringConvertible {
         self.password = password
     }
 
+    /// The `AUTH` command in RESP. It contains the password, so it must not be logged.
     package var request: [UInt8] {
         username.map { KeyImport.request("AUTH", $0, password) }
             ?? KeyImport.request("AUTH", password)

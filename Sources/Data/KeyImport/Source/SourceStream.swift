@@ -59,7 +59,7 @@ package final class SourceStream {
     private var database = 0
     /// The second event of the last command.
     private var pending: Event?
-    /// The end of the commands that were read; nil before the source has told where it begins.
+    /// The end of the commands that were read; nil before the source has said where it begins.
     package private(set) var position: Position?
     /// Every key of the snapshot was read. From then on a new connection goes on with the commands.
     package private(set) var hasCopied = false
@@ -79,6 +79,7 @@ package final class SourceStream {
         isFile = false
     }
 
+    /// Whether the snapshot is read, and the connection brings commands.
     package var isLive: Bool { if case .live = phase { true } else { false } }
 
     // MARK: Requests

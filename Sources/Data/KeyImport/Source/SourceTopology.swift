@@ -48,6 +48,7 @@ package struct SourceTopology: Sendable {
         hasNewValkey = hasNewValkey || reports.contains { $0.valkeyVersion >= 9 }
     }
 
+    /// The node's report of the latest round; nil if it has not answered.
     package func report(of address: ImportAddress) -> SourceReport? {
         reports.first { $0.address == address }
     }

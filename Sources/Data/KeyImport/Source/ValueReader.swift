@@ -43,7 +43,7 @@ struct ValueReader: Sendable {
     /// The replies to the first request so far.
     private var parts: [Reply] = []
     private var loginReplies = 0
-    /// Servers before Redis 7 tell only how long a key lives from now on.
+    /// Servers before Redis 7 report only a key's remaining time to live.
     private var knowsExpiryTime = true
 
     /// About what the latest values took. It begins high, so that large ones do not come at once.

@@ -30,7 +30,7 @@ struct KeyWriter: Sendable {
     /// Bytes of keys that are not answered.
     private(set) var pendingByteCount = 0
 
-    /// Errors of Redis without a word of their own say that the request itself is wrong.
+    /// An error with the generic prefix means that the request itself is wrong. It is not repeated.
     private static let permanentError = "ERR "
 
     /// A key of two bytes for each slot.

@@ -49,7 +49,7 @@ struct Command: Sendable {
     }
 }
 
-/// Partitions behind any kind of lock. An indirect call for each visit, which commands that look at
+/// Partitions behind any kind of lock. An indirect call for each visit, which commands that visit
 /// all keys do not feel.
 struct AnyPartitions: PartitionAccess {
     let base: any PartitionAccess

@@ -24,7 +24,7 @@ public struct CommandID: Hashable, Sendable {
     @inline(__always) var place: Int { Int(rawValue & (Self.serverWriteBit &- 1)) }
 
     /// Whether the keyspace executes the command on the keys it names, which are all in one slot;
-    /// the keyspace's other commands look at all slots, or at one they name by number.
+    /// the keyspace's other commands visit all slots, or one they name by number.
     public var isKeyed: Bool {
         @inlinable @inline(__always) get { rawValue & Self.keyedBit != 0 }
     }

@@ -55,7 +55,7 @@ package struct CommandSpec: Sendable {
     /// at the same places; negative positions count from the end.
     package var keyRange: (first: Int, last: Int, step: Int)? { searchRange().range }
 
-    /// Whether ``keyRange`` does not tell all keys.
+    /// Whether ``keyRange`` does not cover all keys.
     package var hasMovableKeys: Bool { searchRange().isIncomplete }
 
     /// The rules are those of Redis' `populateCommandLegacyRangeSpec`.

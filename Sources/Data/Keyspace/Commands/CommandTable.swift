@@ -194,7 +194,7 @@ private func unknownCommandText(_ frame: CommandFrame) -> String {
 struct CommandFacts {
     let id: CommandID
     private let arity: Int8
-    /// Position of the first key; 0 for commands without keys, and when they must be looked for.
+    /// Position of the first key; 0 for commands without keys, and when they must be searched.
     let firstKey: Int8
     let lastKey: Int8
     let keyStep: Int8

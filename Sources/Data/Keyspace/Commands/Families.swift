@@ -136,7 +136,7 @@ extension Command {
         ) { $0.restore($1, into: &$2) },
     ]
 
-    /// Commands that look at all keys, or at those of a slot that they name by number.
+    /// Commands that visit all keys, or those of a slot that they name by number.
     private static let keyspace = [
         Command(
             "dbsize", 1, [.readOnly, .fast], [.keyspace, .read, .fast],

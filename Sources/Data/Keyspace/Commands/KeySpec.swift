@@ -6,7 +6,7 @@ package struct KeySpec: Sendable {
     package enum Start: Sendable {
         /// An argument's position.
         case index(Int)
-        /// Behind this word in either case. It is looked for from a position on; from a negative
+        /// Behind this word in either case. It is searched from a position on; from a negative
         /// one, which counts from the end, backwards.
         case keyword(StaticString, from: Int)
     }

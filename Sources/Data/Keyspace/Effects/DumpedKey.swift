@@ -108,7 +108,7 @@ extension EmbeddedKeyspace {
 
 extension StorePartition {
     fileprivate mutating func dump(_ key: [UInt8], in slot: HashSlot, now: Int64) -> DumpedKey? {
-        // The look-up removes a key that has expired.
+        // The lookup removes a key that has expired.
         defer { effects?.endCommand(slot: slot) }
         return key.withUnsafeBytes { name in
             guard let entry = find(name, in: slot, now: now).entry else { return nil }

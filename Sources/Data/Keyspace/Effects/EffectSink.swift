@@ -10,7 +10,7 @@
 // The commands depend on nothing but the keys that are there: expiry times are absolute, `INCR`
 // becomes the value that it made, an expired key becomes a `DEL`.
 //
-// Two kinds hold no commands, because no client can ask for them. They tell the generation of a
+// Two kinds hold no commands, because no client can ask for them. They carry the generation of a
 // slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left.
 
 package import EmberCluster

@@ -3,6 +3,7 @@ import RESPCodec
 
 /// A key on its way to another server, which takes it by `RESTORE`.
 package struct KeyParcel: Sendable {
+    /// The result of removing a key that has arrived. The key stays unless it is `done`.
     package enum Removal: Sendable {
         case done
         /// The key may not be what it was when it was packed.
@@ -48,7 +49,7 @@ extension EmbeddedKeyspace {
 }
 
 extension StorePartition {
-    // To look for a key can remove it, if its time is over. Others must hear of that.
+    // A lookup removes a key that has expired, and that effect must reach the sink.
 
     fileprivate mutating func contains(_ key: [UInt8], in slot: HashSlot, now: Int64) -> Bool {
         defer { effects?.endCommand(slot: slot) }

@@ -1,4 +1,4 @@
-// A look-up reads three places in memory, one after the other: table, bucket and entry. In a large
+// A lookup reads three places in memory, one after the other: table, bucket and entry. In a large
 // store each read misses the caches, and these waits are half of a replica's work. But a replica
 // knows the next keys. It reads each of the three places for many keys in a row, and the processor
 // waits for them together (group prefetching: Chen and others, ICDE 2004).
@@ -25,7 +25,7 @@ struct KeyPrefetch: ~Copyable {
     private var lookups: [[Lookup]] = []
     private var parser = RequestParser(limits: EffectReader.limits)
 
-    /// Looks at the first key of each of the next units.
+    /// Prefetches the first key of each of the next units.
     ///
     /// - Returns: The number of bytes after which the next call is due.
     mutating func fetch<Partitions>(
@@ -60,7 +60,8 @@ struct KeyPrefetch: ~Copyable {
     }
 
     private mutating func firstKey(in body: UnsafeRawBufferPointer) -> UnsafeRawBufferPointer? {
-        // The words of an inline command would be in the parser's memory, and not in the stream.
+        // The arguments of an inline command would be in the parser's memory, and not in the
+        // stream.
         guard body.first == UInt8(ascii: "*") else { return nil }
         guard case .request(let frame, _) = parser.next(body) else {
             // It would go on in the middle of this command.

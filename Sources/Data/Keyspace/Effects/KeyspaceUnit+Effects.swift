@@ -35,7 +35,7 @@ extension KeyspaceUnit {
         }
     }
 
-    /// Executes a command that another store tells.
+    /// Executes a command from the effect stream of another store.
     func apply(
         _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot,
         into reply: inout ReplyWriter

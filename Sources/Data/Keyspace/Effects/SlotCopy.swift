@@ -28,7 +28,7 @@ package struct SlotCursor: Sendable {
         let key: [UInt8]
         /// Number of bytes that are copied.
         var position = 0
-        /// Tells whether clients change the value between two pieces.
+        /// Detects whether clients change the value between two pieces.
         var watch: WatchedKey?
         /// Number of bytes that were copied in vain, because the value has changed.
         var wastedByteCount = 0
@@ -61,7 +61,7 @@ extension EmbeddedKeyspace {
     /// Appends a unit of effects that makes some keys of the slot what they are here.
     ///
     /// Go on until the cursor is at its end, and apply each part where its offset is in the stream.
-    /// The slot need not stand still between two parts. The stream may tell of keys that have not
+    /// Clients may write between two parts. The stream may have effects on keys that have not
     /// arrived yet; the part that brings them replaces them. Nobody may read the keys before the
     /// last part, because a large value comes in pieces.
     ///
@@ -172,7 +172,7 @@ extension StorePartition {
         let entry = value.key.withUnsafeBytes { key in
             contents.tables[layout.place(of: slot)].find(key, hash: hash(of: key))?.entry
         }
-        // The stream tells that the key is gone.
+        // The key is gone, and the stream has its removal.
         guard let entry else { return }
         if Mutant.piecesMix.isPlanted, value.position < entry.valueCount {
             value.watch = watch(entry.key, in: slot, now: .min)

@@ -3,9 +3,9 @@ import RESPCodec
 
 /// The role of a store. It decides who removes expired keys, and keys of slots that change hands.
 package enum StoreRole: Hashable, Sendable {
-    /// Removes expired keys and keys of older generations, and tells its sink.
+    /// Removes expired keys and keys of older generations, and propagates that to its sink.
     case primary
-    /// A primary whose data stands still, because the leader chooses the next one. Refuses writes.
+    /// A primary that refuses writes, because the leader is choosing the next one.
     case quiesced
     /// Hides expired keys and waits for the primary's `DEL`. Changes only by effects.
     case replica
@@ -45,7 +45,9 @@ extension StorePartition {
 
     // MARK: Around a command
 
-    /// Called before a command when somebody listens or this is a replica. False: it is refused.
+    /// Called before a command if the store has a sink, or takes no writes.
+    ///
+    /// - Returns: False if the command is refused. The error is written then.
     @inline(never)
     mutating func beginObserved(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
         if !role.isReadable {
@@ -68,7 +70,7 @@ extension StorePartition {
         if role == .primary {
             reply.error("NOREPLICAS Not enough good replicas to write.")
         } else {
-            // Clients ask again for the slot's owner after these words.
+            // This error makes clients ask again for the slot's owner.
             reply.error("CLUSTERDOWN The cluster is down")
         }
     }
@@ -85,21 +87,21 @@ extension StorePartition {
             (changes == changesBefore) == (effects.count == effectsBefore),
             """
             \(call.command) made \(changes &- changesBefore) changes \
-            and told \(effects.count - effectsBefore)
+            and propagated \(effects.count - effectsBefore)
             """)
         effects.endCommand(slot: call.slot)
     }
 
-    // MARK: What commands tell
+    // MARK: Propagating
 
-    /// The request is deterministic, and has done all it says.
+    /// Propagates the request as it came. It must be deterministic, and executed in full.
     @inline(__always)
     func propagate(_ call: KeyspaceCall) {
         guard let effects else { return }
         effects.add(call.arguments)
     }
 
-    /// The key has this string and this expiry now.
+    /// Propagates the key's present string and expiry as a `SET`.
     @inline(__always)
     func propagateString(of entry: Entry) {
         guard let effects else { return }
@@ -110,7 +112,7 @@ extension StorePartition {
         effects?.addExpiry(of: entry.key, at: time)
     }
 
-    /// The generation of the slot's keys is the one in its record now.
+    /// Propagates the generation that the slot's record has now.
     func propagateGeneration(at place: Int, isEmptied: Bool) {
         effects?.addGeneration(
             keeping.records[place].generation, of: layout.slot(partition: index, place: place),
@@ -119,8 +121,8 @@ extension StorePartition {
 
     // MARK: Effects of a primary
 
-    /// Executes a command that a primary tells. Nothing expires meanwhile: the primary had the key
-    /// still, whatever the time is here.
+    /// Executes a command from a primary's stream. No key expires meanwhile: the primary still had
+    /// it, whatever the time is here.
     mutating func apply(
         _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot,
         into reply: inout ReplyWriter

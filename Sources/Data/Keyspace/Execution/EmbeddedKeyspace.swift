@@ -7,15 +7,23 @@ public import RESPCodec
 /// `Partitions` is generic so that the lock and the call behind it are compiled in; the functions
 /// on the way of a request are inlinable for that reason.
 public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
+    /// The partitions behind their locks. Copies of a keyspace share them.
     public let partitions: Partitions
 
+    /// Allocates nothing: a keyspace is only a view of the partitions.
     @inlinable
     public init(_ partitions: Partitions) {
         self.partitions = partitions
     }
 
+    /// Which partition holds each slot. It never changes.
     public var layout: PartitionLayout { partitions.layout }
 
+    /// Executes a resolved command, and appends exactly one reply in the form of Redis 7.0.
+    ///
+    /// A refusal is an error reply: `OOM` above the memory limit, `LOADING` during a copy, and
+    /// `NOREPLICAS` or `CLUSTERDOWN` for a write that the store may not take. The caller has
+    /// checked that this node serves the slot.
     @inlinable @inline(__always)
     public func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         if call.command.isKeyed {
@@ -40,6 +48,8 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
 
     // MARK: Maintenance
 
+    /// The number of stored keys in the slot, served or not, in O(1). It includes expired keys that
+    /// are not removed yet.
     public func keyCount(in slot: HashSlot) -> Int {
         withPartition(of: slot) { $0.keyCount(in: slot) }
     }
@@ -61,6 +71,8 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         forEachPartition { $0.watchTraffic(at: now) }
     }
 
+    /// Up to `limit` keys of the slot, served or not, in no particular order. Clients of its
+    /// partition wait meanwhile.
     public func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
         keys(in: slot, limit: limit, byteLimit: .max)
     }
@@ -78,6 +90,8 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         }
     }
 
+    /// The reply to `DBSIZE`: keys in served slots. The partitions are counted one after the other,
+    /// so the sum is not of one moment.
     public func totalKeyCount() -> Int {
         sum { $0.servedKeyCount }
     }
@@ -85,7 +99,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Keys in all slots, served or not.
     package func storedKeyCount() -> Int { sum { $0.keyCount } }
 
-    /// At one moment for all partitions, so that one effect says it.
+    /// Empties all partitions at one moment, so that a single effect describes it.
     public func removeAll() {
         // The keys are freed here, when the partitions serve others again.
         _ = withUnit(.allSlots) { $0.detachAll() }
@@ -96,11 +110,12 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         forEachPartition { $0.setSink(sink) }
     }
 
-    /// Follows another store from now on, or nobody.
+    /// Gives all partitions the role. A new primary judges the slots of the last topology at once.
     package func take(_ role: StoreRole) {
         guard role == .primary else { return withUnit(.allSlots) { $0.take(role) } }
         divideMemory()
-        // A primary tells the generation of each slot that has changed hands, in a unit of its own.
+        // A primary propagates the generation of each slot that has changed hands, in a unit of its
+        // own.
         forEachPartition { $0.take(role) }
     }
 
@@ -129,7 +144,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         }
     }
 
-    /// Empties the store for a copy of another one, without a word to the sink. Commands are
+    /// Empties the store for a copy of another one, without an effect for the sink. Commands are
     /// refused until the copy is whole, which the caller says by ``take(_:)``.
     package func beginLoading() {
         // The keys are freed here, when the partitions serve others again.
@@ -282,7 +297,7 @@ extension EmbeddedKeyspace {
             rest -= UInt64(counts[start])
             start += 1
         }
-        // The others only when all that one partition had left was expired keys.
+        // The other partitions are tried only if this one had nothing but expired keys.
         for offset in 0..<layout.partitionCount {
             let index = (start + offset) % layout.partitionCount
             let isFound = partitions.withPartition(index) { partition in

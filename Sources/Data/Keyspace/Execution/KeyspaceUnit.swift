@@ -71,8 +71,8 @@ extension EmbeddedKeyspace {
         withPartition(of: slot) { $0.watch(key, in: slot, now: now) }
     }
 
-    /// Ends watches. While a key is watched, each write in its partition looks for it. A watch that
-    /// is dropped without a release ends by itself, but later.
+    /// Ends watches. While a key is watched, each write in its partition checks the watches. A
+    /// watch that is dropped without a release ends by itself, but later.
     package func release(_ keys: [WatchedKey]) {
         for key in keys {
             withPartition(of: key.slot) { $0.watches.remove(key) }

@@ -1,11 +1,11 @@
 // The limit for the memory of a store: Redis' `maxmemory` with the policy `noeviction`.
 //
 // Each partition has a share of the limit, and all shares together are at most the limit. So a
-// command looks at its own partition only. When it does not fit into the share, the free memory is
+// command checks its own partition only. When it does not fit into the share, the free memory is
 // divided anew, and the command is refused if the whole store has no room for it.
 //
-// Only commands of clients are checked. What a primary tells, and what is read from the disk, is
-// always executed. The target of a migration asks for room before it executes what arrives.
+// Only commands of clients are checked. Effects from a primary or from the disk are always
+// executed. The target of a migration asks for room before it executes what arrives.
 
 @_spi(Mutants) package import EmberCluster
 public import RESPCodec
@@ -58,7 +58,8 @@ extension EmbeddedKeyspace {
         return byteCount <= free
     }
 
-    /// The same for a slot. Usually its partition has enough of its own.
+    /// Whether so many bytes fit for a key of the slot. Usually its partition's share is enough,
+    /// and no other partition is locked.
     package func hasMemory(for byteCount: Int, in slot: HashSlot) -> Bool {
         let hasShare = partitions.withPartition(layout.partition(of: slot)) {
             byteCount <= $0.memory.byteCount &- $0.bytesUsed

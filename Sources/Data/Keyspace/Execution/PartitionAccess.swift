@@ -3,8 +3,12 @@
 /// The lock is here and not in the pure ring: the runtime keeps each partition in a mutex, the
 /// simulator calls straight through. A body must not ask for a second partition.
 public protocol PartitionAccess {
+    /// Must be the same for the whole lifetime of the store.
     var layout: PartitionLayout { get }
 
+    /// Calls `body` once, with exclusive access.
+    ///
+    /// - Parameter index: In `0..<layout.partitionCount`.
     func withPartition<Result: ~Copyable>(
         _ index: Int, _ body: (inout StorePartition) -> sending Result
     ) -> sending Result

@@ -66,7 +66,7 @@ extension StorePartition {
         setEmpty(layout.place(of: slot), generation: 0)
     }
 
-    /// This store has another role now, so nobody sends the rest.
+    /// Drops all arriving keys after a change of role. Their source does not send the rest.
     mutating func cancelArrivals() {
         for place in keeping.records.indices
         where keeping.records[place].generation == SlotKeeping.arriving {

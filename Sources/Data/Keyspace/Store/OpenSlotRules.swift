@@ -101,6 +101,7 @@ package struct OpenSlotRequest {
     package let isWrite: Bool
     /// Whether `ASKING` came before it.
     package let isAsking: Bool
+    /// Whether the keys are those of all commands between `MULTI` and `EXEC`.
     package var isTransaction = false
 
     package init(_ slot: HashSlot, keys: [[UInt8]], isWrite: Bool, isAsking: Bool) {
@@ -111,6 +112,7 @@ package struct OpenSlotRequest {
     }
 }
 
+/// What a primary does with a request for keys of an open slot.
 package enum OpenSlotVerdict: Hashable, Sendable {
     case serve
     /// `ASK`: the source has none of the keys.

@@ -13,6 +13,7 @@ public struct PartitionLayout: Hashable, Sendable {
         exponent = UInt8(partitionCount.trailingZeroBitCount)
     }
 
+    /// A power of two, 1...1024.
     @inlinable public var partitionCount: Int { 1 &<< Int(exponent) }
     package var slotsPerPartition: Int { HashSlot.count &>> Int(exponent) }
 

@@ -18,7 +18,7 @@ struct SlotKeeping {
         var generation: Revision? = 0
         /// When the keys became outdated.
         var outdatedSince: Instant?
-        /// Whether ``StorePartition/takeFound(since:)`` has told of them.
+        /// Whether ``StorePartition/takeFound(since:)`` has returned them.
         var isReported = false
         /// Whether a file has the orphaned keys.
         var isSetAside = false
@@ -77,6 +77,7 @@ struct SlotKeeping {
 
 /// The number of keys that will never be served again, and the number of their slots.
 package struct OutdatedKeys: Hashable, Sendable {
+    /// Only slots that still have keys count.
     package var slots: Int
     package var keys: Int
 

@@ -13,7 +13,7 @@
 struct SlotTable {
     /// Keys for each bucket, at most: 5 of 7 places, so that few chains form.
     private static let fillMax = 5
-    /// No table has more buckets than the hash can tell apart with room for the tag.
+    /// No table has more buckets than the hash can distinguish with room for the tag.
     private static let exponentLimit: UInt8 = 28
 
     private var buckets: UnsafeMutableRawPointer?

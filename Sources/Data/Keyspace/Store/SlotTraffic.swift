@@ -2,10 +2,10 @@ import EmberCluster
 
 /// How many bytes per second clients send and receive for the keys of each slot of a partition.
 ///
-/// The tables count all bytes. Now and then this looks how far they have come.
+/// The tables count all bytes. This type samples their counters every few seconds.
 struct SlotTraffic {
     private struct Average {
-        /// Bytes of the table at the last look; nil before the first one.
+        /// Bytes of the table at the last sample; nil before the first one.
         var total: UInt64?
         var rate: Float = 0
         /// How much of ``span`` the rate covers, up to 1.
@@ -30,7 +30,7 @@ struct SlotTraffic {
         return average.coverage > 0 ? UInt64(average.rate / average.coverage + 0.5) : 0
     }
 
-    /// The node begins to serve the slot. What it did before says nothing about the traffic now.
+    /// Call this when the node begins to serve the slot. Earlier traffic says nothing about it.
     mutating func restart(at place: Int) {
         if averages.isEmpty { sampledAt = nil } else { averages[place] = Average() }
     }
@@ -40,7 +40,7 @@ struct SlotTraffic {
         averages = Array(repeating: Average(), count: averages.count)
     }
 
-    /// Does nothing if it has looked a moment ago.
+    /// Does nothing if the last sample is younger than ``interval``.
     ///
     /// - Parameter total: All bytes of the table at a place. Less than before: it is a new table.
     mutating func sample(at now: Instant, _ total: (Int) -> UInt64) {
@@ -49,7 +49,7 @@ struct SlotTraffic {
         sampledAt = now
         if averages.isEmpty {
             guard (0..<slotCount).contains(where: { total($0) > 0 }) else { return }
-            // The last look found no traffic, so all totals were 0 then.
+            // The last sample found no traffic, so all totals were 0 then.
             let first = Average(total: elapsed == nil ? nil : 0)
             averages = Array(repeating: first, count: slotCount)
         }

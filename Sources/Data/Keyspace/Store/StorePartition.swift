@@ -11,6 +11,7 @@
 /// is reachable from here alone, which is why it may be sent to another thread.
 public struct StorePartition: ~Copyable, @unchecked Sendable {
     package let layout: PartitionLayout
+    /// In `0..<layout.partitionCount`.
     package let index: Int
     /// Changes made to keys since the start; Redis' `dirty`.
     package internal(set) var changes: UInt64 = 0
@@ -28,13 +29,14 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var traffic: SlotTraffic
     /// Frees the keys when the whole store is emptied. Nil: the thread that empties it does.
     package var lazyFree: LazyFree?
-    /// Nil while nobody listens.
+    /// Nil while the store has no sink.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
     package internal(set) var role = StoreRole.primary { didSet { isObserved = mustBeObserved } }
     /// Set while a write needs a replica in sync and there is none.
     var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
     private var mustBeObserved: Bool { effects != nil || role != .primary || lacksReplicas }
-    /// Whether a command needs more than its execution: one branch for all who do not.
+    /// Whether a command needs checks or effects beside its execution. Otherwise it costs one
+    /// branch.
     private(set) var isObserved = false
     /// Before the present command, while the partition is observed.
     var changesBefore: UInt64 = 0
@@ -198,7 +200,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         UInt32(truncatingIfNeeded: SipHash.hash(key, seed: seed))
     }
 
-    /// Counts a change of the key, and tells those who watch it.
+    /// Counts a change of the key, and marks its watches as changed.
     @inline(__always)
     private mutating func noteChange(
         of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, isRemoved: Bool = false
@@ -253,8 +255,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         }
         let needed = entry.valueCount + value.count
         if needed > entry.valueCapacity {
-            // As Redis doubling, and no more than 1 MiB ahead; but a large value is not copied for
-            // each further MiB.
+            // The capacity doubles as in Redis, by at most 1 MiB. A large value grows by an eighth,
+            // so that it is not copied for each further MiB.
             let old = entry
             entry = allocate(like: old, room: needed + max(min(needed, 1 << 20), needed / 8))
             entry.setValue(old.value)
@@ -276,7 +278,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         contents.removeExpiry(of: entry, at: layout.place(of: HashSlot(Int(entry.slot))!))
     }
 
-    /// Takes the entry out of everything, tells so, and frees it.
+    /// Removes the entry from its table and the expiry queue, propagates a `DEL`, and frees it.
     mutating func remove(_ entry: Entry) {
         effects?.addRemoval(of: entry.key)
         let place = layout.place(of: HashSlot(Int(entry.slot))!)
@@ -318,8 +320,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
 
 /// The keys and values of a partition. Frees them when it ends.
 ///
-/// As the partition it was taken from: one owner, and memory that nothing else reaches, so that
-/// another thread may do the freeing.
+/// Like a partition, it has one owner and shares no memory. So another thread may free it.
 package struct PartitionContents: ~Copyable, @unchecked Sendable {
     let tables: UnsafeMutablePointer<SlotTable>
     private let slotCount: Int

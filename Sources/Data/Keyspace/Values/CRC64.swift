@@ -9,6 +9,7 @@ package struct CRC64: Sendable {
 
     package init(of bytes: UnsafeRawBufferPointer) { update(with: bytes) }
 
+    /// Continues the checksum, so a file may be fed in pieces.
     package mutating func update(with bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }
         // The library inverts the value before and after.

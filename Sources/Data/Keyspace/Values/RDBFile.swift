@@ -35,6 +35,7 @@ package struct RDBFile: Sendable {
         Array(text.utf8).withUnsafeBytes { RDBString.append($0, to: &bytes) }
     }
 
+    /// Size of the piece that ``take()`` would return now.
     package var pendingByteCount: Int { bytes.count }
 
     /// - Parameter expiry: In Unix milliseconds.

@@ -12,6 +12,7 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
     case unsupportedType(ValueType)
 }
 
+/// Writes and reads the payloads of `DUMP` and `RESTORE`.
 package enum ValuePayload {
     /// The version that Redis 7.0 writes. Every later server reads it.
     static let version: UInt16 = 10

@@ -2,7 +2,7 @@
 //
 // 1) Storage: a ``ValueCodec`` that says how its bytes in an ``Entry`` are to be read.
 // 2) Commands: a family in `Commands/Families.swift`, whose handlers look keys up with
-//    `find(_:_:as:into:)` and tell their effects with `propagate`.
+//    `find(_:_:as:into:)` and hand their effects to `propagate`.
 // 3) Payload encoding: the codec's, which serves `DUMP`, `RESTORE`, replicas, files and migrations.
 
 /// The types of Redis' values.

@@ -11,6 +11,7 @@ package import ShardReplication
 /// Names a caller who waits for the mover.
 package typealias KeyTicket = UInt64
 
+/// What a ``KeyMover`` asks its owner to do, in order.
 package enum KeyMoverAction: Sendable {
     /// Open a connection. ``KeyMover/write(_:into:limit:)`` has its first bytes.
     case connect(LinkID, to: NodeID)
@@ -20,10 +21,11 @@ package enum KeyMoverAction: Sendable {
     case propose(ClusterCommand)
     /// The answer to ``KeyMover/transfer(_:for:at:)``.
     case finish(KeyTicket, KeyTransfer.Outcome)
-    /// The answer to ``KeyMover/inquire(about:opening:for:at:)``.
+    /// The answer to ``KeyMover/query(about:opening:for:at:)``.
     case report(DrainReport, to: KeyTicket)
 }
 
+/// Both ends of all open slots of one primary. Owner: the data thread.
 package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private typealias Sender = KeySender<Partitions, Log>
 
@@ -75,18 +77,19 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         self.wallClock = wallClock
     }
 
-    /// Returns the tasks since the last call. Call this after each input.
+    /// Returns the actions since the last call. Call this after each input.
     package func takeActions() -> [KeyMoverAction] {
         defer { actions = [] }
         return actions
     }
 
-    /// Whether there is anything that ``tick(at:)`` moves on.
+    /// Whether ``tick(at:)`` has work.
     package var isBusy: Bool {
         !senders.isEmpty || !imports.isEmpty || !outbound.isEmpty || !receivers.isEmpty
             || !queries.isEmpty
     }
 
+    /// All open links, in both directions. Call ``write(_:into:limit:)`` for each.
     package var links: [LinkID] { outbound.map(\.id) + receivers.map(\.id) }
 
     /// Whether this link was asked for by ``KeyMoverAction/connect(_:to:)``, and is still wanted.
@@ -94,7 +97,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     // MARK: The log
 
-    /// - Parameter duty: Nil for a node that is no primary.
+    /// - Parameter assignment: Nil for a node that is no primary.
     package func follow(_ assignment: MigrationAssignment?, at now: Instant) {
         let isSamePrimary =
             assignment?.shard == self.assignment?.shard
@@ -154,7 +157,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         advance(at: now)
     }
 
-    /// The log has decided, and ``follow(_:at:)`` has told the result; or nobody knows.
+    /// Call this when the log has decided and ``follow(_:at:)`` was called with the result, or when
+    /// the outcome is unknown.
     package func proposalEnded(_ command: ClusterCommand, at now: Instant) {
         guard case .closeSlot(let closing) = command else { return }
         sender(of: closing.slot, closing.opening)?.closingEnded(at: now)
@@ -218,6 +222,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         return lastLink
     }
 
+    /// Takes the next bytes of a link, cut anywhere. A fault ends the link.
     package func receive(_ bytes: some Collection<UInt8>, on id: LinkID, at now: Instant) {
         do throws(LinkEnd) {
             for message in try read(bytes, on: id, at: now) {

@@ -56,7 +56,7 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
 
     private var step = Step.idle
     private var orders: [Order] = []
-    /// Those who wait for a ``DrainReport``.
+    /// The callers that wait for a ``DrainReport``.
     private var drainQueries: [KeyTicket] = []
     /// Keys that may be at the target, too. They are pinned.
     private var duplicates: [[UInt8]] = []

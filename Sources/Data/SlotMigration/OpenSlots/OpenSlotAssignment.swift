@@ -47,11 +47,12 @@ package struct OpenSlotAssignment: Identifiable, Hashable, Sendable {
     }
 }
 
+/// Timeouts and limits of the moves of single keys in open slots.
 package struct KeyMoverSettings: Sendable {
     /// A batch of keys ends after so many bytes. Lower: more flushes. Higher: clients of its keys
     /// wait longer.
     package var batchByteLimit = 1 << 20
-    /// The same in keys.
+    /// A batch also ends after so many keys.
     package var batchKeyLimit = 1_024
     /// Clients wait for one step so long, and get `TRYAGAIN` after that. It outlasts the two
     /// seconds after which a silent replica leaves the in-sync set.

@@ -8,7 +8,7 @@ package import WireCodec
 package enum ForcedMembership: Sendable {
     /// Nobody ever started here.
     case noNode
-    /// It was removed, has not been told of any member yet, or has lost its log.
+    /// It was removed, knows no member yet, or has lost its log.
     case notAMember(NodeIdentity)
     case onlyVoterAlready(NodeIdentity)
     /// Done, and durable. The log on disk named `nodes`, and `last` was its last entry.

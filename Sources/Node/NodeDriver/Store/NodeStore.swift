@@ -1,5 +1,5 @@
-// The engine's effects on the disk, and their order. This part of the driver decides whether a node
-// survives a crash. So the runtime and the simulator share it.
+// Carries out the engine's actions on the disk. Their order decides whether a node survives a
+// crash, so the runtime and the simulator share this code.
 
 package import ClusterEngine
 package import DurableLog
@@ -17,7 +17,7 @@ package enum StoreTask: Sendable {
 }
 
 /// A node's identity and log on its files. Has one owner, which performs tasks in the order of the
-/// engine's effects and reports them when ``perform(_:)`` has returned.
+/// engine's actions and reports them when ``perform(_:)`` has returned.
 package struct NodeStore<Files: NodeFiles> {
     package typealias Log = DurableLog<Files.Storage, ClusterCommand>
 
@@ -26,9 +26,9 @@ package struct NodeStore<Files: NodeFiles> {
     private var generation: UInt64
     /// Generation of an old log that must still be removed.
     private var abandoned: UInt64?
-    /// It is on disk that the log of this generation has held something.
+    /// Whether the file `begun` names this generation.
     private var isMarked = false
-    /// Handed in and not yet with the log, in order.
+    /// Tasks that are not passed to the log yet, in order.
     private var backlog: [StoreTask] = []
 
     package init(files: Files, log: Log, generation: UInt64) {
@@ -93,8 +93,8 @@ package struct NodeStore<Files: NodeFiles> {
         }
     }
 
-    /// The identity is written before the first log is made: a log without one belongs to a node
-    /// that nobody knows any more, and must not become that of a new one.
+    /// The identity is written before the first log is made. So a log without an identity belongs
+    /// to an unknown node, and a new node must not adopt it.
     private static func requireNoLog(on files: Files) throws(LogError) {
         let names: [String]
         do {
@@ -108,9 +108,9 @@ package struct NodeStore<Files: NodeFiles> {
 
     /// Recovers the log of a generation, or begins it.
     ///
-    /// A log that holds nothing, and by the mark once held something, is found lost: what the node
-    /// promised in it, as a founder too, is forgotten. So is one that was found wanting in an
-    /// earlier life, whatever it holds by now.
+    /// The log counts as lost if it is empty although the file `begun` says that it had content:
+    /// the node has forgotten its votes and entries. A log that an earlier process has distrusted
+    /// counts as lost too, whatever it holds now.
     package static func openLog(
         on files: Files, generation: UInt64
     ) throws(LogError) -> (log: Log, recovered: RecoveredLog<ClusterCommand>) {
@@ -168,8 +168,9 @@ package struct NodeStore<Files: NodeFiles> {
         try markIfDue()
     }
 
-    /// After the log's first flush, and before anybody hears of it: who finds the mark may have
-    /// promised something, and who does not has promised nothing, and may still found.
+    /// The mark is set after the log's first flush, and before that flush is reported. So a node
+    /// with the mark may have voted or acknowledged entries. A node without it has not, and may
+    /// still found a cluster.
     private mutating func markIfDue() throws(LogError) {
         guard !isMarked, !log.isBlank else { return }
         try Mark.begun.set(generation, on: files)
@@ -192,11 +193,11 @@ package struct NodeStore<Files: NodeFiles> {
         }
     }
 
-    /// Free space on the disk; nil when the disk cannot tell.
+    /// Free space on the disk; nil if it cannot be measured.
     package func space() -> DiskSpace? { log.space() }
 
-    /// Moves the node to another cluster. The identity is the one durable step: before it the old
-    /// log counts, after it the new one, which is there already.
+    /// Moves the node to another cluster. The new log is made first. Writing the identity is the
+    /// one atomic step that switches from the old log to the new one.
     private mutating func adopt(_ stored: StoredIdentity) throws(LogError) {
         if generation != stored.identity.generation {
             log = try Self.openLog(on: files, generation: stored.identity.generation).log
