@@ -106,6 +106,10 @@ extension World {
     private func healCore() {
         guard var core = drawCore() else { return enter("no core") }
         healNetwork()
+        // A copy between two nodes of the core must not cost it one of them.
+        let postponed = interruptions
+        interruptions = []
+        defer { interruptions = postponed }
         enter("core \(core)")
         isolate(core)
         // For as long as a leader takes the others to be in contact, it may still begin a change of
