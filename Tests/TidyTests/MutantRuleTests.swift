@@ -18,6 +18,16 @@ import Testing
         #expect(findings("Tests/Mutants/run", "swift build -D EMBER_MUTANTS\n") == 0)
     }
 
+    @Test(arguments: [
+        ("    if Mutant.a.isPlanted { return }", 0), ("if Mutant.a.isPlanted, isLate { go() }", 0),
+        ("if isLate || Mutant.a.isPlanted { go() }", 1), ("if !Mutant.a.isPlanted { go() }", 1),
+        ("if Mutant.a.isPlanted || isLate { go() }", 1), ("go(Mutant.a.isPlanted ? 1 : 2)", 1),
+    ])
+    func `a bug stands on a line of its own`(text: String, count: Int) {
+        let file = SourceFile(path: "Sources/Data/Keyspace/A.swift", text: text)
+        #expect(MutantRules.ownLine(file).count == count)
+    }
+
     @Test func `a bug that is planted nowhere is found`() {
         let list = SourceFile(
             path: "Sources/EmberCluster/Support/Mutant.swift",

@@ -19,6 +19,20 @@ enum MutantRules {
         }
     }
 
+    /// A bug is a statement of its own, so that the real condition reads alone.
+    static func ownLine(_ file: SourceFile) -> [Finding] {
+        guard file.sourceTarget != nil, file.isSwift else { return [] }
+        return file.code(has: ".isPlanted").compactMap { offset in
+            let line = file.text(ofLine: file.line(at: offset))
+            guard line.prefixMatch(of: #/\s*if Mutant\.\w+\.isPlanted(,| \{)/#) == nil else {
+                return nil
+            }
+            return file.finding(
+                at: offset, "a planted bug hides the real condition",
+                "begin a statement with `if Mutant.….isPlanted`")
+        }
+    }
+
     /// A bug that is listed, but stands nowhere in the code, could never be caught.
     static func unplanted(in files: [SourceFile]) -> [Finding] {
         guard let list = files.first(where: { $0.path == definition }) else {

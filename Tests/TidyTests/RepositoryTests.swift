@@ -54,6 +54,10 @@ import Testing
         expectNone(of: MutantRules.condition)
     }
 
+    @Test func `no planted bug hides a condition`() {
+        expectNone(of: MutantRules.ownLine)
+    }
+
     @Test func `every planted bug stands in the code`() {
         expectNone(MutantRules.unplanted(in: repository.files))
     }
