@@ -160,12 +160,13 @@ ensure_build_packages() {
 # Options go to `swift build`. Modules are optimized across their borders: the machines are generic,
 # and what is not specialised for the one way they are used costs an idle leader a fifth of its
 # time. The tests, built for debugging, find overlapping accesses; a second check costs the
-# data path a twentieth.
+# data path a twentieth. Line tables are all that a backtrace needs, and they compile faster.
 build_release() {
     local product=$1
     shift
     local options=(--package-path "$repository" --configuration release --product "$product"
-        -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked "$@")
+        -Xswiftc -cross-module-optimization -Xswiftc -enforce-exclusivity=unchecked
+        -Xswiftc -gline-tables-only "$@")
     # More of them, one on each line.
     [[ -z ${RELEASE_OPTIONS:-} ]] || mapfile -t -O "${#options[@]}" options <<<"$RELEASE_OPTIONS"
     ensure_build_packages
