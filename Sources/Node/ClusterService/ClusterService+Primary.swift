@@ -4,7 +4,7 @@ package import ClusterEngine
 package import EmberCluster
 
 /// The answer of this node, or the node to ask.
-package enum PrimaryAnswer<Value> {
+package enum PrimaryResult<Value> {
     case here(Value)
     case elsewhere(primary: ClusterNode)
 }
@@ -19,7 +19,7 @@ extension ClusterService {
     ///   change of roles.
     package func replication(
         of id: ShardID, in view: ClusterView
-    ) throws(ClusterError) -> PrimaryAnswer<(Shard, ReplicationStatus)> {
+    ) throws(ClusterError) -> PrimaryResult<(Shard, ReplicationStatus)> {
         let (shard, primary) = try view.state.shardAndPrimary(id)
         guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
         guard let status = replicas.status, status.shard == id else { throw Self.noReplicaStatus }
@@ -29,7 +29,7 @@ extension ClusterService {
     /// Compares the keys of the replicas with those here. It throws as ``replication(of:in:)``.
     package func compareReplicas(
         of id: ShardID, in view: ClusterView
-    ) async throws(ClusterError) -> PrimaryAnswer<(Shard, ReplicaComparison)> {
+    ) async throws(ClusterError) -> PrimaryResult<(Shard, ReplicaComparison)> {
         let (shard, primary) = try view.state.shardAndPrimary(id)
         guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
         guard let comparison = await replicas.compare() else { throw Self.noReplicaStatus }
@@ -41,7 +41,7 @@ extension ClusterService {
     /// - Throws: ``ClusterError/slotUnassigned(_:)``.
     package func listKeys(
         of slot: HashSlot, limit: Int, in view: ClusterView
-    ) throws(ClusterError) -> PrimaryAnswer<(count: Int, keys: [[UInt8]])> {
+    ) throws(ClusterError) -> PrimaryResult<(count: Int, keys: [[UInt8]])> {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
         return .here((keys.keyCount(in: slot), keys.keys(in: slot, limit: limit)))

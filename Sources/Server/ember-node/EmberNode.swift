@@ -11,6 +11,8 @@ import UnixSignals
 @main
 enum EmberNode {
     static func main() async {
+        // With a zone that counts leap seconds, the C library would shift times in UTC too.
+        setenv("TZ", "UTC0", 1)
         let sources = SettingSources(
             arguments: Array(CommandLine.arguments.dropFirst()), environment: environment())
         if sources.wantsHelp { return print(Help.text, terminator: "") }
