@@ -126,7 +126,7 @@ import Testing
             _ = save(isDurable: false)
             #expect(keyCountAfterDrop() == 1)
             expectSaved()
-            #expect(keyCountAfterDrop() == 0)
+            #expect(store.keyspace.keyCount(in: slot) == 0)
         }
 
         func expectDropped() {

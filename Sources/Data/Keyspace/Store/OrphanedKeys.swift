@@ -21,7 +21,7 @@ extension StorePartition {
     /// Whether the keys, which are never served again, still have to be set aside.
     func isOrphaned(_ place: Int) -> Bool {
         let record = keeping.records[place]
-        guard keeping.savesOrphans, !record.isSetAside, contents.tables[place].count > 0,
+        guard keeping.savesOrphans, contents.tables[place].count > 0,
             let generation = record.generation, let owned = keeping.topology?.owned,
             // Newer keys are those of a move that is under way.
             generation <= owned.revision
@@ -86,9 +86,8 @@ extension StorePartition {
 
     fileprivate mutating func release(_ batch: OrphanBatch) {
         keeping.displaced.removeFirst(batch.displacedCount)
-        for slot in batch.slots where isUnchanged(slot) {
-            keeping.records[slot.place].isSetAside = true
-        }
+        guard role == .primary else { return }
+        for slot in batch.slots where isUnchanged(slot) { dropOutdated(at: slot.place) }
     }
 }
 
@@ -98,8 +97,8 @@ extension EmbeddedKeyspace {
         forEachPartition { $0.keeping.savesOrphans = savesOrphans }
     }
 
-    /// Writes the next orphaned keys, if there are any. After that they are dropped like other
-    /// outdated keys. Two calls must not overlap.
+    /// Writes the next orphaned keys, if there are any. They are dropped then, so that the disk
+    /// needs no room for them in a rewrite. Two calls must not overlap.
     ///
     /// - Parameters:
     ///   - byteLimit: No further slot is added beyond it. Clients of a partition wait while its

@@ -20,8 +20,6 @@ struct SlotKeeping {
         var outdatedSince: Instant?
         /// Whether ``StorePartition/takeFound(since:)`` has returned them.
         var isReported = false
-        /// Whether a file has the orphaned keys.
-        var isSetAside = false
     }
 
     /// One for each slot of the partition.
