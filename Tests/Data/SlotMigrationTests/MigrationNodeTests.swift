@@ -147,7 +147,8 @@ private func reply(_ text: String) -> MigrationNode.Outcome { .reply(Array(text.
         let pair = Pair()
         pair.commit(.unassignSlots(SlotSet(slot), from: nil))
         #expect(pair.send("GET", "tag", to: 0) == reply("-CLUSTERDOWN Hash slot not served\r\n"))
-        #expect(pair.send("MULTI", to: 0) == reply("-ERR not a command on keys\r\n"))
+        let unknown = "-ERR unknown command 'MULTI', with args beginning with: \r\n"
+        #expect(pair.send("MULTI", to: 0) == reply(unknown))
         #expect(
             pair.send("MGET", "a", "b", to: 0)
                 == reply("-CROSSSLOT Keys in request don't hash to the same slot\r\n"))
