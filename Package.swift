@@ -21,6 +21,8 @@ let logging = Target.Dependency.product(name: "Logging", package: "swift-log")
 let lifecycle = Target.Dependency.product(
     name: "ServiceLifecycle", package: "swift-service-lifecycle")
 let signals = Target.Dependency.product(name: "UnixSignals", package: "swift-service-lifecycle")
+let argumentParser = Target.Dependency.product(
+    name: "ArgumentParser", package: "swift-argument-parser")
 
 enum Layer: String {
     case platform = "Platform"
@@ -257,7 +259,7 @@ let simulation: [Target] = [
             "ShardReplication", "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine",
             "ClusterService", "DataPath", "NodeDriver", "KeyStorage",
         ]),
-    Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator"]),
+    Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
 
     Layer.simulation.tests(
         "SimulatorTests",
@@ -316,6 +318,8 @@ let package = Package(
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
+        // For ember-sim alone: it brings Foundation, which a node must not load.
+        .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     ],
     targets: [core, platform, control, data, node, server, simulation, tools].flatMap { $0 },
     swiftLanguageModes: [.v6]

@@ -46,7 +46,7 @@ enum ImportRules {
         // What an I/O thread decides, without the thread.
         "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization"],
         "Simulator": sansIO.union(["ClusterService"]),
-        "ember-sim": ["EmberCluster", "Simulator", "Glibc"],
+        "ember-sim": ["EmberCluster", "Simulator", "ArgumentParser", "Glibc"],
 
         "HostSystem": ["EmberCluster", "CWitness", "NIOCore", "Glibc", "Synchronization"],
 
@@ -81,7 +81,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", "NIOCore", "NIOPosix", "Logging", "ServiceLifecycle", "UnixSignals",
-            "ArgumentParser", "Glibc", "Synchronization", "DataPath",
+            "Glibc", "Synchronization", "DataPath",
         ],
 
         "CMicrohttpd": [],

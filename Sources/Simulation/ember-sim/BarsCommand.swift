@@ -1,11 +1,19 @@
+import ArgumentParser
 import Glibc
 import Simulator
 
 /// Prints the bars that are measured on whole simulated clusters.
-enum BarsCommand {
-    static func run(_ arguments: Arguments) throws(UsageError) -> Bool {
-        let kills = Int(try arguments.number("--kills") ?? 400)
-        let seed = try arguments.number("--seed") ?? 1
+struct BarsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "bars",
+        abstract: "Measures how soon a lost leader is replaced, and whether a healthy one stays.")
+
+    @Option(help: "Leaders to kill in each setup.") var kills: UInt = 400
+    @Option(help: "The same seed gives the same results.") var seed: UInt64 = 1
+    @Option(help: "Measures instead how soon this many shards recover from losing their primaries.")
+    var shards: UInt?
+
+    func run() throws {
         var isMet = true
         func report(_ bars: [Bar]) {
             for bar in bars {
@@ -15,19 +23,18 @@ enum BarsCommand {
             fflush(nil)
         }
         print("seed \(seed)")
-        if let shards = try arguments.number("--shards") {
+        if let shards {
             report([MassFailureBar(shardCount: Int(shards), seed: seed).measure()])
-            return isMet
-        }
-        for nodes in [3, 5] {
-            for loss in [0, 10] {
-                let bars = RaftBars(nodeCount: nodes, loss: loss, seed: seed)
-                report(bars.elections(kills: kills))
-                report([bars.quiet(timeouts: 1_000)])
+        } else {
+            for nodes in [3, 5] {
+                for loss in [0, 10] {
+                    let bars = RaftBars(nodeCount: nodes, loss: loss, seed: seed)
+                    report(bars.elections(kills: Int(kills)))
+                    report([bars.quiet(timeouts: 1_000)])
+                }
+                report([RaftBars(nodeCount: nodes, seed: seed).quiet(timeouts: 1_000, flaps: true)])
             }
-            let bars = RaftBars(nodeCount: nodes, seed: seed)
-            report([bars.quiet(timeouts: 1_000, flaps: true)])
         }
-        return isMet
+        guard isMet else { throw ExitCode.failure }
     }
 }

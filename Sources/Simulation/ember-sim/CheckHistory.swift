@@ -1,11 +1,14 @@
+import ArgumentParser
 import Simulator
 
-extension EmberSim {
-    /// Checks what real clients of real processes recorded.
-    static func checkHistory(_ arguments: Arguments) throws(UsageError) -> Bool {
-        guard let path = arguments.text("--history") else {
-            throw UsageError("--history FILE is needed")
-        }
+struct CheckCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "check", abstract: "Checks that a recorded history of slots is linearizable.")
+
+    @Option(name: .customLong("history"), help: "A file that Tests/Benchmarks/control has written.")
+    var path: String
+
+    func run() throws {
         guard let text = readFile(path) else { throw UsageError("cannot read \(path)") }
         let history: HistoryFile
         do throws(HistoryFileError) {
@@ -19,10 +22,10 @@ extension EmberSim {
             for record in records { print("  \(record)") }
         }
         if !undecided.isEmpty { print("given up: slots \(undecided)") }
+        let isShown = violations.isEmpty && undecided.isEmpty
         print(
             "\(history.count) operations on \(history.slots.count) slots: "
-                + (violations.isEmpty && undecided.isEmpty
-                    ? "linearizable" : "NOT shown linearizable"))
-        return violations.isEmpty && undecided.isEmpty
+                + (isShown ? "linearizable" : "NOT shown linearizable"))
+        guard isShown else { throw ExitCode.failure }
     }
 }

@@ -1,64 +1,77 @@
+// The commands that run many seeds, and the files in which the repository records them.
+
+import ArgumentParser
 import Glibc
 import Simulator
 
+struct SweepCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "sweep", abstract: "Runs every seed that ever failed, and then fresh ones.")
+
+    @Option(help: "How many fresh seeds, over all scenarios.") var seeds: UInt = 1_000
+    @Option(help: "Only this scenario.", transform: { try findScenario($0) })
+    var scenario: Scenario?
+    @Option(help: "The first seed. (default: the time of day)") var from: UInt64?
+    @Flag(help: "Leaves out the seeds that failed before.") var noCorpus = false
+    @OptionGroup var sweep: Sweep
+
+    func run() throws {
+        let names = scenario.map { [$0.name] } ?? Scenario.all.map(\.name)
+        var now = timespec()
+        clock_gettime(CLOCK_REALTIME, &now)
+        let first = from ?? UInt64(now.tv_sec) * 1_000_000 + UInt64(now.tv_nsec) / 1_000
+        var failures = 0
+        if !noCorpus {
+            let corpus = sweep.records.corpus.filter { names.contains($0.scenario) }
+            failures += try sweep.run(corpus, of: scenario)
+        }
+        print("seeds \(first)..<\(first + UInt64(seeds))")
+        let requests = (0..<Int(seeds)).lazy.map { index in
+            RunRequest(scenario: names[index % names.count], seed: first + UInt64(index))
+        }
+        failures += try sweep.run(requests, of: scenario)
+        guard failures == 0 else { throw ExitCode.failure }
+    }
+}
+
+struct ReplayCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "replay", abstract: "Runs every seed that ever failed.")
+
+    @OptionGroup var sweep: Sweep
+
+    func run() throws {
+        guard try sweep.run(sweep.records.corpus, of: nil) == 0 else { throw ExitCode.failure }
+    }
+}
+
+struct LedgerCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "ledger", abstract: "Adds the ledger up and rewrites the README's counter.")
+
+    @OptionGroup var records: RecordBook
+
+    func run() throws { try records.publish() }
+}
+
 /// Many runs, in several processes.
-struct Sweep {
+struct Sweep: ParsableArguments {
     /// Failures that are shrunk and explained; the others are only named.
     private static let explainedLimit = 3
 
-    private let scenarios: [Scenario]
-    private let seedCount: Int
-    private let firstSeed: UInt64
-    private let jobs: Int
-    private let records: RecordBook
-    private let includesCorpus: Bool
-    private let commit: String?
+    @Option(help: "Processes.") var jobs: UInt = 2
+    @Flag(help: "Writes the sweep to the ledger, and its failures to the corpus.") var record =
+        false
+    @Option(help: "The commit that the ledger names.") var commit = "unknown"
+    @OptionGroup var records: RecordBook
 
-    init(_ arguments: Arguments) throws(UsageError) {
-        records = RecordBook(arguments)
-        if let name = arguments.text("--scenario") {
-            guard let scenario = Scenario.named(name) else {
-                throw UsageError("no scenario '\(name)'")
-            }
-            scenarios = [scenario]
-        } else {
-            scenarios = Scenario.all
-        }
-        seedCount = Int(try arguments.number("--seeds") ?? 1_000)
-        var now = timespec()
-        clock_gettime(CLOCK_REALTIME, &now)
-        let fresh = UInt64(now.tv_sec) * 1_000_000 + UInt64(now.tv_nsec) / 1_000
-        firstSeed = try arguments.number("--from") ?? fresh
-        jobs = Int(try arguments.number("--jobs") ?? 2)
-        includesCorpus = !arguments.has("--no-corpus")
-        commit = arguments.has("--record") ? arguments.text("--commit") ?? "unknown" : nil
-    }
-
-    func replay() throws(UsageError) -> Bool { try run(records.corpus) == 0 }
-
-    func run() throws(UsageError) -> Bool {
-        var failures = 0
-        if includesCorpus {
-            let corpus = records.corpus.filter { request in
-                scenarios.contains { $0.name == request.scenario }
-            }
-            failures += try run(corpus)
-        }
-        print("seeds \(firstSeed)..<\(firstSeed + UInt64(seedCount))")
-        let requests = (0..<seedCount).lazy.map { index in
-            RunRequest(
-                scenario: scenarios[index % scenarios.count].name, seed: firstSeed + UInt64(index))
-        }
-        failures += try run(requests)
-        return failures == 0
-    }
-
+    /// - Parameter scenario: For the ledger; nil stands for all.
     /// - Returns: How many failed.
-    private func run(_ requests: some Sequence<RunRequest>) throws(UsageError) -> Int {
+    func run(_ requests: some Sequence<RunRequest>, of scenario: Scenario?) throws -> Int {
         let start = monotonicSeconds()
         var (runs, events, simulated) = (0, 0, Int64(0))
         var failures: [Failure] = []
-        try WorkerPool(count: jobs).run(requests) { request, result in
+        try WorkerPool(count: Int(jobs)).run(requests) { request, result in
             runs += 1
             events += result.events
             simulated += result.simulated
@@ -73,22 +86,20 @@ struct Sweep {
             "\(runs) runs, \(failures.count) failed, \(simulatedSeconds) s simulated, \(events) "
                 + "events in \(Int(elapsed)) s")
         for failure in failures.prefix(Self.explainedLimit) { failure.explain(attemptLimit: 150) }
-        records.remember(failures.map { ($0.request, $0.result.rule ?? "") }, commit: commit)
-        if let commit {
-            let names = scenarios.count == 1 ? scenarios[0].name : "all"
+        if record {
+            records.remember(failures)
             try records.add(
                 Ledger.Entry(
-                    commit: commit, scenarios: names, seeds: runs, seconds: simulatedSeconds))
+                    commit: commit, scenarios: scenario?.name ?? "all", seeds: runs,
+                    seconds: simulatedSeconds))
         }
         return failures.count
     }
 }
 
 /// The ledger, the corpus and the README's counter, in their places in the repository.
-struct RecordBook {
-    private let root: String
-
-    init(_ arguments: Arguments) { root = arguments.text("--root") ?? "." }
+struct RecordBook: ParsableArguments {
+    @Option(help: "The directory of the repository.") var root = "."
 
     private var ledgerPath: String { root + "/Tests/Simulation/SimulatorTests/ledger.txt" }
     private var corpusPath: String { root + "/Tests/Simulation/SimulatorTests/corpus.txt" }
@@ -105,18 +116,19 @@ struct RecordBook {
         }
     }
 
-    /// A recorded sweep keeps what failed for good.
-    func remember(_ failures: [(RunRequest, String)], commit: String?) {
-        guard commit != nil, !failures.isEmpty else { return }
+    /// Adds the failures to the corpus, so that every later sweep runs them.
+    func remember(_ failures: [Failure]) {
+        guard !failures.isEmpty else { return }
         let known = Set(corpus)
         var text = readFile(corpusPath) ?? ""
-        for (request, rule) in failures where !known.contains(request) {
-            text += "\(request.scenario) \(request.seed)  # \(rule)\n"
+        for failure in failures where !known.contains(failure.request) {
+            let request = failure.request
+            text += "\(request.scenario) \(request.seed)  # \(failure.result.rule ?? "")\n"
         }
         if !writeFile(corpusPath, text) { print("cannot write \(corpusPath)") }
     }
 
-    func publish() throws(UsageError) -> Bool {
+    func publish() throws(UsageError) {
         guard let text = readFile(ledgerPath), let ledger = Ledger(text) else {
             throw UsageError("cannot read \(ledgerPath)")
         }
@@ -127,6 +139,5 @@ struct RecordBook {
         guard updated == readme || writeFile(readmePath, updated) else {
             throw UsageError("cannot write \(readmePath)")
         }
-        return true
     }
 }

@@ -1,6 +1,7 @@
 // Runs are made in processes of their own: the engines end the process when they contradict
 // themselves, and a sweep must outlive that and name the seed.
 
+import ArgumentParser
 import Glibc
 import Simulator
 
@@ -75,24 +76,23 @@ final class Worker {
         request = nil
         return RunResult(line) ?? RunResult(endedBy: "it answered '\(line)'")
     }
+}
 
-    /// The other side: reads requests until there are no more.
-    static func serve() {
+/// The process behind a ``Worker``. It reads requests until its input ends.
+struct WorkerCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(commandName: "worker", shouldDisplay: false)
+
+    func run() {
         while let line = readLine() {
-            guard let request = RunRequest(line), let result = perform(request) else {
+            if let request = RunRequest(line), let scenario = Scenario.named(request.scenario) {
+                let report = Simulation.run(
+                    scenario, seed: request.seed, schedule: request.schedule)
+                print(RunResult(report).line)
+            } else {
                 print("- 0 0 usage no such run: \(line)")
-                fflush(nil)
-                continue
             }
-            print(result.line)
             fflush(nil)
         }
-    }
-
-    private static func perform(_ request: RunRequest) -> RunResult? {
-        guard let scenario = Scenario.named(request.scenario) else { return nil }
-        return RunResult(
-            Simulation.run(scenario, seed: request.seed, schedule: request.schedule))
     }
 }
 
@@ -100,7 +100,7 @@ final class Worker {
 struct WorkerPool {
     let count: Int
 
-    /// - Parameter done: Told each result, in the order in which they come.
+    /// - Parameter done: Called with each result, in the order of arrival.
     func run(
         _ requests: some Sequence<RunRequest>, _ done: (RunRequest, RunResult) -> Void
     ) throws(UsageError) {

@@ -1,7 +1,7 @@
 import Glibc
 
 /// A copy of this process that does one thing and reports lines. A planted bug may end it with a
-/// failed precondition or keep it busy for ever, and the original lives on to tell.
+/// failed precondition or keep it busy for ever, and the original survives to report that.
 ///
 /// The process must have one thread, as this program has.
 struct Fork {
@@ -24,7 +24,7 @@ struct Fork {
         guard child >= 0 else { fatalError("fork: errno \(errno)") }
         if child == 0 {
             close(ends[0])
-            // The failure of a planted bug is no news.
+            // A planted bug is expected to crash, so its output is dropped.
             let nowhere = open("/dev/null", O_WRONLY)
             dup2(nowhere, STDERR_FILENO)
             body { line in Self.write(line + "\n", to: ends[1]) }
@@ -67,7 +67,7 @@ struct Fork {
         return lines + running.map { $0.end().lines }
     }
 
-    /// Ends this process in so many seconds, unless it is said again.
+    /// Ends this process in so many seconds, unless this is called again.
     static func limit(seconds: UInt32) { alarm(seconds) }
 
     static func isTimeOut(_ signal: Int32) -> Bool { signal == SIGALRM }

@@ -1,15 +1,24 @@
 // `ember-sim mutants`: plants one bug after the other and shows what catches each.
 
+import ArgumentParser
 @_spi(Mutants) import EmberCluster
-import Glibc
 import Simulator
 
-enum MutantsCommand {
-    static func run(_ arguments: Arguments) throws(UsageError) -> Bool {
+struct MutantsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "mutants",
+        abstract: "Plants one bug after the other and prints what catches each.")
+
+    @Option(help: "Seeds of each scenario, before a bug survives.") var seeds: UInt = 1_000
+    @Option(help: "The first seed.") var from: UInt64 = 1
+    @Option(help: "Only the bugs whose name contains this.") var only: String?
+    @Option(help: "Processes.") var jobs: UInt = 2
+    @Option(help: "A printed table. Repeats its kills, and hunts anew for what survives its seed.")
+    var recorded: String?
+
+    func run() throws {
         #if EMBER_MUTANTS
-            let hunter = try Hunter(arguments)
-            if let path = arguments.text("--recorded") { return try hunter.verify(path) }
-            return hunter.hunt()
+            guard try recorded.map(verify) ?? hunt() else { throw ExitCode.failure }
         #else
             throw UsageError("there are no planted bugs in this build: use Tests/Mutants/run")
         #endif
@@ -17,23 +26,13 @@ enum MutantsCommand {
 }
 
 #if EMBER_MUTANTS
-    private struct Hunter {
-        private let seedLimit: Int
-        private let firstSeed: UInt64
-        private let name: String
-        private let jobs: Int
-
-        init(_ arguments: Arguments) throws(UsageError) {
-            seedLimit = Int(try arguments.number("--seeds") ?? 1_000)
-            firstSeed = try arguments.number("--from") ?? 1
-            name = arguments.text("--only") ?? ""
-            jobs = Int(max(1, try arguments.number("--jobs") ?? 2))
-        }
+    extension MutantsCommand {
+        private func isChosen(_ name: String) -> Bool { only.map { name.contains($0) } ?? true }
 
         /// - Returns: Whether every mutant was killed.
         func hunt() -> Bool {
-            let mutants = Mutant.allCases.filter { $0.rawValue.contains(name) }
-            let lines = Fork.map(mutants, jobs: jobs) { mutant, report in
+            let mutants = Mutant.allCases.filter { isChosen($0.rawValue) }
+            let lines = Fork.map(mutants, jobs: max(1, Int(jobs))) { mutant, report in
                 guard let kill = hunt(for: mutant).kill() else { return }
                 report(KillTable(kills: [kill]).rows)
             }
@@ -49,16 +48,16 @@ enum MutantsCommand {
             return survivors.isEmpty
         }
 
-        /// Seeds age: what a change of the engines makes of one is another run. So a bug that
-        /// survives its seed is hunted for again, and only one that gets away is a failure.
+        /// After a change of the engines, a seed gives another run. So a bug that survives its seed
+        /// is hunted again, and only one that survives all seeds is a failure.
         ///
         /// - Returns: Whether every bug of the table is caught.
-        func verify(_ path: String) throws(UsageError) -> Bool {
+        func verify(_ path: String) throws -> Bool {
             guard let text = readFile(path), let table = KillTable(text: text) else {
                 throw UsageError("\(path) is not a table of kills")
             }
-            let kills = table.kills.filter { $0.mutant.contains(name) }
-            let results = Fork.map(kills, jobs: jobs) { kill, report in
+            let kills = table.kills.filter { isChosen($0.mutant) }
+            let results = Fork.map(kills, jobs: max(1, Int(jobs))) { kill, report in
                 guard let mutant = Mutant(rawValue: kill.mutant) else {
                     return report("there is no such mutant")
                 }
@@ -80,7 +79,7 @@ enum MutantsCommand {
         private func hunt(for mutant: Mutant) -> MutantHunt {
             MutantHunt(
                 mutant: mutant.rawValue, scenarios: MutantPlan.scenarios(for: mutant),
-                firstSeed: firstSeed, seedLimit: seedLimit
+                firstSeed: from, seedLimit: Int(seeds)
             ) { name, seed, isPlanted in
                 guard let scenario = Scenario.named(name) else {
                     fatalError("there is no scenario \(name)")
