@@ -30,19 +30,21 @@ final class DataConnection: ChannelInboundHandler {
     private var beginning: [UInt8]?
     /// Until the stream has begun on this side: what has come of the peer's greeting.
     private var greeting: [UInt8]?
+    private let isAccepted: Bool
     private var context: ChannelHandlerContext?
     private var reason = "the connection was closed"
 
     private init(
         _ link: DataLink, _ owner: any DataConnectionOwner, input: StreamInput, output: DataOutput,
-        beginning: [UInt8], awaitsGreeting: Bool
+        beginning: [UInt8], isAccepted: Bool
     ) {
         self.link = link
         self.owner = owner
         self.input = input
         self.output = output
         self.beginning = beginning
-        greeting = awaitsGreeting ? [] : nil
+        self.isAccepted = isAccepted
+        greeting = isAccepted ? nil : []
     }
 
     // MARK: Opening
@@ -54,7 +56,7 @@ final class DataConnection: ChannelInboundHandler {
     ) -> DataConnection {
         let connection = DataConnection(
             link, owner, input: stream.input, output: stream.output, beginning: stream.preface,
-            awaitsGreeting: false)
+            isAccepted: true)
         let bound = NIOLoopBound(connection, eventLoop: loop)
         bootstrap(connection, on: loop).withConnectedSocket(stream.socket).whenFailure {
             bound.value.fail(systemReason(of: $0))
@@ -68,7 +70,7 @@ final class DataConnection: ChannelInboundHandler {
     ) -> DataConnection {
         let connection = DataConnection(
             link, owner, input: stream.input, output: stream.output, beginning: stream.frames,
-            awaitsGreeting: true)
+            isAccepted: false)
         let bound = NIOLoopBound(connection, eventLoop: loop)
         bootstrap(connection, on: loop).connectTimeout(.seconds(1)).connect(to: stream.address)
             .whenFailure { bound.value.fail(systemReason(of: $0)) }
@@ -125,7 +127,7 @@ final class DataConnection: ChannelInboundHandler {
     func channelActive(context: ChannelHandlerContext) {
         guard owner != nil else { return context.close(promise: nil) }
         // With a secret, the receiver of a stream sends first.
-        if greeting == nil || !output.needsGreeting { begin(context) }
+        if isAccepted || !output.needsGreeting { begin(context) }
     }
 
     private func begin(_ context: ChannelHandlerContext) {
@@ -133,7 +135,7 @@ final class DataConnection: ChannelInboundHandler {
         beginning = nil
         // The preface of an accepted stream is in clear, and so are the first bytes of an unsealed
         // one.
-        let first = greeting == nil ? bytes : output.seal(bytes)
+        let first = isAccepted ? bytes : output.seal(bytes)
         context.writeAndFlush(wrapOutboundOut(ByteBuffer(bytes: first)), promise: nil)
         owner?.becameWritable(link)
     }
@@ -168,11 +170,12 @@ final class DataConnection: ChannelInboundHandler {
         case true?:
             guard all.count >= StreamOpener.greetingByteCount else { return [] }
             let preface = try output.begin(Array(all[..<StreamOpener.greetingByteCount]))
+            // A write that fails reads what the peer has sent last, before it returns.
+            greeting = nil
             if !preface.isEmpty {
                 context.write(wrapOutboundOut(ByteBuffer(bytes: preface)), promise: nil)
                 begin(context)
             }
-            greeting = nil
             return Array(all[StreamOpener.greetingByteCount...])
         }
     }
