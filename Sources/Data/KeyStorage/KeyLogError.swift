@@ -22,9 +22,8 @@ extension KeyLogError: CustomStringConvertible {
         case .damaged, .missing: "\(fault). \(Self.advice)"
         case .unknownFormat: "\(fault); start the version that wrote it"
         case .contradictory:
-            "\(fault). Restore the folder 'keys' from a backup, or move it away: the node then "
-                + "starts without keys and gets them from another member of its shard, if there "
-                + "is one."
+            "\(fault). Move the folder 'keys' away. The node then starts without keys, and gets "
+                + "them from another member of its shard; without one, restore a backup."
         }
     }
 
@@ -42,9 +41,9 @@ extension KeyLogError: CustomStringConvertible {
     }
 
     private static var advice: String {
-        "The node does not start, because some of its keys would be missing. Restore the folder "
-            + "'keys' from a backup, or start the node once with --repair-keys: it then goes on "
-            + "with the keys before the damage, and sets the rest aside."
+        "The node does not start, because some of its keys would be missing. Start it once with "
+            + "--repair-keys to go on with the keys before the damage and set the rest aside, or "
+            + "move the folder 'keys' away and restore a backup."
     }
 
     /// Whether the same call may succeed later.

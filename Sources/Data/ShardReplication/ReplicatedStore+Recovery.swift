@@ -19,8 +19,8 @@ struct Recovery {
 extension ReplicatedStore {
     static var loneDamageMessage: String {
         "the key files were damaged, and the shard has no other member to repair them from; "
-            + "restore the folder 'keys' from a backup, or start the node once with --repair-keys "
-            + "to go on with the keys that are left"
+            + "start the node once with --repair-keys to go on with the keys that are left, or "
+            + "move the folder 'keys' away and restore a backup"
     }
 
     static var lateDamageMessage: String {
