@@ -130,6 +130,7 @@ extension DataDriver {
 
     /// Writes as much as the connection takes.
     private func write(to link: DataLink, at now: Instant) {
+        guard !yielding.contains(link) else { return }
         for _ in 0..<Self.chunkLimit {
             guard ports.isWritable(link) else { return }
             chunk.removeAll(keepingCapacity: true)
@@ -142,6 +143,7 @@ extension DataDriver {
             guard !chunk.isEmpty else { return }
             ports.send(chunk, on: link)
         }
+        yielding.append(link)
         timers.set(.step, to: now.advanced(by: Self.yieldTime))
     }
 }

@@ -34,6 +34,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var timers = DataTimers()
     /// The bytes of one write to a link.
     var chunk: [UInt8] = []
+    /// Links that have had their turn. They get nothing until the timer `step`, because a thread
+    /// whose every task sends would never read.
+    var yielding: [DataLink] = []
     var waiters = ReplicaWaiters()
     var comparisons: [(Verification?) -> Void] = []
     /// The leader waits for reports on these.
@@ -119,6 +122,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         let due = timers.takeDue(at: now)
         if due == [.batch], sendBatch(at: now) { return armTimer() }
         if due.contains(.batch) { endBatches() }
+        if due.contains(.step) { yielding.removeAll(keepingCapacity: true) }
         if due.contains(.drain) { replicator.endTaking(at: now) }
         if due.contains(.tick) || due.contains(.retry) || due.contains(.absence) { tick(at: now) }
         if due.contains(.migrationTick) {

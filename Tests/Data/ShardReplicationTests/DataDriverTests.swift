@@ -129,6 +129,23 @@ private final class DrivenNode: DataPorts {
         #expect(replica.driver.store.offset == primary.driver.store.offset)
     }
 
+    /// Otherwise the thread would never read what the replica answers.
+    @Test func `a link that takes everything gets more only after the timer`() throws {
+        let primary = DrivenNode(1, .primary(isFollowed: true), ClusterSettings(), at: now)
+        for key in 0..<8 {
+            primary.node.send("SET", "\(key)", String(repeating: "v", count: 100_000))
+        }
+        let replica = DrivenNode(2, .replica(of: TestNode.id(1)), ClusterSettings(), at: now)
+        let link = try #require(primary.driver.accept(.replication, at: now))
+        primary.driver.receive(replica.output, on: link, at: now)
+        let count = primary.output.count
+        #expect((1..<800_000).contains(count))
+        primary.driver.becameWritable(link, at: now)
+        #expect(primary.output.count == count)
+        primary.driver.timerFired(at: now.advanced(by: .milliseconds(1)))
+        #expect(primary.output.count > 800_000)
+    }
+
     @Test func `a pause that a resume has overtaken stops nothing`() {
         let node = DrivenNode(1, .primary(isFollowed: true), ClusterSettings(), at: now)
         let request = QuiesceRequest(shard: ShardWorld.shard, primarySince: 1)

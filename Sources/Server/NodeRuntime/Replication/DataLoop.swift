@@ -115,7 +115,9 @@ extension DataLoop: DataPorts {
 
     func setTimer(to deadline: Instant) {
         timer?.cancel()
-        let delay = max(0, NodeClock.now().duration(to: deadline).wholeNanoseconds)
+        // The loop polls its sockets only when no task is due. A long step sets a timer that is
+        // overdue already, and a chain of those would keep a sender from reading its replica.
+        let delay = max(30_000, NodeClock.now().duration(to: deadline).wholeNanoseconds)
         // This fails only when the loop has ended.
         timer = try? loop.assumeIsolated().scheduleCallback(in: .nanoseconds(delay), handler: self)
     }
