@@ -6,6 +6,12 @@ import Testing
             SourceFile(path: "Sources/Control/RaftConsensus/Sample.swift", text: text))
     }
 
+    @Test func `the service layer may lock, but has no dice of its own`() {
+        let text = "let lock = Mutex(0)\nvar dice = SystemRandomNumberGenerator()\n"
+        let file = SourceFile(path: "Sources/Node/ClusterService/A.swift", text: text)
+        #expect(CallRules.pureRing(file).map(\.line) == [2])
+    }
+
     @Test(arguments: [
         "let start = Date()", "let start = clock.now", "let start: Instant = .now",
         "Task { await send() }", "Task.detached { }", "print(term)", "let lock = Mutex(0)",

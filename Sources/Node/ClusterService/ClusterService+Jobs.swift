@@ -122,7 +122,7 @@ extension ClusterService {
     }
 
     func makeJob(_ kind: Job.Kind, createdBy: String, idempotencyKey: String? = nil) -> Job {
-        var generator = SystemRandomNumberGenerator()
+        var generator = SplitMix64(seed: control.randomNumber())
         let time = control.wallMilliseconds()
         return Job(
             id: JobID(at: time, using: &generator), kind: kind, createdAt: time,

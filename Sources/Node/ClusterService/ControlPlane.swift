@@ -19,6 +19,9 @@ package protocol ControlPlane: Sendable {
 
     /// Milliseconds since 1970, to date jobs.
     func wallMilliseconds() -> Int64
+
+    /// For the ids of jobs. Those of one millisecond are ordered by it.
+    func randomNumber() -> UInt64
 }
 
 extension ControlPlane {

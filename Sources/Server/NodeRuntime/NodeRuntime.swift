@@ -254,6 +254,8 @@ package final class NodeRuntime: ControlPlane {
 
     package func wallMilliseconds() -> Int64 { NodeClock.wallMilliseconds() }
 
+    package func randomNumber() -> UInt64 { .random(in: 0 ... .max) }
+
     // MARK: Stopping
 
     /// Notifies the other nodes, finishes what is queued for the disk, and closes everything.

@@ -31,6 +31,8 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
     package func now() -> Instant { node.clock.now(at: world.time) }
 
     package func wallMilliseconds() -> Int64 { node.clock.wallMilliseconds(at: world.time) }
+
+    package func randomNumber() -> UInt64 { world.jobRandom.next() }
 }
 
 /// The keys of a simulated node, for the service layer.

@@ -98,6 +98,7 @@ package final class World: @unchecked Sendable {
     var flushRandom: SplitMix64
     var faultRandom: SplitMix64
     var dataRandom: SplitMix64
+    var jobRandom: SplitMix64
     /// Between replicas and their primaries.
     var dataLinks: [SimDataLink] = []
     let executor = JobExecutor()
@@ -146,6 +147,7 @@ package final class World: @unchecked Sendable {
         flushRandom = streams.stream("flushes")
         faultRandom = streams.stream("faults")
         dataRandom = streams.stream("data")
+        jobRandom = streams.stream("jobs")
         let count = plan.nodeCount + plan.spareCount
         network = NetworkState(count: count)
         log = TraceLog(nodeCount: count, keepsText: keepsText)

@@ -38,6 +38,8 @@ final class ScriptedControl: ControlPlane {
 
     func wallMilliseconds() -> Int64 { Self.wallTime }
 
+    func randomNumber() -> UInt64 { .random(in: 0 ... .max) }
+
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {

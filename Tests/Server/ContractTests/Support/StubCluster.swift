@@ -55,6 +55,8 @@ final class StubCluster: ControlPlane {
 
     func wallMilliseconds() -> Int64 { Self.created }
 
+    func randomNumber() -> UInt64 { .random(in: 0 ... .max) }
+
     func call(
         _ call: EngineCall, in cluster: ClusterID?
     ) async throws(ClusterError) -> EngineAnswer {

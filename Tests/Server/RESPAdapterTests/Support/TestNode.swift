@@ -35,6 +35,8 @@ final class ScriptedControlPlane: ControlPlane {
     func now() -> Instant { NodeClock.now() }
     func wallMilliseconds() -> Int64 { NodeClock.wallMilliseconds() }
 
+    func randomNumber() -> UInt64 { .random(in: 0 ... .max) }
+
     /// Every change is applied at once, and every meeting is with the second node.
     static let agreeing: Script = { (call) throws(ClusterError) -> EngineAnswer in
         switch call {
