@@ -41,11 +41,14 @@ enum CallRules {
     ]
 
     static func pureRing(_ file: SourceFile) -> [Finding] {
-        guard let target = file.sourceTarget, file.isSwift, ImportRules.sansIO.contains(target)
-        else { return [] }
+        guard let target = file.sourceTarget, file.isSwift else { return [] }
+        let isInRing = ImportRules.sansIO.contains(target)
+        // These have locks and tasks, but a seed must replay them too.
+        guard isInRing || ["ClusterService", "Simulator"].contains(target) else { return [] }
+        let banned = bannedInRing.filter { isInRing || $0.reason == dice }
         // The state that the threads of a node share.
         let mayLock = file.path.hasPrefix("Sources/Node/DataPath/Shared/")
-        let bans = bannedInRing.filter { !mayLock || $0.call != "Mutex" }.flatMap { ban in
+        let bans = banned.filter { !mayLock || $0.call != "Mutex" }.flatMap { ban in
             file.code(has: ban.call)
                 .filter { !isMember(ban.call, at: $0, in: file) }
                 .map { file.finding(at: $0, "`\(ban.call)`: \(ban.reason)", ban.remedy) }
