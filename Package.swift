@@ -269,7 +269,7 @@ let simulation: [Target] = [
         ], exclude: ["corpus.txt", "kill-table.txt", "ledger.txt"]),
 ]
 
-/// What tests or measures the whole, and belongs to no layer.
+/// These targets test or measure the whole, and belong to no layer.
 let tools: [Target] = [
     // A real `redis-server` for the tests that compare with it.
     .target(name: "RedisTools", path: "Tests/RedisTools", swiftSettings: strict),

@@ -12,8 +12,8 @@ package enum WatchedThread: String, CaseIterable, Hashable, Sendable {
     case data = "the data thread"
 }
 
-/// What the engine knows about the threads of the data path: how far they have come, and whether
-/// they answer probes. Requests for a lease depend on both.
+/// Tracks how far the threads of the data path have come, and whether they answer probes.
+/// Requests for a lease depend on both.
 ///
 /// A thread has at most one probe, so nothing piles up behind a stuck one.
 struct DataPathMonitor: Sendable {

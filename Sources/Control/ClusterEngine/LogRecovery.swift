@@ -1,7 +1,7 @@
 import EmberCluster
 import RaftConsensus
 
-/// What a process knows about the log from before its start, while it applies that log again. A
+/// Describes the log from before the start of this process, while that log is applied again. A
 /// node that has taken a new identity begins with nothing.
 struct LogRecovery: Sendable {
     /// A read index proves that this process has applied all that was decided before it began.

@@ -21,7 +21,7 @@ public struct GossipRumor: Hashable, Sendable {
     public var boot: Boot
     /// The subject refutes an accusation by announcing a higher one.
     public var incarnation: Incarnation
-    /// What is said about the subject.
+    /// The state that the rumor asserts for its subject.
     public var claim: Claim
 
     /// For the decoder of a transport.

@@ -6,7 +6,7 @@ public struct Incarnation: Hashable, Comparable, Sendable {
     /// Has no meaning except for its order.
     public let value: UInt64
 
-    /// That of a process that has refuted nothing yet.
+    /// A process has this incarnation until it refutes a suspicion.
     public static let zero = Incarnation(0)
 
     /// For the decoder of a transport.

@@ -123,7 +123,7 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // Writes that were promised.
     case promiseBroken = "D6-promise-broken"
-    case oldAssignmentFollowed = "D6-old-duty-followed"
+    case oldAssignmentFollowed = "D6-old-assignment-followed"
 
     // Joining and leases.
     case sealedServesOn = "D4-sealed-serves-on"

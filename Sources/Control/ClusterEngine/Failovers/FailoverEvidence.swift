@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// What this process has observed about shards, and the log does not record. Every node keeps it,
+/// Holds observations about shards that the log does not record. Every node keeps them,
 /// because any node may be the leader of the next failover.
 struct FailoverEvidence: Sendable {
     private var streamEnds: [ShardID: StreamPosition] = [:]

@@ -18,7 +18,7 @@ extension ClusterEngine {
         return heard.advanced(by: settings.raft.electionTimeout) > now
     }
 
-    /// Whom this node takes for the leader: itself, whom it follows, or whom others follow.
+    /// The presumed leader: this node, the one that it follows, or the one that others follow.
     var leader: RaftID? {
         if let own = raft.leader, raft.term >= guide.hint?.term ?? .zero { return own }
         return guide.hint?.leader

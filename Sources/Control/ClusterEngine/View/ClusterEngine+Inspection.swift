@@ -20,7 +20,7 @@ extension ClusterEngine {
     /// Term and vote in memory. They may not be durable yet.
     package var hardState: HardState { raft.hardStateNow }
     package var isLeader: Bool { raft.isLeader }
-    /// Whom this node takes for the leader, first-hand or as others name it; nil when nothing has
+    /// The presumed leader, known first-hand or named by others. It is nil when nothing has
     /// been heard of one for a lease length.
     package var knownLeader: RaftID? {
         if raft.isLeader { return raft.id }

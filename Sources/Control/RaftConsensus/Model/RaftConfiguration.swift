@@ -20,7 +20,7 @@ public struct RaftConfiguration: Hashable, Sendable {
         self.learners = Self.normalized(learners).filter { !voters.contains($0) }
     }
 
-    /// That of a member that has not heard from a leader yet. Nobody can be elected in it.
+    /// A member has this configuration until it hears from a leader. Nobody can be elected in it.
     public static let empty = RaftConfiguration(voters: [])
 
     /// Whether a change of voters is under way.
