@@ -29,11 +29,14 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// A slot can be open: its keys move one by one, and clients follow them by `ASK`.
     public static let third = FeatureLevel(number: 3, release: "0.3.0")
 
+    /// The log holds users and tokens, the TLS ports of nodes, and who has asked for a change.
+    public static let fourth = FeatureLevel(number: 4, release: "0.4.0")
+
     /// The levels that this version knows, ascending.
-    public static let all = [first, second, third]
+    public static let all = [first, second, third, fourth]
 
     /// The last of ``all``.
-    public static let highest = third
+    public static let highest = fourth
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
         left.number < right.number

@@ -17,6 +17,8 @@ package struct ClusterService: Sendable {
     package let persistence: (any KeyPersistence)?
     /// Takes over keys of other servers.
     package let imports: any KeyImports
+    /// For whom the use cases are carried out.
+    package private(set) var caller = Caller.node
 
     package init(
         control: any ControlPlane, keys: any SlotKeys, replicas: any ShardReplicas = NoReplicas(),
@@ -29,6 +31,13 @@ package struct ClusterService: Sendable {
         self.keyFiles = keyFiles
         self.persistence = persistence
         self.imports = imports
+    }
+
+    /// The same service, for a client. An adapter calls this for each request.
+    package func acting(for caller: Caller) -> ClusterService {
+        var service = self
+        service.caller = caller
+        return service
     }
 
     // MARK: Reading

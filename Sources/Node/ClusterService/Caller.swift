@@ -1,0 +1,23 @@
+package import EmberCluster
+
+/// Who asks for a use case. The service checks it, and the audit records it.
+package struct Caller: Sendable {
+    package var principal: Principal
+    /// The client's `host:port`. Empty for the node itself.
+    package var address: String
+    /// What was asked, without arguments that could be secret: `POST /v1/nodes`, `CLUSTER MEET`.
+    package var action: String
+    /// Why, in the client's own words.
+    package var reason: String?
+
+    package init(principal: Principal, address: String, action: String, reason: String? = nil) {
+        self.principal = principal
+        self.address = address
+        self.action = action
+        self.reason = reason
+    }
+
+    /// The node, for what it does by itself.
+    package static let node = Caller(
+        principal: Principal(name: "node", role: .admin), address: "", action: "")
+}
