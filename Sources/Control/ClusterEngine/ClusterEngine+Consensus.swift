@@ -101,6 +101,11 @@ extension ClusterEngine {
             let event = isReplayed ? EngineEvent.replayed : EngineEvent.applied
             outbox.log(event(command.change, outcome, entry.index))
         }
+        if case .requested = command.change, !isReplayed, let record = state.auditedChanges.last,
+            record.revision == entry.index.rawValue
+        {
+            outbox.log(.audited(record))
+        }
         if case .admitNode(let admission) = command.action, outcome == .changed {
             noteMixedHosts(admission)
         }

@@ -80,6 +80,8 @@ package enum EngineEvent: Equatable, Sendable {
     case applied(ClusterCommand, ApplyOutcome, index: LogIndex)
     /// The same for an entry that is no news: it was in the log before this process began.
     case replayed(ClusterCommand, ApplyOutcome, index: LogIndex)
+    /// The entry of a client's change has entered the audit.
+    case audited(AuditRecord)
     /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
     case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
     case joined(ClusterID)

@@ -19,6 +19,8 @@ import EmberCluster
 //   46 open slot     job
 //   47 close slot    slot closing
 //   50 steer import  job id, node, varint boot, import step
+//   56 requested     change origin, command
+//   57 audit         list of records, each an audit record
 
 extension ClusterCommand {
     /// The kinds that are followed by a record.
@@ -81,9 +83,26 @@ extension ClusterCommand {
         case .resumeSlots(let pause):
             writer.uint8(43)
             writer.record { $0.varint(pause) }
+        case .requested, .audit: encodeAuditRecord(into: &writer)
         case .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport:
             encodeJobRecord(into: &writer)
         default: preconditionFailure("\(name) has no record")
+        }
+    }
+
+    /// The kinds that say who has acted.
+    private func encodeAuditRecord(into writer: inout WireWriter) {
+        switch self {
+        case .requested(let origin, let change):
+            writer.uint8(56)
+            writer.record { writer in
+                writer.value(origin)
+                writer.value(change)
+            }
+        case .audit(let records):
+            writer.uint8(57)
+            writer.record { $0.records(records) }
+        default: preconditionFailure("\(name) has no audit record")
         }
     }
 
@@ -159,6 +178,11 @@ extension ClusterCommand {
             self = .steerImport(
                 try reader.value(), runner: try reader.value(),
                 Boot(rawValue: try reader.counter("boot")), try reader.value())
+        case 56 where reader.level >= FeatureLevel.fourth.number:
+            self = .requested(
+                try reader.value(), try reader.change(except: [13, 56], "not bare"))
+        case 57 where reader.level >= FeatureLevel.fourth.number:
+            self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
         }
     }

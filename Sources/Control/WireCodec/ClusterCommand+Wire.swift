@@ -61,6 +61,7 @@ extension ClusterCommand: WireCodable {
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
             .openSlot, .closeSlot, .steerImport:
             encodeRecord(into: &writer)
+        case .requested, .audit: encodeRecord(into: &writer)
         case .guarded(let condition, let change):
             writer.uint8(31)
             writer.value(condition)
@@ -132,24 +133,14 @@ extension ClusterCommand: WireCodable {
                 try reader.value(), try reader.value(), at: try reader.signedVarint("time"))
         case 13:
             let stamp: ProposalStamp = try reader.value()
-            let start = reader.offset
-            let change: ClusterCommand = try reader.value()
-            guard change.stamp == nil else {
-                throw reader.error("change", .malformed("stamped twice"), at: start)
-            }
-            self = .once(stamp, change)
+            self = .once(stamp, try reader.change(except: [13], "stamped twice"))
         case 14: self = .labelNode(try reader.value(), zone: try reader.zone())
         case 15: self = .preferVoting(try reader.value(), try reader.value())
         case 16: self = .readmitNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 17: self = .admitProcess(try reader.value(), after: try reader.value())
         case 31:
             let condition: Precondition = try reader.value()
-            let start = reader.offset
-            let change: ClusterCommand = try reader.value()
-            switch change {
-            case .once, .guarded: throw reader.error("change", .malformed("not bare"), at: start)
-            default: self = .guarded(condition, change)
-            }
+            self = .guarded(condition, try reader.change(except: [13, 31, 56], "not bare"))
         case 21: self = .admitNode(try reader.value())
         case 22: self = .withdrawNode(try reader.value(), nonce: try reader.uint64("nonce"))
         case 23: self = .arriveNode(try reader.value(), nonce: try reader.uint64("nonce"))
@@ -165,6 +156,19 @@ extension ClusterCommand: WireCodable {
                 try Self(kind: kind, from: &reader)
             }
         }
+    }
+}
+
+extension WireReader {
+    /// A command inside another one. Its kind is checked first, so the nesting is bounded.
+    mutating func change(
+        except kinds: [UInt8], _ fault: String
+    ) throws(WireError) -> ClusterCommand {
+        var ahead = self
+        guard !kinds.contains(try ahead.uint8("command kind")) else {
+            throw error("change", .malformed(fault))
+        }
+        return try value()
     }
 }
 
@@ -196,15 +200,17 @@ extension ProposalStamp: WireCodable {
     }
 }
 
-// Precondition := cluster, revisions, node?; without a node it applies to the topology.
+// Precondition := cluster, revisions, then 0 for the topology, 1 node, 2 shard or 3 job.
 extension Precondition: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(cluster)
         writer.varint(UInt64(revisions.count))
         for revision in revisions { writer.varint(revision) }
         switch subject {
-        case .topology: writer.optional(NodeID?.none)
-        case .node(let id): writer.optional(id)
+        case .topology: writer.uint8(0)
+        case .node(let id): writer.kind(1, id)
+        case .shard(let id): writer.kind(2, id)
+        case .job(let id): writer.kind(3, id)
         }
     }
 
@@ -213,9 +219,15 @@ extension Precondition: WireCodable {
         let count = try reader.count("revisions", limit: Self.revisionLimit)
         var revisions: [Revision] = []
         for _ in 0..<count { revisions.append(try reader.counter("revision")) }
-        let node: NodeID? = try reader.optional("node")
-        self.init(
-            cluster: cluster, subject: node.map(Subject.node) ?? .topology, revisions: revisions)
+        let subject: Subject
+        switch try reader.uint8("subject") {
+        case 0: subject = .topology
+        case 1: subject = .node(try reader.value())
+        case 2: subject = .shard(try reader.value())
+        case 3: subject = .job(try reader.value())
+        case let kind: throw reader.error("subject", .unknownKind(UInt64(kind)))
+        }
+        self.init(cluster: cluster, subject: subject, revisions: revisions)
     }
 }
 
@@ -330,7 +342,9 @@ extension Job.Kind: WireCodable {
         case .join(let target):
             writer.uint8(target.takesOverAddress ? 2 : 1)
             writer.value(target)
-        case .failover(let order): writer.kind(3, order)
+        case .failover(let order):
+            writer.kind(order.expectedPrimary == nil ? 3 : 10, order)
+            if let primary = order.expectedPrimary { writer.value(primary) }
         case .migration(let plan):
             writer.uint8(plan.drained.isEmpty ? 4 : 6)
             writer.value(plan)
@@ -363,6 +377,10 @@ extension Job.Kind: WireCodable {
             plan.drained = try reader.list("drained shards", limit: ClusterState.nodeLimit)
             try reader.refuseDefaults("drained shards", plan.drained.isEmpty)
             self = .migration(plan)
+        case 10:
+            var order: FailoverOrder = try reader.value()
+            order.expectedPrimary = try reader.value(as: NodeID.self)
+            self = .failover(order)
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
         }
     }

@@ -57,6 +57,7 @@ extension ClusterError: WireCodable {
             writer.text(why)
         case .alreadyFormed(let id): writer.kind(20, id)
         case .jobEnded(let id): writer.kind(21, id)
+        case .otherPrimary(let id): writer.kind(28, id)
         case .notJoining: writer.uint8(22)
         case .notReached(let bus, let failure):
             writer.uint8(23)
@@ -94,6 +95,7 @@ extension ClusterError: WireCodable {
         case 19: self = .internal(try reader.text("reason", limit: textByteLimit))
         case 20: self = .alreadyFormed(try reader.value())
         case 21: self = .jobEnded(try reader.value())
+        case 28: self = .otherPrimary(try reader.value())
         case 22: self = .notJoining
         case 23:
             let bus = try reader.text("address", limit: textByteLimit)

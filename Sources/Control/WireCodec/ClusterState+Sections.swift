@@ -23,6 +23,8 @@ import EmberCluster
 //   13 outages    list; missing when there are none
 //   14 estimates  list, for failovers; missing when there are none
 //   15 open slots list; missing when there are none
+//   17 audit      list of changes, list of refusals; missing when there are none
+//   18 receipts   list; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -40,6 +42,8 @@ private enum Section {
     static let outages: UInt8 = 13
     static let estimates: UInt8 = 14
     static let openSlots: UInt8 = 15
+    static let audit: UInt8 = 17
+    static let receipts: UInt8 = 18
 }
 
 extension ClusterState {
@@ -60,9 +64,10 @@ extension ClusterState {
         let hasAutomation = !pauses.isEmpty || !skippedFailovers.isEmpty
         let hasMigration = !pausedSlots.isEmpty || !migrations.isEmpty
         let hasEstimates = !failoverEstimates.isEmpty
+        let hasAudit = !auditedChanges.isEmpty || !auditedRefusals.isEmpty
         let count = [
             hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
-            !openSlots.isEmpty,
+            !openSlots.isEmpty, hasAudit, !receipts.isEmpty,
         ].count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
@@ -81,6 +86,13 @@ extension ClusterState {
         if !outages.isEmpty { writer.section(Section.outages) { $0.records(outages) } }
         if hasEstimates { writer.section(Section.estimates) { $0.records(failoverEstimates) } }
         if !openSlots.isEmpty { writer.section(Section.openSlots) { $0.records(openSlots) } }
+        if hasAudit {
+            writer.section(Section.audit) { writer in
+                writer.records(auditedChanges)
+                writer.records(auditedRefusals)
+            }
+        }
+        if !receipts.isEmpty { writer.section(Section.receipts) { $0.records(receipts) } }
         for section in unknownSections {
             writer.section(section.tag) { $0.raw(section.bytes) }
         }
@@ -242,6 +254,10 @@ extension WireReader {
                     "estimates", limit: ClusterState.failoverLimit)
             case Section.openSlots:
                 state.openSlots = try tableSection("open slots", limit: HashSlot.count)
+            case Section.audit:
+                try record("audit") { (reader) throws(WireError) in try reader.audit(of: &state) }
+            case Section.receipts:
+                state.receipts = try tableSection("receipts", limit: ClusterState.receiptLimit)
             default:
                 let bytes = try record("section") { (reader) throws(WireError) in
                     try reader.raw("section", count: reader.remaining)

@@ -2,7 +2,9 @@ extension ClusterCommand {
     /// The lowest feature level of a cluster whose log may have this entry. Members with binaries
     /// that do not know the level cannot read it (DESIGN D14).
     package var level: FeatureLevel {
-        switch action {
+        if case .requested = change { return .fourth }
+        return switch action {
+        case .audit: .fourth
         case .automate(.skip(let skipped)) where skipped.cause == .processEnded: .third
         case .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:
@@ -17,7 +19,7 @@ extension ClusterCommand {
             .bumpEpoch, .seal, .unseal, .advanceJob, .endJob, .labelNode, .preferVoting,
             .readmitNode, .admitProcess, .withdrawNode, .arriveNode, .obstructJob:
             .first
-        case .once, .guarded: preconditionFailure("\(name) is no action")
+        case .once, .guarded, .requested: preconditionFailure("\(name) is no action")
         }
     }
 }
@@ -26,6 +28,7 @@ extension Job.Kind {
     fileprivate var level: FeatureLevel {
         switch self {
         case .bootstrap, .join: .first
+        case .failover(let order) where order.expectedPrimary != nil: .fourth
         case .migration(let plan) where !plan.drained.isEmpty: .third
         case .failover, .migration, .keyImport: .second
         }

@@ -45,6 +45,10 @@ public enum ClusterCommand: Hashable, Sendable {
     case admitProcess(NodeProcess, after: Boot)
     /// A change that is made only if the precondition still holds. Guarded commands are not nested.
     indirect case guarded(Precondition, ClusterCommand)
+    /// A change that a client has asked for. The change may be guarded, but not stamped.
+    indirect case requested(ChangeOrigin, ClusterCommand)
+    /// Adds records to the audit, at most ``AuditRecord/batchLimit``. Without any it does nothing.
+    case audit([AuditRecord])
     /// Admits a sealed node. It becomes a member when it reports its arrival. The first releases
     /// used ``addNode(_:)`` instead.
     case admitNode(NodeAdmission)

@@ -49,6 +49,12 @@ extension ClusterState {
         case .guarded(let condition, let change):
             if let refusal = refusal(of: condition) { return .refused(refusal) }
             return make(change, at: index)
+        case .requested(let origin, let change):
+            if let refusal = refusal(of: origin) { return .refused(refusal) }
+            let outcome = make(change, at: index)
+            note(origin, outcome, index)
+            return outcome
+        case .audit(let records): return audit(records, index)
         case .admitNode(let admission): return admit(admission, index)
         case .withdrawNode(let id, let nonce): return withdraw(id, nonce, index)
         case .arriveNode(let id, let nonce): return arrive(id, nonce)
@@ -381,7 +387,8 @@ extension ClusterCommand {
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
             .countKeys, .openSlot, .closeSlot, .steerImport:
             false
-        case .once(_, let change), .guarded(_, let change): change.isAllowedWhileSealed
+        case .audit: false
+        case .once, .guarded, .requested: action.isAllowedWhileSealed
         }
     }
 }

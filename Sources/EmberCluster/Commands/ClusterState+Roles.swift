@@ -99,6 +99,7 @@ extension ClusterState {
     func refusal(of order: FailoverOrder) -> ClusterError? {
         guard hasInSyncSets else { return .needsLevelOfReplicas }
         guard let shard = shards[order.shard] else { return .unknownShard(order.shard) }
+        if let mismatch = order.mismatch(with: shard) { return mismatch }
         guard !shard.replicas.isEmpty else {
             return .invalidArgument(
                 pointer: "",

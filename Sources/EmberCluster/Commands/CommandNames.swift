@@ -15,7 +15,8 @@ extension ClusterCommand {
         case .createJob: "create_job"
         case .advanceJob: "advance_job"
         case .endJob: "end_job"
-        case .once(_, let change), .guarded(_, let change): change.name
+        case .once, .guarded, .requested: action.name
+        case .audit: "audit"
         case .labelNode: "label_node"
         case .preferVoting: "prefer_voting"
         case .readmitNode: "readmit_node"

@@ -8,6 +8,26 @@ public struct Precondition: Hashable, Sendable {
         case topology
         /// One member's record: ``ClusterNode/revision``.
         case node(NodeID)
+        /// One shard's record: ``Shard/revision``.
+        case shard(ShardID)
+        /// One job's record: ``Job/revision``.
+        case job(JobID)
+
+        /// Whether ``ClusterState/revision`` moves with each change of the subject.
+        package var isInTopology: Bool {
+            switch self {
+            case .topology, .node, .shard: true
+            case .job: false
+            }
+        }
+
+        /// The lowest feature level whose log can check a condition on the subject.
+        package var level: FeatureLevel {
+            switch self {
+            case .topology, .node: .first
+            case .shard, .job: .fourth
+            }
+        }
     }
 
     /// Revisions of another cluster never match.
@@ -32,14 +52,27 @@ extension ClusterState {
     /// Why the condition does not hold; nil when it does.
     public func refusal(of condition: Precondition) -> ClusterError? {
         let actual: Revision
-        switch condition.subject {
-        case .topology: actual = revision
-        case .node(let id):
-            guard let node = nodes[id] else { return .unknownNode(id) }
-            actual = node.revision
-        }
+        do { actual = try revision(of: condition.subject) } catch { return error }
         if condition.cluster == id, condition.revisions.contains(actual) { return nil }
         return .preconditionFailed(expected: condition.revisions.last ?? 0, actual: actual)
+    }
+
+    /// The index of the last entry that changed the subject.
+    ///
+    /// - Throws: The error for an unknown node, shard or job.
+    public func revision(of subject: Precondition.Subject) throws(ClusterError) -> Revision {
+        switch subject {
+        case .topology: return revision
+        case .node(let id):
+            guard let node = nodes[id] else { throw .unknownNode(id) }
+            return node.revision
+        case .shard(let id):
+            guard let shard = shards[id] else { throw .unknownShard(id) }
+            return shard.revision
+        case .job(let id):
+            guard let job = jobs[id] else { throw .unknownJob(id.description) }
+            return job.revision
+        }
     }
 }
 

@@ -56,10 +56,10 @@ extension ClusterCommand {
         if case .once(_, let change) = self { change } else { self }
     }
 
-    /// The change without its stamp and its condition: what the command does if it does anything.
+    /// The change without its stamp, origin and condition: what it does if it does anything.
     public var action: ClusterCommand {
         switch self {
-        case .once(_, let change), .guarded(_, let change): change.action
+        case .once(_, let change), .guarded(_, let change), .requested(_, let change): change.action
         default: self
         }
     }

@@ -14,6 +14,7 @@ extension ClusterError: CustomStringConvertible {
         case .blocked(let blockers): blockers.map(\.message).joined(separator: "; ")
         case .preconditionFailed(let expected, let actual):
             "it was expected to be at \(expected) and is at \(actual); read it again"
+        case .otherPrimary(let id): "the shard's primary is node \(id), not the expected one"
         case .idempotencyKeyReused(let key):
             "the key '\(key)' was used before with another request"
         case .conflictingJob(let id): "operation \(id) is under way; wait for it, or cancel it"

@@ -21,6 +21,8 @@ public enum ClusterError: Error, Hashable, Sendable {
     case blocked([Blocker])
     /// The shards or the revision have moved on since the caller read them.
     case preconditionFailed(expected: Revision, actual: Revision)
+    /// The shard's primary is this node, and the caller has expected another one.
+    case otherPrimary(NodeID)
     /// The key was used before with another request.
     case idempotencyKeyReused(String)
     /// This running job needs the same slots, shard or nodes. Wait for it, or cancel it.
@@ -60,6 +62,7 @@ public enum ClusterError: Error, Hashable, Sendable {
     public var isRetryable: Bool {
         switch self {
         case .joinRefused(let refusal): refusal == .leaderless
+        case .otherPrimary: false
         case .slotQuarantined, .joining, .unreachable, .notReached, .noLeader, .outcomeUnknown,
             .overloaded,
             .notReady:

@@ -56,6 +56,12 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
+    /// The latest changes that clients have made; see ``auditedChangeLimit``.
+    public package(set) var auditedChanges: OrderedTable<AuditRecord> = OrderedTable()
+    /// The latest refusals of access; see ``auditedRefusalLimit``.
+    public package(set) var auditedRefusals: OrderedTable<AuditRecord> = OrderedTable()
+    /// For the latest requests with an idempotency key; see ``receiptLimit``.
+    public package(set) var receipts: OrderedTable<Receipt> = OrderedTable()
     /// Outcomes of changes that may be handed in again.
     package internal(set) var proposals = ProposalTable()
     /// Parts of a snapshot that only a newer version understands. They are kept as they are.

@@ -123,6 +123,9 @@ public struct FailoverOrder: Hashable, Sendable {
     public let successor: NodeID?
     /// Whether the primary is asked, and whether data may be lost.
     public let mode: FailoverAccount.Mode
+    /// If given, only this primary is replaced. The job is refused, or fails, when the shard has
+    /// another one.
+    public var expectedPrimary: NodeID?
 
     /// Creates the order for ``Job/Kind/failover(_:)``. A named successor must be a replica of the
     /// shard.
@@ -130,6 +133,11 @@ public struct FailoverOrder: Hashable, Sendable {
         self.shard = shard
         self.successor = successor
         self.mode = mode
+    }
+
+    /// Why the order is not meant for the shard's present primary; nil when it is.
+    package func mismatch(with shard: Shard) -> ClusterError? {
+        expectedPrimary ?? shard.primary == shard.primary ? nil : .otherPrimary(shard.primary)
     }
 }
 

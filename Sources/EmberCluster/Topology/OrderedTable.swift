@@ -39,6 +39,12 @@ where Element.ID: Comparable & Sendable {
         }
     }
 
+    /// Adds the element, and removes those with the lowest ids beyond `limit`.
+    mutating func insert(_ element: Element, keepingLast limit: Int) {
+        self[element.id] = element
+        elements.removeFirst(Swift.max(0, elements.count - limit))
+    }
+
     /// Changes an element in its place, without a copy of what it holds; nil when there is none.
     @discardableResult
     public mutating func update<Result>(

@@ -17,6 +17,9 @@ package struct Caller: Sendable {
         self.reason = reason
     }
 
+    /// Whether no client has asked.
+    var isNode: Bool { address.isEmpty }
+
     /// The node, for what it does by itself.
     package static let node = Caller(
         principal: Principal(name: "node", role: .admin), address: "", action: "")

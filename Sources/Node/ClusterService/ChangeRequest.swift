@@ -2,14 +2,6 @@
 
 import ClusterEngine
 package import EmberCluster
-import RaftConsensus
-
-/// The answer to a request that may be a dry run.
-package enum RequestOutcome<Result: Sendable>: Sendable {
-    /// A dry run: what the request would do in that state.
-    case planned(ChangePlan, on: Reading)
-    case done(Result)
-}
 
 /// A change that is complete when its entry is applied. For longer ones see ``JobRequest``.
 package enum ChangeRequest: Sendable {
@@ -96,17 +88,6 @@ extension ClusterService {
             plan.warnings = view.state.shards.filter { !$0.hasOtherInSync }
                 .map { .refusesWrites($0.id) }
         }
-        return plan
-    }
-
-    /// A plan with the step, unless the command would change nothing.
-    private static func plan(
-        _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(command, in: view)
-        var state = view.state
-        let outcome = state.apply(command, at: view.raft.applied.rawValue + 1)
-        if outcome == .changed { plan.steps = [step] }
         return plan
     }
 }

@@ -48,7 +48,7 @@ extension ClusterService {
         guard case .keyImport(let order) = job.kind, job.status == .running,
             order.node == view.selfID, order.boot == view.boot
         else { return }
-        imports.begin(job.id, order, credentials, reportingTo: self)
+        imports.begin(job.id, order, credentials, reportingTo: acting(for: .node))
     }
 
     /// The plan of ``startImport(_:createdBy:idempotencyKey:)``. It contacts the source.

@@ -13,9 +13,11 @@ extension ClusterService {
         host: String, respPort: Int, busPort: Int? = nil
     ) async throws(ClusterError) -> NodeID {
         let target = try joinTarget(host: host, respPort: respPort, busPort: busPort)
+        let before = view.state
         guard case .met(let node) = try await control.call(.meet(target, .meet)) else {
             throw .internal("a meeting was answered as something else")
         }
+        if before.nodes[node] == nil { recordChange(ChangeSummary("add_node", of: "node:\(node)")) }
         return node
     }
 
@@ -61,7 +63,11 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notJoining`` when this node is not joining another cluster.
     package func withdrawJoin() async throws(ClusterError) {
+        let summary = ChangeSummary("withdraw_join", of: "node:\(view.selfID)")
+        if dryRunView != nil, view.state.seal == nil { throw .notJoining }
+        try endDryRun(before: summary)
         _ = try await control.call(.withdrawJoin)
+        recordChange(summary)
         _ = await control.published.view(by: deadline(.seconds(5))) { $0.state.seal == nil }
     }
 

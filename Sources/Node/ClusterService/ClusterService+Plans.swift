@@ -25,6 +25,8 @@ package struct ChangePlan: Hashable, Sendable {
         case automate(ClusterID)
         case moveSlots([SlotRange], to: ShardID)
         case importKeys(from: String)
+        /// Any change without a step of its own.
+        case change(ChangeSummary)
     }
 
     /// The receiver of slots.
@@ -78,7 +80,7 @@ package struct ChangePlan: Hashable, Sendable {
     package var blockers: [ClusterError] = []
     package var importBlockers: [ImportBlocker] = []
     package var warnings: [Warning] = []
-    package let revision: Revision
+    package var revision: Revision
 }
 
 extension ClusterService {
@@ -181,6 +183,17 @@ extension ClusterService {
         return try plan(.createJob(job), in: view)
     }
 
+    /// A plan with the step, unless the command would change nothing.
+    static func plan(
+        _ command: ClusterCommand, as step: ChangePlan.Step, in view: ClusterView
+    ) throws(ClusterError) -> ChangePlan {
+        var plan = try plan(command, in: view)
+        var state = view.state
+        let outcome = state.apply(command, at: view.raft.applied.rawValue + 1)
+        if outcome == .changed { plan.steps = [step] }
+        return plan
+    }
+
     /// Returns the log's present answer to the command, without steps.
     static func plan(
         _ command: ClusterCommand, in view: ClusterView
@@ -202,6 +215,7 @@ extension ClusterError {
         case .slotBusy, .slotUnassigned, .slotQuarantined, .blocked, .conflictingJob,
             .alreadyFormed, .joinRefused, .joining:
             true
+        case .otherPrimary: false
         case .invalidArgument, .unknownNode, .unknownShard, .unknownJob, .preconditionFailed,
             .idempotencyKeyReused, .jobEnded, .notJoining, .notReached, .unreachable, .noLeader,
             .outcomeUnknown, .overloaded,

@@ -19,6 +19,10 @@ package struct ClusterService: Sendable {
     package let imports: any KeyImports
     /// For whom the use cases are carried out.
     package private(set) var caller = Caller.node
+    /// The audit records that wait for the log. All copies of a service share them.
+    package let audit = AuditBuffer()
+    /// The terms of the client's request; see ``change(on:_:)``.
+    private(set) var context: ChangeContext?
 
     package init(
         control: any ControlPlane, keys: any SlotKeys, replicas: any ShardReplicas = NoReplicas(),
@@ -35,8 +39,14 @@ package struct ClusterService: Sendable {
 
     /// The same service, for a client. An adapter calls this for each request.
     package func acting(for caller: Caller) -> ClusterService {
-        var service = self
+        var service = with(nil)
         service.caller = caller
+        return service
+    }
+
+    func with(_ context: ChangeContext?) -> ClusterService {
+        var service = self
+        service.context = context
         return service
     }
 
@@ -119,15 +129,16 @@ package struct ClusterService: Sendable {
 
     func deadline(_ timeout: Duration) -> Instant { control.now().advanced(by: timeout) }
 
-    /// Commits a change and waits for it here.
-    @discardableResult
-    func commit(_ command: ClusterCommand) async throws(ClusterError) -> ApplyOutcome {
-        let cluster = await stableView().state.id
+    /// Hands an entry to the log and waits for it here. Use cases call ``commit(_:as:)``.
+    func propose(
+        _ command: ClusterCommand, in cluster: ClusterID
+    ) async throws(ClusterError) -> ApplyOutcome {
         guard
             case .applied(let outcome, let revision) = try await control.call(
                 .propose(command), in: cluster)
         else { throw .internal("a proposal was answered as something else") }
-        if case .refused(let error) = outcome { throw error }
+        // A key that is taken has a receipt, which the caller will want to read.
+        if case .refused(let error) = outcome, !error.isOfKey { throw error }
         // The answer may overtake the view that shows the change.
         let view = await control.published.view(by: deadline(.seconds(5))) {
             $0.raft.applied.rawValue >= revision || $0.state.id != cluster
@@ -136,10 +147,11 @@ package struct ClusterService: Sendable {
         guard view.raft.applied.rawValue >= revision || view.state.id != cluster else {
             throw .outcomeUnknown
         }
+        if case .refused(let error) = outcome { throw error }
         return outcome
     }
 
-    /// Like ``commit(_:)``, but waits up to five seconds for slots that are in quarantine.
+    /// Like ``commit(_:as:)``, but waits up to five seconds for slots that are in quarantine.
     @discardableResult
     func commitAfterQuarantine(
         _ command: ClusterCommand
@@ -167,6 +179,10 @@ package struct ClusterService: Sendable {
             }
         }
     }
+}
+
+extension ClusterError {
+    fileprivate var isOfKey: Bool { if case .idempotencyKeyReused = self { true } else { false } }
 }
 
 extension ClusterView {

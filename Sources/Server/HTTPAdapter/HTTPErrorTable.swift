@@ -51,7 +51,7 @@ extension Problem {
             for blocker in blockers {
                 block(BlockerCode(blocker.code), blocker.subject, blocker.message)
             }
-        case .preconditionFailed: self.init(.preconditionFailed, detail)
+        case .preconditionFailed, .otherPrimary: self.init(.preconditionFailed, detail)
         case .idempotencyKeyReused: self.init(.idempotencyKeyReused, detail)
         case .conflictingJob(let id), .alreadyFormed(let id), .jobEnded(let id):
             self.init(.conflictingOperation, detail)

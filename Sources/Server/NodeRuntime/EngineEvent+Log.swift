@@ -62,13 +62,11 @@ struct EventLog {
             log.notice("handing leadership on", metadata: member(node))
         case .leaveFinished: log.debug("leave announced")
         case .replayed: break
+        case .audited(let record): log.audit(record)
         case .applied(let command, let outcome, let index):
-            log.info(
-                "applied",
-                metadata: [
-                    "command": "\(command.name)", "outcome": "\(outcome.name)",
-                    "index": .number(index.rawValue),
-                ])
+            var fields: Logger.Metadata = ["index": .number(index.rawValue)]
+            (fields["command"], fields["outcome"]) = (.string(command.name), .string(outcome.name))
+            log.info("applied", metadata: fields)
         case .configurationChange(let voters, let learners, let leaving):
             var fields: Logger.Metadata = ["voters": members(voters)]
             if !learners.isEmpty { fields["learners"] = members(learners) }

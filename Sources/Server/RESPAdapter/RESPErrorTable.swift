@@ -26,6 +26,7 @@ package enum RESPErrorTable {
         case .conflictingJob(let id): "ERR Operation \(id) is in the way; wait until it has ended"
         case .alreadyFormed(let id):
             "ERR This cluster was formed from another manifest, by operation \(id)"
+        case .otherPrimary(let id): "ERR The master of the shard is \(id)"
         case .jobEnded(let id): "ERR Operation \(id) has ended"
         case .notJoining: "ERR This node is not on its way into another cluster"
         case .notReached(let bus, let failure):

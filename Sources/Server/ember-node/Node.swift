@@ -44,6 +44,7 @@ struct Node: Service {
             replicas: replication, keyFiles: try directory.keyFiles(of: keyspace, log: log),
             persistence: try recoverKeys(for: replication, of: runtime),
             imports: directory.imports(log: log))
+        service.audit.observe { [log] in log.audit($0) }
         let resp = try await ports.wait {
             try await RESPServer.start(
                 respSettings(descriptors), service: service, keyspace: keyspace, logger: log)
@@ -63,6 +64,8 @@ struct Node: Service {
         api.open(service, metrics: metrics(runtime, resp, service, keyspace, replication))
 
         let imports = Task { await service.resumeImports() }
+        let audit = Task { await service.flushAudit() }
+        defer { audit.cancel() }
         try await waitForShutdown(reloading: runtime)
         imports.cancel()
         log.info("stopping")

@@ -31,6 +31,46 @@ import WireCodec
         return job.id
     }
 
+    /// The node that takes the request is killed at any moment from before it has sent the entry to
+    /// after the commit. The jobs have no key and different targets, so only the receipt can help.
+    @Test func `a request whose node is killed is repeated elsewhere, and makes one job`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 310)
+        var madeByFirst = 0
+        for round in 0..<24 {
+            let (leader, follower) = leaderAndFollower(cluster)
+            let (victim, other) = round % 2 == 0 ? (leader, follower) : (follower, leader)
+            let key = IdempotencyKey("key \(round)", fingerprint: 1)
+            func request(_ attempt: UInt64) -> EngineCall {
+                let target = JoinTarget(host: "h\(round)-\(attempt)", respPort: 1, busPort: 1)
+                let job = Job(
+                    id: JobID(high: UInt64(round), low: attempt), kind: .join(target), createdAt: 0,
+                    createdBy: key.text)
+                let record = AuditRecord(
+                    .change, at: 0, on: cluster.node(victim), user: "u", address: "h:1",
+                    action: key.text, reason: "", subject: "", detail: "")
+                return .propose(.requested(ChangeOrigin(record, key: key), .createJob(job)))
+            }
+            _ = cluster.call(victim, request(1))
+            cluster.run(for: .microseconds(round * round * 40))
+            cluster.kill(victim)
+            let answer = cluster.answer(other, request(2))
+            if case .success(.applied(.refused(.idempotencyKeyReused), _)) = answer {
+                madeByFirst += 1
+            }
+            cluster.start(victim)
+            #expect(
+                cluster.run(for: .seconds(20)) {
+                    (0..<3).allSatisfy { cluster.state($0)?.receipt(for: key.text) != nil }
+                }, "round \(round): \(String(describing: answer))")
+        }
+        for node in 0..<3 {
+            let state = cluster.state(node)!
+            #expect(state.jobs.count { $0.createdBy.hasPrefix("key") } == 24)
+            #expect(state.auditedChanges.map(\.action) == (0..<24).map { "key \($0)" })
+        }
+        #expect((1..<24).contains(madeByFirst))
+    }
+
     @Test func `a lost answer costs nothing: the change is recognised when it is applied`() {
         let cluster = VirtualCluster.bootstrapped(3, seed: 301)
         let (leader, follower) = leaderAndFollower(cluster)

@@ -220,6 +220,28 @@ import WireCodec
         expectHandover(to: 0, in: cluster, within: .seconds(5))
     }
 
+    @Test func `an order for one primary does not replace the next`() throws {
+        let cluster = try replicated(seed: 21)
+        let shard = try #require(cluster.state(2)?.shards.first { !$0.replicas.isEmpty })
+        var order = FailoverOrder(shard: shard.id, mode: .graceful)
+        order.expectedPrimary = shard.primary
+        func ask(_ number: UInt64) -> ApplyOutcome? {
+            let job = Job(
+                id: JobID(high: 7, low: number), kind: .failover(order), createdAt: 0,
+                createdBy: "test")
+            guard
+                case .success(.applied(let outcome, _))? = cluster.answer(
+                    2, .propose(.createJob(job)))
+            else { return nil }
+            return outcome
+        }
+        #expect(ask(1) == .job(JobID(high: 7, low: 1)))
+        expectHandover(to: 1, in: cluster, within: .seconds(5))
+        cluster.run(for: .seconds(1))
+        #expect(ask(2) == .refused(.otherPrimary(cluster.node(1))))
+        #expect(cluster.state(2)?.failovers.count == 1)
+    }
+
     // MARK: Without being asked
 
     @Test func `a paused failover is recorded as skipped, and happens when the pause ends`() throws

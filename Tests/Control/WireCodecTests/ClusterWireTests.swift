@@ -14,7 +14,8 @@ import WireSpecimens
         func kinds(_ values: [some WireCodable]) -> [UInt8] {
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
-        #expect(kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47) + [50])
+        #expect(
+            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47) + [50, 57])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16))

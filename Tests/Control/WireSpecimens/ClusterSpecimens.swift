@@ -95,6 +95,7 @@ extension Draw {
             .joining(target: clusterID()), .unreachable(address: text()), .noLeader,
             .outcomeUnknown, .overloaded, .notReady(text()), .unsupported(text()),
             .internal(text()), .alreadyFormed(jobID()), .jobEnded(jobID()), .notJoining,
+            .otherPrimary(node()),
             .notReached(bus: text(), ReachFailure.allCases.randomElement(using: &generator)!),
         ] + refusals().map { .joinRefused($0) }
     }
@@ -105,7 +106,7 @@ extension Draw {
 extension ClusterError {
     /// The place of the case. A new one does not compile here until it has a row, and then fails
     /// the test that counts specimens until it has one of those too.
-    package static let caseCount = 24
+    package static let caseCount = 25
 
     package var caseNumber: Int {
         switch self {
@@ -133,6 +134,7 @@ extension ClusterError {
         case .jobEnded: 21
         case .notJoining: 22
         case .notReached: 23
+        case .otherPrimary: 24
         }
     }
 }
@@ -151,10 +153,11 @@ extension Draw {
         }
         if int(0...3) == 0 { return .keyImport(importOrder()) }
         if int(0...2) == 0 {
-            return .failover(
-                FailoverOrder(
-                    shard: shardID(), successor: optional { $0.node() },
-                    mode: FailoverAccount.Mode.allCases.randomElement(using: &generator)!))
+            var order = FailoverOrder(
+                shard: shardID(), successor: optional { $0.node() },
+                mode: FailoverAccount.Mode.allCases.randomElement(using: &generator)!)
+            order.expectedPrimary = optional { $0.node() }
+            return .failover(order)
         }
         return bool()
             ? .join(bool() ? joinTarget() : joinTarget().takingOverAddress)
@@ -220,7 +223,8 @@ extension Draw {
             condition(), changes.randomElement(using: &generator)!)
         return changes + [
             guarded, .once(stamp(), changes.randomElement(using: &generator)!),
-            .once(stamp(), guarded),
+            .once(stamp(), guarded), .once(stamp(), .requested(origin(), guarded)),
+            .audit(list(0...2) { $0.auditRecord() }),
         ]
     }
 
@@ -477,23 +481,13 @@ extension Draw {
         }
         if !isFirst, bool() { state.failoverEstimates = OrderedTable([estimate()]) }
         if !isFirst, bool() { state.openSlots = OrderedTable([openSlot()]) }
+        if !isFirst, bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
+        if !isFirst, bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
+        if !isFirst, bool() { state.receipts = OrderedTable([receipt()]) }
         if !isFirst, bool() { state.outages = OrderedTable([outage()]) }
         if !isFirst, bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]
         }
         return state
     }
-}
-
-/// At least one of every kind, with every case of the enums among them.
-package func clusterSpecimens(_ draw: inout Draw) -> [Specimen] {
-    var result = [
-        Specimen("job", draw.job()), Specimen("state", draw.state()),
-        Specimen("first state", draw.state(isFirst: true)),
-    ]
-    for command in draw.commands() { result.append(Specimen("command \(command.name)", command)) }
-    for error in draw.errors() { result.append(Specimen("error \(error)", error)) }
-    for outcome in draw.outcomes() { result.append(Specimen("outcome \(outcome.name)", outcome)) }
-    for (name, message) in draw.busMessages() { result.append(Specimen("bus \(name)", message)) }
-    return result
 }

@@ -37,6 +37,7 @@ import Testing
             .notReady("it starts"), .unsupported("no"), .internal("a fault"),
             .alreadyFormed(Exchanges.job), .jobEnded(Exchanges.job), .notJoining,
             .notReached(bus: "h:1", .refused),
+            .otherPrimary(StubCluster.nodeIDs[0]),
         ] + refusals.map(ClusterError.joinRefused)
     }()
 
@@ -73,6 +74,7 @@ import Testing
         case .jobEnded: "jobEnded"
         case .notJoining: "notJoining"
         case .notReached: "notReached"
+        case .otherPrimary: "otherPrimary"
         }
     }
 

@@ -69,6 +69,9 @@ extension ClusterEngine {
     /// Whether the command removes a voter. The vote is taken from the node first: the removal ends
     /// the node at once, and a group of two voters would lose its quorum.
     mutating func mustYieldVote(_ command: ClusterCommand, at now: Instant) -> Bool {
+        if case .requested(let origin, let change) = command {
+            return state.refusal(of: origin) == nil && mustYieldVote(change, at: now)
+        }
         if case .guarded(let condition, let change) = command {
             return state.refusal(of: condition) == nil && mustYieldVote(change, at: now)
         }

@@ -136,10 +136,14 @@ extension ClusterEngine {
             let isKept = record.primary == record.formerPrimary && order.successor == nil
             status = isKept ? .failed(.notReady(reason)) : .succeeded
         } else if let shard = state.shards[order.shard] {
-            guard shard.replicas.isEmpty || shard.primary == order.successor else { return }
-            status =
-                shard.primary == order.successor
-                ? .succeeded : .failed(.notReady("the shard has no replica"))
+            if shard.primary == order.successor {
+                status = .succeeded
+            } else if let mismatch = order.mismatch(with: shard) {
+                status = .failed(mismatch)
+            } else {
+                guard shard.replicas.isEmpty else { return }
+                status = .failed(.notReady("the shard has no replica"))
+            }
         } else {
             status = .failed(.unknownShard(order.shard))
         }

@@ -223,7 +223,7 @@ struct FailoverController: Sendable {
     private mutating func begin(for view: View, at now: Instant) {
         let id = view.shard.id
         if let job = view.job, ended[id]?.job != job.id, case .failover(let order) = job.kind,
-            isReady(order, of: job.id, in: view, at: now)
+            order.mismatch(with: view.shard) == nil, isReady(order, of: job.id, in: view, at: now)
         {
             start(view, order.mode, .requested, job: job.id, named: order.successor, now)
         }

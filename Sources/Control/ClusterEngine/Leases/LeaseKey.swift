@@ -38,6 +38,7 @@ extension ClusterState {
         case .failOver(let failover):
             guard let primary = shards[failover.shard]?.primary else { return nil }
             return leaseKey(of: primary, boot: processes[primary]?.boot ?? .none)
+        case .requested, .audit: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found,

@@ -11,8 +11,11 @@ package struct ClusterBackup: Hashable, Sendable {
     /// CRC32C of ``bytes``.
     package let checksum: UInt32
 
-    /// Makes a backup of a view's state.
+    /// Makes a backup of a view's state, without the audit and the idempotency keys.
     package init(_ state: ClusterState) {
+        var state = state
+        (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
+        state.receipts = OrderedTable()
         cluster = state.id
         revision = state.revision
         bytes = state.wireBytes

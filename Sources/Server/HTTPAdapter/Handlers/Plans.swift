@@ -30,6 +30,7 @@ extension PlanStepDocument {
             self.init(.assignSlots, "shard:\(id)", slots)
         case .assignSlots(let slots, to: .node(at: let target)):
             self.init(.assignSlots, "address:\(target.respAuthority)", slots)
+        case .change(let change): self.init(action: change.name, subject: change.subject, slots: [])
         case .importKeys(let source): self.init(.importKeys, "address:\(source)")
         case .moveSlots(let slots, to: let id): self.init(.moveSlots, "shard:\(id)", slots)
         case .unassignSlots(let slots, from: let id):

@@ -1,0 +1,87 @@
+package import EmberCluster
+
+// AuditRecord    := varint id, varint revision, kind u8, signed varint time, node, text user,
+//                   text address, text action, text reason, text subject, text detail, varint count
+// IdempotencyKey := text, u64 fingerprint
+// ChangeOrigin   := record of an audit record, optional key, optional precondition
+// Receipt        := varint index, key, outcome, text subject
+
+extension AuditRecord: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(id)
+        writer.varint(revision)
+        writer.uint8(kind.rawValue)
+        writer.signedVarint(time)
+        writer.value(node)
+        for text in [user, address, action, reason, subject, detail] { writer.text(text) }
+        writer.varint(count)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let (id, revision) = (try reader.counter("id"), try reader.counter("revision"))
+        let limit = Self.textByteLimit
+        self.init(
+            try reader.choice("kind"), at: try reader.signedVarint("time"), on: try reader.value(),
+            user: try reader.text("user", limit: limit),
+            address: try reader.text("address", limit: limit),
+            action: try reader.text("action", limit: limit),
+            reason: try reader.text("reason", limit: limit),
+            subject: try reader.text("subject", limit: limit),
+            detail: try reader.text("detail", limit: limit))
+        (self.id, self.revision, count) = (id, revision, try reader.counter("count"))
+    }
+}
+
+extension IdempotencyKey: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(text)
+        writer.uint64(fingerprint)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            try reader.text("key", limit: Self.byteLimit),
+            fingerprint: try reader.uint64("fingerprint"))
+    }
+}
+
+extension ChangeOrigin: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.record { $0.value(record) }
+        writer.optional(key)
+        writer.optional(condition)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let record: AuditRecord = try reader.record("origin") { (reader) throws(WireError) in
+            try reader.value()
+        }
+        self.init(
+            record, key: try reader.optional("key"), condition: try reader.optional("condition"))
+    }
+}
+
+extension Receipt: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(id)
+        writer.value(key)
+        writer.value(outcome)
+        writer.text(subject)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            id: try reader.counter("index"), key: try reader.value(), outcome: try reader.value(),
+            subject: try reader.text("subject", limit: AuditRecord.textByteLimit))
+    }
+}
+
+extension WireReader {
+    mutating func audit(of state: inout ClusterState) throws(WireError) {
+        let changes: [AuditRecord] = try table("changes", limit: ClusterState.auditedChangeLimit)
+        let refusals: [AuditRecord] = try table("refusals", limit: ClusterState.auditedRefusalLimit)
+        try refuseDefaults("audit", changes.isEmpty && refusals.isEmpty)
+        state.auditedChanges = OrderedTable(changes)
+        state.auditedRefusals = OrderedTable(refusals)
+    }
+}

@@ -1,0 +1,97 @@
+/// One line of the audit: a change that a client has made, or an access that was refused.
+///
+/// It holds no secrets. Each text has at most ``textByteLimit`` bytes.
+public struct AuditRecord: Identifiable, Hashable, Sendable {
+    /// What has happened.
+    public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
+        /// A client has changed the cluster, or one of its nodes.
+        case change = 0
+        /// A client's credentials were wrong, or its rights did not suffice.
+        case refusal = 1
+    }
+
+    /// Counts the records of a cluster from 1; 0 until the log has the record.
+    public package(set) var id: UInt64 = 0
+    /// Index of the entry that brought the record; 0 until then.
+    public package(set) var revision: Revision = 0
+    /// Changes and refusals are kept apart; see ``ClusterState/auditedChanges``.
+    public let kind: Kind
+    /// Wall-clock milliseconds since 1970, as ``node`` read them.
+    public let time: Int64
+    /// The node that took the request.
+    public let node: NodeID
+    /// Who asked. In a refusal it may be a name that the client has only claimed.
+    public let user: String
+    /// The client's `host:port`.
+    public let address: String
+    /// The request without its arguments: `POST /v1/nodes`, `CLUSTER MEET`.
+    public let action: String
+    /// Why, in the client's own words; empty if it gave no reason.
+    public let reason: String
+    /// The changed object, such as `node:<id>`; empty in a refusal.
+    public let subject: String
+    /// What was done to the subject, or why access was refused.
+    public let detail: String
+    /// The number of like refusals that the record stands for; 1 for a change.
+    public package(set) var count: UInt64 = 1
+
+    /// In bytes of UTF-8. It bounds the audit to some megabytes.
+    public static let textByteLimit = 256
+    /// The most records in one ``ClusterCommand/audit(_:)``.
+    public static let batchLimit = 256
+
+    /// Creates a record for the log. Longer texts than ``textByteLimit`` are cut.
+    public init(
+        _ kind: Kind, at time: Int64, on node: NodeID, user: String, address: String,
+        action: String, reason: String, subject: String, detail: String
+    ) {
+        self.kind = kind
+        self.time = time
+        self.node = node
+        self.user = Self.truncated(user)
+        self.address = Self.truncated(address)
+        self.action = Self.truncated(action)
+        self.reason = Self.truncated(reason)
+        self.subject = Self.truncated(subject)
+        self.detail = Self.truncated(detail)
+    }
+
+    private static func truncated(_ text: String) -> String {
+        guard text.utf8.count > textByteLimit else { return text }
+        var room = textByteLimit
+        let scalars = text.unicodeScalars.prefix { scalar in
+            room -= scalar.utf8.count
+            return room >= 0
+        }
+        return String(scalars)
+    }
+}
+
+extension ClusterState {
+    /// Changes kept in the audit, oldest forgotten first. Every snapshot carries them.
+    public static let auditedChangeLimit = 2_000
+    /// Refusals kept in the audit. They have a limit of their own, because anybody can cause them.
+    public static let auditedRefusalLimit = 500
+
+    /// Adds records that a node has collected. A node may send a batch again when it has not heard
+    /// what became of it.
+    mutating func audit(_ batch: [AuditRecord], _ index: Revision) -> ApplyOutcome {
+        guard var last = batch.last else { return .unchanged }
+        for known in last.kind == .change ? auditedChanges : auditedRefusals {
+            (last.id, last.revision) = (known.id, known.revision)
+            if known == last { return .unchanged }
+        }
+        for record in batch { append(record, index) }
+        return .changed
+    }
+
+    mutating func append(_ record: AuditRecord, _ index: Revision) {
+        var record = record
+        record.id = max(auditedChanges.last?.id ?? 0, auditedRefusals.last?.id ?? 0) + 1
+        record.revision = index
+        switch record.kind {
+        case .change: auditedChanges.insert(record, keepingLast: Self.auditedChangeLimit)
+        case .refusal: auditedRefusals.insert(record, keepingLast: Self.auditedRefusalLimit)
+        }
+    }
+}

@@ -1,0 +1,74 @@
+import EmberCluster
+
+/// A change in a few words, for the audit and for plans. It never contains a secret.
+package struct ChangeSummary: Hashable, Sendable {
+    /// What is done, in snake case: `remove_node`.
+    package let name: String
+    /// The changed object: its kind, a colon and its id.
+    package let subject: String
+    /// The new values, if they are few.
+    package let detail: String
+
+    package init(_ name: String, of subject: String, _ detail: String = "") {
+        self.name = name
+        self.subject = subject
+        self.detail = detail
+    }
+}
+
+extension ChangeSummary {
+    /// A command without a case here is shown by its name, as a change of the cluster.
+    init(_ command: ClusterCommand, in cluster: ClusterID) {
+        let (name, whole) = (command.name, "cluster:\(cluster)")
+        switch command.action {
+        case .createJob(let job), .openSlot(let job):
+            self.init("start_operation", of: "operation:\(job.id)")
+        case .endJob(let id, _, _), .advanceJob(let id, ImportOrder.cancelPhase):
+            self.init("cancel_operation", of: "operation:\(id)")
+        case .advanceJob(let id, _): self.init("cut_over", of: "operation:\(id)")
+        case .steerMigration(let id, let change):
+            self.init("update_operation", of: "operation:\(id)", change.summary)
+        case .removeNode(let id): self.init(name, of: "node:\(id)")
+        case .describeNode(let id, let description):
+            let fields = list(("zone", description.zone), ("promotion_rule", description.promotion))
+            self.init("update_node", of: "node:\(id)", fields)
+        case .preferVoting(let id, let preference):
+            self.init("set_voting", of: "node:\(id)", "\(preference)")
+        case .replicate(let id, let shard, _): self.init(name, of: "node:\(id)", "shard:\(shard)")
+        case .assignSlots(let assignments):
+            let subject = assignments.count == 1 ? "shard:\(assignments[0].shard)" : whole
+            self.init(name, of: subject, "\(assignments.reduce(SlotSet()) { $0.union($1.slots) })")
+        case .unassignSlots(let slots, let shard):
+            self.init(name, of: shard.map { "shard:\($0)" } ?? whole, "\(slots)")
+        case .closeSlot(let closing): self.init(name, of: "slot:\(closing.slot)")
+        case .bumpEpoch(let shard): self.init(name, of: "shard:\(shard)")
+        case .configure(let change): self.init(name, of: whole, change.summary)
+        case .raiseLevel(let level, _):
+            self.init("raise_feature_level", of: whole, "\(level.number)")
+        default: self.init(name, of: whole)
+        }
+    }
+}
+
+extension SettingsChange {
+    fileprivate var summary: String {
+        list(
+            ("durability", durability), ("sync_without_replicas", withoutReplicas),
+            ("automatic_failover", failsOver), ("max_lag_ms", lagMax?.wholeMilliseconds),
+            ("replica_migration", migratesReplicas),
+            ("replica_migration_barrier", replicaMigrationBarrier))
+    }
+}
+
+extension MigrationOptionsChange {
+    fileprivate var summary: String {
+        list(
+            ("is_paused", isPaused), ("bytes_per_second", rateLimit), ("priority", priority),
+            ("cutover", cutOver))
+    }
+}
+
+/// `name=value` for the fields that have a value.
+private func list(_ fields: (name: String, value: Any?)...) -> String {
+    fields.compactMap { name, value in value.map { "\(name)=\($0)" } }.joined(separator: " ")
+}

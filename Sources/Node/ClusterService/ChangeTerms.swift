@@ -1,0 +1,213 @@
+// The one way by which a client's terms reach the log (DESIGN D9). A use case knows nothing of
+// them: it calls `commit`, which ends a dry run, skips a repeat, and adds the key and the condition
+// to the first entry.
+
+import ClusterEngine
+package import EmberCluster
+import RaftConsensus
+import Synchronization
+
+/// What a client may demand of any change.
+package struct ChangeTerms: Sendable {
+    /// The object that is changed. A condition is about its revision.
+    package var subject: Precondition.Subject
+    /// Plan the change, and do not make it.
+    package var isDryRun = false
+    /// Make the change only if the subject has one of these revisions; empty if any will do. For a
+    /// node or a shard, the revision of the whole topology counts too.
+    package var revisions: [Revision]?
+    /// Make the change once, however often it is asked for. 1 to 64 printable characters.
+    package var key: IdempotencyKey?
+
+    package init(of subject: Precondition.Subject) { self.subject = subject }
+}
+
+/// The answer to a request that may be a dry run.
+package enum RequestOutcome<Result: Sendable>: Sendable {
+    /// A dry run: what the request would do in that state.
+    case planned(ChangePlan, on: Reading)
+    case done(Result)
+}
+
+/// One run of a use case under a client's terms.
+final class ChangeContext: Sendable {
+    let key: IdempotencyKey?
+    let condition: Precondition?
+    /// The state that a dry run plans on.
+    let dryRun: Reading?
+    /// What the same request has made before.
+    let receipt: Receipt?
+    /// Whether the log has the request's first entry, and the result of a dry run.
+    let progress = Mutex<(hasCommitted: Bool, plan: ChangePlan?)>((false, nil))
+
+    init(
+        key: IdempotencyKey? = nil, condition: Precondition? = nil, dryRun: Reading? = nil,
+        receipt: Receipt? = nil
+    ) {
+        self.key = key
+        self.condition = condition
+        self.dryRun = dryRun
+        self.receipt = receipt
+    }
+
+    /// Whether the terms still wait for an entry to carry them.
+    var isOpen: Bool { dryRun == nil && receipt == nil && !progress.withLock { $0.hasCommitted } }
+}
+
+extension ClusterService {
+    /// Runs a use case under the terms. A repeated request runs it again with the ``receipt`` of
+    /// the first, and commits nothing.
+    ///
+    /// - Returns: The plan of a dry run, or else the result of the use case.
+    /// - Throws: ``ClusterError/preconditionFailed(expected:actual:)`` and
+    ///   ``ClusterError/idempotencyKeyReused(_:)``, also in a dry run. ``ClusterError/needs(_:)``
+    ///   when the cluster's feature level cannot honour the terms.
+    package func change<Value: Sendable, Failure: Error>(
+        on terms: ChangeTerms, _ useCase: (ClusterService) async -> Result<Value, Failure>
+    ) async throws(ClusterError) -> RequestOutcome<Result<Value, Failure>> {
+        let context = try await context(for: terms)
+        if let reading = context.dryRun, context.receipt != nil {
+            return .planned(ChangePlan(revision: reading.view.state.revision), on: reading)
+        }
+        let service = with(context)
+        let result = await useCase(service)
+        if let reading = context.dryRun {
+            let found = context.progress.withLock { $0.plan }
+            if found == nil, case .failure = result { return .done(result) }
+            var plan = found ?? ChangePlan(revision: reading.view.state.revision)
+            // The client sends this revision as its condition.
+            if !terms.subject.isInTopology {
+                plan.revision = (try? reading.view.state.revision(of: terms.subject)) ?? 0
+            }
+            return .planned(plan, on: reading)
+        }
+        guard let key = terms.key, context.isOpen else { return .done(result) }
+        if case .success = result {
+            // There was nothing to do. A repeat must do nothing either, whatever the state is then.
+            do { try await service.commit(.audit([])) } catch {
+                guard try view.state.receipt(repeating: key) != nil else { throw error }
+            }
+            return .done(result)
+        }
+        // The same request at another node may have come first.
+        guard let receipt = try view.state.receipt(repeating: key) else { return .done(result) }
+        return .done(await useCase(with(ChangeContext(key: key, receipt: receipt))))
+    }
+
+    private func context(for terms: ChangeTerms) async throws(ClusterError) -> ChangeContext {
+        try Self.check(terms.key?.text)
+        guard terms.key != nil || terms.revisions != nil else {
+            return ChangeContext(dryRun: terms.isDryRun ? await dryRunReading() : nil)
+        }
+        // A node that lags could accept an old revision, or miss a key. One that joins another
+        // cluster takes only the withdrawal of that join, which must not wait for its end.
+        let isWithdrawal = view.state.seal != nil && terms.key == nil
+        let view = isWithdrawal ? try await linearizableView() : try await planningView()
+        let dryRun = terms.isDryRun ? Reading(view: view, consistency: .linearizable) : nil
+        if let key = terms.key {
+            if let receipt = try view.state.receipt(repeating: key) {
+                return ChangeContext(key: key, dryRun: dryRun, receipt: receipt)
+            }
+            // Below feature level 4 only jobs have keys. The condition held when it was made.
+            if view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
+                return ChangeContext(key: key, dryRun: dryRun)
+            }
+        }
+        return ChangeContext(
+            key: terms.key, condition: try view.state.condition(for: terms), dryRun: dryRun)
+    }
+
+    // MARK: For use cases
+
+    /// What the same request has made before; nil unless this is a repeat.
+    package var receipt: Receipt? { context?.receipt }
+
+    /// The view to plan on; nil unless this is a dry run.
+    var dryRunView: ClusterView? { context?.dryRun?.view }
+
+    /// The same service without the client's terms, for steps that are safe to make again.
+    var unconditional: ClusterService { with(nil) }
+
+    /// Makes the plan the result of the dry run.
+    ///
+    /// - Returns: An error to end the use case with. No client sees it.
+    func endDryRun(with plan: ChangePlan) -> ClusterError {
+        context?.progress.withLock { $0.plan = plan }
+        return .internal("the dry run has ended")
+    }
+
+    /// Ends a dry run of a change that is no entry of the log. Does nothing otherwise.
+    func endDryRun(before summary: ChangeSummary) throws(ClusterError) {
+        guard let view = dryRunView else { return }
+        throw endDryRun(with: ChangePlan(steps: [.change(summary)], revision: view.state.revision))
+    }
+
+    /// Commits a change for the caller and on its terms, and waits for it here.
+    ///
+    /// - Parameter summary: What the audit says, if the command does not say it.
+    @discardableResult
+    func commit(
+        _ command: ClusterCommand, as summary: ChangeSummary? = nil
+    ) async throws(ClusterError) -> ApplyOutcome {
+        if let receipt { return receipt.outcome }
+        if let view = dryRunView {
+            let step = ChangePlan.Step.change(summary ?? ChangeSummary(command, in: view.state.id))
+            throw endDryRun(with: try Self.plan(command, as: step, in: view))
+        }
+        let state = await stableView().state
+        let open = context?.isOpen == true ? context : nil
+        guard !caller.isNode || open != nil else { return try await propose(command, in: state.id) }
+        let summary = summary ?? ChangeSummary(command, in: state.id)
+        let outcome: ApplyOutcome
+        if state.featureLevel >= .fourth {
+            let origin = ChangeOrigin(
+                record(.change, of: caller, summary), key: open?.key, condition: open?.condition)
+            outcome = try await propose(.requested(origin, command), in: state.id)
+        } else {
+            outcome = try await propose(Self.olderForm(of: command, open), in: state.id)
+            if outcome != .unchanged, !state.knowsJob(of: outcome) { recordChange(summary) }
+        }
+        open?.progress.withLock { $0.hasCommitted = true }
+        return outcome
+    }
+
+    /// Below feature level 4 an entry has one condition at most, and only a job has a key.
+    private static func olderForm(
+        of command: ClusterCommand, _ context: ChangeContext?
+    ) throws(ClusterError) -> ClusterCommand {
+        if context?.key != nil {
+            guard case .createJob = command.action else { throw .needs(.fourth) }
+        }
+        // A use case has checked its own condition on a view in which the client's held.
+        return context?.condition.map { .guarded($0, command.action) } ?? command
+    }
+}
+
+extension ClusterState {
+    /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` if another request had the key.
+    fileprivate func receipt(repeating key: IdempotencyKey) throws(ClusterError) -> Receipt? {
+        guard let receipt = receipt(for: key.text) else { return nil }
+        guard receipt.key == key else { throw .idempotencyKeyReused(key.text) }
+        return receipt
+    }
+
+    /// Checks the client's condition, and returns the one that the log must check again.
+    fileprivate func condition(for terms: ChangeTerms) throws(ClusterError) -> Precondition? {
+        guard let expected = terms.revisions else { return nil }
+        let (subject, actual) = (terms.subject, try revision(of: terms.subject))
+        guard let last = expected.last else { return nil }
+        let whole = Precondition(cluster: id, subject: .topology, revisions: [revision])
+        guard expected.contains(actual) else {
+            if subject.isInTopology, expected.contains(revision) { return whole }
+            throw .preconditionFailed(expected: last, actual: actual)
+        }
+        let own = Precondition(cluster: id, subject: subject, revisions: [actual])
+        if featureLevel >= subject.level { return own }
+        guard subject.isInTopology else { throw .needs(subject.level) }
+        return whole
+    }
+
+    fileprivate func knowsJob(of outcome: ApplyOutcome) -> Bool {
+        if case .job(let id) = outcome { jobs[id] != nil } else { false }
+    }
+}

@@ -1,0 +1,68 @@
+// The audit says who has changed what, and who was refused (DESIGN D16). A change that is an entry
+// of the log carries its record. All other records wait in the node's buffer for an entry of their
+// own, so every node has the same audit.
+
+package import ClusterEngine
+package import EmberCluster
+
+extension ClusterService {
+    /// The records that the log has kept, in no order.
+    ///
+    /// - Throws: ``ClusterError/needs(_:)`` below feature level 4.
+    package func auditRecords(in view: ClusterView) throws(ClusterError) -> [AuditRecord] {
+        guard view.state.featureLevel >= .fourth else { throw .needs(.fourth) }
+        return view.state.auditedChanges.elements + view.state.auditedRefusals.elements
+    }
+
+    /// Records that a client was refused access. It does not wait, and any thread may call it.
+    ///
+    /// - Parameter cause: Such as "wrong password". It must not contain a secret.
+    package func recordRefusal(of caller: Caller, because cause: String) {
+        audit.add(record(.refusal, of: caller, ChangeSummary("", of: "", cause)))
+    }
+
+    /// Records a change of the caller that is no entry of the log. It does not wait.
+    package func recordChange(_ summary: ChangeSummary) {
+        if !caller.isNode { audit.add(record(.change, of: caller, summary)) }
+    }
+
+    func record(
+        _ kind: AuditRecord.Kind, of caller: Caller, _ summary: ChangeSummary
+    ) -> AuditRecord {
+        AuditRecord(
+            kind, at: wallMilliseconds(), on: view.selfID, user: caller.principal.name,
+            address: caller.address, action: caller.action, reason: caller.reason ?? "",
+            subject: summary.subject,
+            detail: [summary.name, summary.detail].filter { !$0.isEmpty }.joined(separator: " "))
+    }
+
+    /// Commits the buffered records until the task is cancelled.
+    ///
+    /// Anybody can cause refusals. So after a batch of them a node waits one second for each member
+    /// of the cluster: all nodes together add one entry a second, on average.
+    package func flushAudit() async {
+        var batch: [AuditRecord] = []
+        var refusalsDue = Instant.zero
+        for await _ in audit.additions.stream {
+            while !Task.isCancelled, !batch.isEmpty || !audit.isEmpty {
+                if batch.isEmpty { batch = audit.take(.change) }
+                if batch.isEmpty, refusalsDue <= now() { batch = audit.take(.refusal) }
+                if let kind = batch.first?.kind, await flush(batch) {
+                    batch = []
+                    if kind == .refusal { refusalsDue = deadline(.seconds(view.state.nodes.count)) }
+                } else {
+                    try? await Task.sleep(for: .milliseconds(250))
+                }
+            }
+        }
+    }
+
+    /// - Returns: Whether the log has the records.
+    private func flush(_ batch: [AuditRecord]) async -> Bool {
+        let view = view
+        guard view.isStable, view.leader != nil, view.state.featureLevel >= .fourth else {
+            return false
+        }
+        return (try? await commit(.audit(batch))) != nil
+    }
+}

@@ -1,0 +1,85 @@
+import ClusterEngine
+import EmberCluster
+import Synchronization
+import Testing
+
+@testable import ClusterService
+
+@Suite struct AuditTests {
+    private let control = ScriptedControl(.three(at: .fourth))
+    private let service: ClusterService
+
+    init() { service = ClusterService(control) }
+
+    private var state: ClusterState { control.published.view.state }
+
+    @Test func `a client's change is in the audit, and the node's own is not`() async throws {
+        let change = ClusterCommand.configure(SettingsChange(failsOver: false))
+        for _ in 0..<2 { try await service.acting(for: .alice).commit(change) }
+        let revision = state.revision
+        try await service.commit(.configure(SettingsChange(failsOver: true)))
+        let record = try #require(state.auditedChanges.first)
+        #expect(state.auditedChanges.count == 1)
+        #expect(
+            [record.user, record.address, record.action, record.reason, record.detail] == [
+                "alice", "10.1.1.1:4000", "PUT /x", "ticket 7",
+                "configure automatic_failover=false",
+            ])
+        #expect(record.revision == revision)
+        #expect(try ClusterBackup(state).state().auditedChanges.isEmpty)
+    }
+
+    @Test(.timeLimit(.minutes(1)))
+    func `a flood of refusals is one entry and a few log lines, and all are counted`() async {
+        let lines = Mutex<Int>(0)
+        service.audit.observe { _ in lines.withLock { $0 += 1 } }
+        for number in 0..<10_000 {
+            var caller = Caller.alice
+            caller.address = "10.0.0.\(number % 100):\(number)"
+            service.recordRefusal(of: caller, because: "wrong password")
+        }
+        let flusher = Task { [service] in await service.flushAudit() }
+        defer { flusher.cancel() }
+        _ = await control.published.view(by: .distantFuture) { !$0.state.auditedRefusals.isEmpty }
+        #expect(state.auditedRefusals.count == AuditBuffer.refusalLimit + 1)
+        #expect(state.auditedRefusals.reduce(0) { $0 + $1.count } == 10_000)
+        #expect(lines.withLock { $0 } == AuditBuffer.reportLimit)
+
+        // Changes go on while the next refusals wait.
+        service.recordRefusal(of: .alice, because: "no right")
+        for count in 1...2 {
+            service.acting(for: .alice).recordChange(ChangeSummary("set", of: "node:\(count)"))
+            _ = await control.published.view(by: .distantFuture) {
+                $0.state.auditedChanges.count == count
+            }
+        }
+        #expect(control.calls.count == 3)
+        control.advance(by: .seconds(3))
+        _ = await control.published.view(by: .distantFuture) {
+            $0.state.auditedRefusals.last?.detail == "no right"
+        }
+    }
+
+    @Test func `refusals push no change out, and a batch that comes twice counts once`() {
+        var draft = ViewDraft.three(at: .fourth)
+        func batch(_ kind: AuditRecord.Kind, _ number: Int) -> ClusterCommand {
+            let summary = ChangeSummary("\(number)", of: "")
+            return .audit(Array(repeating: service.record(kind, of: .alice, summary), count: 100))
+        }
+        draft.apply(batch(.change, 0))
+        #expect(draft.apply(batch(.change, 0)) == .unchanged)
+        for number in 0..<30 { draft.apply(batch(.refusal, number)) }
+        #expect(draft.state.auditedChanges.count == 100)
+        #expect(draft.state.auditedRefusals.count == ClusterState.auditedRefusalLimit)
+        for number in 1..<30 { draft.apply(batch(.change, number)) }
+        #expect(draft.state.auditedChanges.count == ClusterState.auditedChangeLimit)
+        #expect(draft.state.auditedChanges.last?.id == 6_000)
+    }
+
+    @Test func `a long text is cut between characters`() {
+        var caller = Caller.alice
+        caller.action = String(repeating: "日", count: 500)
+        let record = service.record(.refusal, of: caller, ChangeSummary("", of: ""))
+        #expect(record.action == String(repeating: "日", count: 85))
+    }
+}

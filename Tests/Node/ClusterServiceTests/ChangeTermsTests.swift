@@ -1,0 +1,166 @@
+import ClusterEngine
+import EmberCluster
+import Testing
+
+@testable import ClusterService
+
+extension Caller {
+    static let alice = Caller(
+        principal: Principal(name: "alice", role: .admin), address: "10.1.1.1:4000",
+        action: "PUT /x", reason: "ticket 7")
+}
+
+extension ViewDraft {
+    static func three(at level: FeatureLevel) -> ViewDraft {
+        var draft = ViewDraft.three
+        draft.apply(.raiseLevel(level, seen: draft.applied))
+        return draft
+    }
+}
+
+extension ClusterService {
+    /// Runs a use case as an adapter does. Nil is a dry run.
+    @discardableResult
+    func run<Value: Sendable>(
+        on terms: ChangeTerms, _ useCase: (ClusterService) async throws -> Value
+    ) async throws -> Value? {
+        guard case .done(let result) = try await outcome(on: terms, useCase) else { return nil }
+        return try result.get()
+    }
+
+    func outcome<Value: Sendable>(
+        on terms: ChangeTerms, _ useCase: (ClusterService) async throws -> Value
+    ) async throws -> RequestOutcome<Result<Value, any Error>> {
+        try await change(on: terms) { service -> Result<Value, any Error> in
+            do { return .success(try await useCase(service)) } catch { return .failure(error) }
+        }
+    }
+}
+
+extension ChangeTerms {
+    init(
+        _ subject: Precondition.Subject = .topology, key: String? = nil, request: UInt64 = 1,
+        revision: Revision? = nil, isDryRun: Bool = false
+    ) {
+        self.init(of: subject)
+        self.key = key.map { IdempotencyKey($0, fingerprint: request) }
+        revisions = revision.map { [$0] }
+        self.isDryRun = isDryRun
+    }
+}
+
+/// Any use case gets dry runs, conditions and keys from `commit`, without code of its own.
+@Suite struct ChangeTermsTests {
+    private let control = ScriptedControl(.three(at: .fourth))
+    private let service: ClusterService
+
+    init() { service = ClusterService(control).acting(for: .alice) }
+
+    private var state: ClusterState { control.published.view.state }
+
+    private func label(_ zone: String) -> ClusterCommand {
+        .describeNode(node(2), NodeDescription(zone: zone))
+    }
+
+    @Test func `a dry run ends at the first entry, and shows it`() async throws {
+        let outcome = try await service.outcome(on: ChangeTerms(key: "k", isDryRun: true)) {
+            try await $0.commit(label("a"))
+            Issue.record("the use case went on")
+        }
+        guard case .planned(let plan, _) = outcome else { throw ClusterError.internal("no plan") }
+        let summary = ChangeSummary("update_node", of: "node:\(node(2))", "zone=a")
+        #expect(plan.steps == [.change(summary)])
+        #expect(control.calls.isEmpty)
+    }
+
+    @Test func `a repeat does not undo what has happened since`() async throws {
+        try await service.run(on: ChangeTerms(key: "k")) { try await $0.commit(label("a")) }
+        try await service.commit(label("b"))
+        let again = try await service.run(on: ChangeTerms(key: "k")) {
+            try await $0.commit(label("a"))
+        }
+        #expect(again == .changed)
+        #expect(state.nodes[node(2)]?.zone == "b")
+        await #expect(throws: ClusterError.idempotencyKeyReused("k")) {
+            try await service.run(on: ChangeTerms(key: "k", request: 2)) { _ in }
+        }
+    }
+
+    @Test func `the same request that another node commits first is a repeat`() async throws {
+        let terms = ChangeTerms(key: "k", revision: state.revision)
+        let target = JoinTarget(host: "h", respPort: 1, busPort: 2)
+        var first: Job?
+        let second = try await service.run(on: terms) { late in
+            if late.receipt == nil {
+                first = try await service.run(on: terms) {
+                    try await $0.startJoin(target, createdBy: "", idempotencyKey: nil)
+                }
+                control.publish { $0.apply(.endJob(first!.id, .succeeded, at: 1)) }
+            }
+            return try await late.startJoin(target, createdBy: "", idempotencyKey: nil)
+        }
+        #expect(second?.id == first?.id)
+        #expect(state.jobs.count == 1)
+    }
+
+    @Test func `a request with nothing to do uses its key, and a refused one does not`()
+        async throws
+    {
+        await #expect(throws: ClusterError.unknownNode(node(9))) {
+            try await service.run(on: ChangeTerms(key: "k")) {
+                try await $0.commit(.removeNode(node(9)))
+            }
+        }
+        #expect(state.receipts.isEmpty)
+        try await service.run(on: ChangeTerms(key: "k")) { _ in }
+        #expect(state.receipts.count == 1)
+        #expect(state.auditedChanges.isEmpty)
+    }
+
+    @Test(arguments: [FeatureLevel.third, .fourth])
+    func `the log checks a condition again`(level: FeatureLevel) async throws {
+        let control = ScriptedControl(.three(at: level))
+        let service = ClusterService(control).acting(for: .alice)
+        let revision = try service.view.state.revision(of: .shard(shard(2)))
+        let error = await #expect(throws: ClusterError.self) {
+            try await service.run(on: ChangeTerms(.shard(shard(2)), revision: revision)) {
+                control.publish { $0.apply(.unassignSlots(slots(6_000, 6_000), from: nil)) }
+                try await $0.commit(label("a"))
+            }
+        }
+        guard case .preconditionFailed? = error else { throw ClusterError.internal("no refusal") }
+        #expect(service.view.state.nodes[node(2)]?.zone != "a")
+    }
+
+    @Test func `a condition guards the first entry, and may name the whole topology`() async throws
+    {
+        try await service.run(on: ChangeTerms(.node(node(2)), revision: state.revision)) {
+            try await $0.commit(label("a"))
+            try await $0.commit(label("b"))
+        }
+        #expect(state.nodes[node(2)]?.zone == "b")
+    }
+
+    @Test func `below the fourth level a key that cannot be kept is refused`() async throws {
+        let control = ScriptedControl(.three(at: .third))
+        let service = ClusterService(control).acting(for: .alice)
+        await #expect(throws: ClusterError.needs(.fourth)) {
+            try await service.run(on: ChangeTerms(key: "k")) { try await $0.commit(label("a")) }
+        }
+        #expect(control.calls.isEmpty)
+        try await service.commit(label("a"))
+        #expect(control.calls == [.propose(label("a"))])
+        #expect(service.audit.take(.change).map(\.user) == ["alice"])
+    }
+
+    @Test func `the oldest keys are forgotten`() {
+        var state = state
+        let record = service.record(.change, of: .alice, ChangeSummary("", of: ""))
+        for number in 0...ClusterState.receiptLimit {
+            let origin = ChangeOrigin(record, key: IdempotencyKey("\(number)", fingerprint: 0))
+            _ = state.apply(.requested(origin, .audit([])), at: UInt64(100 + number))
+        }
+        #expect(state.receipt(for: "0") == nil)
+        #expect(state.receipt(for: "1") != nil)
+    }
+}
