@@ -82,6 +82,8 @@ let platform: [Target] = [
     Layer.platform.systemLibrary("CIsal", pkgConfig: "libisal"),
     // The process that reports the death of its node. It cannot run Swift.
     Layer.platform.cTarget("CWitness", ["CSodium", "CIsal"]),
+    // The processor's cycle counter, which Swift cannot read.
+    Layer.platform.cTarget("CCycles"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
     Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
     Layer.platform.target("HTTPServer", ["EmberCluster", "HostSystem", "CMicrohttpd"]),
@@ -199,7 +201,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
-            logging,
+            logging, "CCycles",
         ]),
     Layer.server.target(
         "NodeRuntime",

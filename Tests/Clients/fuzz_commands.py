@@ -119,6 +119,11 @@ class Commands:
             words[1:3] = [b"127.0.0.1", self.closed_port]
         if name == b"cluster|meet":
             words[2:] = [b"no host", self.closed_port]
+        # Nor does it pause or close the other clients.
+        if name == b"client|pause":
+            words[2] = self.dice.choice([b"-1", b"0", b"1"])
+        if name == b"client|kill" and len(words) > 3:
+            words += [b"ID", b"%d" % 2**62]
         if name == b"wait" and not may_wait:
             words[2] = b"1"
         return words

@@ -67,7 +67,7 @@ enum ImportRules {
         "RESPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
-            "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization",
+            "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
@@ -89,6 +89,7 @@ enum ImportRules {
         "CIsal": [],
         "CJansson": [],
         "CContract": [],
+        "CCycles": [],
         "CWitness": ["CSodium", "CIsal"],
     ]
 

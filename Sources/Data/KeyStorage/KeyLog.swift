@@ -90,6 +90,9 @@ package struct KeyLog<Storage: Disk> {
     /// Size of the part that begins with the last whole base.
     package var usedByteCount: Int { position - bases.start.position }
 
+    /// Size of the last whole base.
+    package var baseByteCount: Int { bases.byteCount }
+
     /// Whether a segment was written since the last flush began.
     package var isFlushDue: Bool { !dirty.isEmpty }
 

@@ -1,3 +1,24 @@
+package import EmberCluster
+
+/// The duration of work that runs now and then, such as a save.
+package struct RunTiming: Hashable, Sendable {
+    /// When the present run began; nil between two runs.
+    package private(set) var since: Instant?
+    /// The duration of the last run; nil before one has ended.
+    package private(set) var last: Duration?
+
+    package init() {}
+
+    /// Notes whether the work runs at this moment.
+    package mutating func update(isRunning: Bool, at now: Instant) {
+        if isRunning {
+            since = since ?? now
+        } else if let start = since.take() {
+            last = start.duration(to: now)
+        }
+    }
+}
+
 /// The outcome of the last `SAVE` or `BGSAVE`.
 package struct SaveStatus: Hashable, Sendable {
     package var isSaving = false
@@ -6,6 +27,9 @@ package struct SaveStatus: Hashable, Sendable {
     /// Whether the last attempt succeeded.
     package var hasSucceeded = true
     package var saves = 0
+    /// The store's count of changes when the last successful attempt began.
+    package var savedChangeCount: UInt64 = 0
+    package var timing = RunTiming()
 
     package init(lastSuccess: Int64) { self.lastSuccess = lastSuccess }
 }

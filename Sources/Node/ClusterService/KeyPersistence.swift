@@ -57,6 +57,13 @@ package struct PersistenceStatus: Hashable, Sendable {
     package var byteCount = 0
     /// Whether copies of all keys are being written, to replace older files.
     package var isBaseUnderWay = false
+    package var baseTiming = RunTiming()
+    /// Whether a base is needed, and the disk has no room for it.
+    package var isBaseBlocked = false
+    /// Size of the last whole base.
+    package var baseByteCount = 0
+    /// Bytes of effects that the kernel does not have yet.
+    package var unwrittenByteCount: UInt64 = 0
     /// Why writes are refused; nil while the disk takes them.
     package var failure: String?
     /// Written and not flushed.

@@ -352,6 +352,9 @@ package protocol CommandThread {
     /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
 
+    /// A command of a transaction has its reply. Partitions may be locked during the call.
+    func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer)
+
     /// The protocol that the command switches to, as a valid `HELLO 3` does; otherwise nil.
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion?
 
@@ -362,6 +365,8 @@ package protocol CommandThread {
 /// Defaults for threads that execute only the commands of the keyspace.
 extension CommandThread {
     package var commands: CommandTable { .standard }
+
+    package func didExecute(_: CommandID, _: CommandFrame, reply: UnsafeRawBufferPointer) {}
 
     package func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? { nil }
 }

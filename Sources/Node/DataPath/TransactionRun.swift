@@ -37,10 +37,11 @@ struct TransactionRun {
                 if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
                 return gaps.append(reply.count)
             }
+            let mark = reply.count
+            defer { thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...])) }
             guard Self.admits(thread.commands[id], isOverdue, into: &reply) else { return }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
-            let mark = reply.count
             unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
             Self.checkSize(of: id, since: mark, &reply)
         }
@@ -64,6 +65,7 @@ struct TransactionRun {
                 thread.executeOther(id, frame, into: &reply)
                 Self.checkSize(of: id, since: mark, &reply)
             }
+            thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...]))
             let end = gap + 1 < gaps.count ? gaps[gap + 1] - start : rest.count
             rest[(gaps[gap] - start)..<end].withUnsafeBytes { reply.raw($0) }
             gap += 1

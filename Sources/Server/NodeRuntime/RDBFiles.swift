@@ -65,9 +65,11 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     func save() async throws(KeyFilesError) {
         let isFirst = saved.withLock { status in
             defer { status.isSaving = true }
+            status.timing.update(isRunning: true, at: NodeClock.now())
             return !status.isSaving
         }
         guard isFirst else { throw .isSaving }
+        let changeCount = keyspace.changeCount()
         let result = await onThread { [self] () throws(KeyFilesError) in
             try write("dump.rdb.tmp")
             try onDisk { () throws(DiskError) in
@@ -78,9 +80,11 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         }
         saved.withLock { status in
             status.isSaving = false
+            status.timing.update(isRunning: false, at: NodeClock.now())
             status.hasSucceeded = (try? result.get()) != nil
             guard status.hasSucceeded else { return }
             status.saves += 1
+            status.savedChangeCount = changeCount
             status.lastSuccess = NodeClock.wallMilliseconds() / 1_000
         }
         try check(result)

@@ -19,7 +19,7 @@ extension Node {
         let memoryLimit = settings.resp.memoryLimit ?? 0
         let logQueue = logQueue
         return [
-            { page in Self.write(resp, to: &page) },
+            { page in RESPMetrics.write(resp, to: &page) },
             { page in
                 page.counter(
                     "ember_log_lines_dropped_total", "Log lines dropped because nobody read them.",
@@ -48,28 +48,6 @@ extension Node {
                 Self.write(status, of: runtime.nodeID, to: &page)
             },
         ]
-    }
-
-    private static func write(_ resp: RESPServer, to page: inout MetricsText) {
-        let totals = resp.totals
-        page.gauge(
-            "ember_resp_connected_clients", "Open Redis client connections.", resp.connections)
-        page.counter(
-            "ember_resp_connections_received_total", "Redis client connections accepted.",
-            totals.connectionsReceived)
-        page.counter(
-            "ember_resp_connections_rejected_total",
-            "Redis client connections refused at the limit.", totals.connectionsRejected)
-        page.counter(
-            "ember_resp_commands_total", "Redis commands answered.", totals.commands)
-        page.counter(
-            "ember_resp_error_replies_total", "Redis commands answered with an error.",
-            totals.errorReplies)
-        page.counter(
-            "ember_resp_input_bytes_total", "Bytes read from Redis clients.", totals.inputBytes)
-        page.counter(
-            "ember_resp_output_bytes_total", "Bytes written to Redis clients.",
-            totals.outputBytes)
     }
 
     private static func write(_ status: PersistenceStatus, to page: inout MetricsText) {

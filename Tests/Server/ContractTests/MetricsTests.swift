@@ -60,9 +60,23 @@ import Testing
         // What was never asked for begins at 0.
         #expect(
             Self.value(#"\#(name){route="/v1/shards",method="GET",code="200"}"#, in: page) == "0")
-        let count =
-            #"ember_http_request_duration_seconds_count{route="/v1/nodes/{id}",method="GET"}"#
+        let count = #"ember_http_request_duration_seconds_count{method="GET"}"#
         #expect(Self.value(count, in: page) == "2")
+        let time = #"ember_http_request_seconds_total{route="/v1/nodes/{id}",method="GET"}"#
+        #expect(try #require(Self.value(time, in: page).flatMap { Double($0) }) > 0)
+    }
+
+    @Test func `the times of requests take at most 258 series when every route was used`()
+        async throws
+    {
+        let methods = ["HEAD", "OPTIONS", "BREW"]
+        let page = try await Self.page(after: methods.map { Request(method: $0, target: "/livez") })
+        let lines = page.split(separator: "\n")
+        let routes = Set(
+            lines.filter { $0.hasPrefix("ember_http_requests_total") }
+                .map { $0.split(separator: ",code=")[0] })
+        let histograms = lines.count { $0.hasPrefix("ember_http_request_duration_seconds") }
+        #expect(histograms > 0 && histograms + routes.count <= 258)
     }
 
     @Test func `the cluster, Raft and the process are on the page`() async throws {

@@ -128,7 +128,7 @@ import Testing
                 + "+no_auth\r\n+allow_busy\r\n:0\r\n:0\r\n:0\r\n~2\r\n+@fast\r\n+@connection\r\n"
                 + "~0\r\n~0\r\n~0\r\n")
         #expect(describe("get", .three).contains("~1\r\n%3\r\n$5\r\nflags\r\n~2\r\n+RO\r\n"))
-        #expect(describe("config", .three).contains("~0\r\n~0\r\n*2\r\n*10\r\n$10\r\nconfig|get"))
+        #expect(describe("config", .three).contains("~0\r\n~0\r\n*3\r\n*10\r\n$10\r\nconfig|get"))
     }
 
     @Test func `the whole table is one array of the top-level commands`() {
@@ -252,10 +252,11 @@ import Testing
 
     @Test func `redis-server describes every command with the same bytes`() throws {
         let redis = try RedisServer()
-        // Not: one whose tips Redis lists in another order, and containers, which show their
+        // Not: those whose tips Redis lists in another order, and containers, which show their
         // subcommands.
+        let reordered = ["randomkey", "slowlog|get", "slowlog|len"]
         let known = table.all.filter { spec in
-            !Self.newer.contains(spec.fullName) && spec.fullName != "randomkey"
+            !Self.newer.contains(spec.fullName) && !reordered.contains(spec.fullName)
                 && spec.isListed && table.subcommands(of: spec.id).isEmpty
         }
         for spec in known {

@@ -241,7 +241,6 @@ import Testing
             try await new.expect("CLIENT", "SETNAME", "n", is: "+OK\r\n")
             try await old.send("CLIENT SETNAME n\r\nWAIT 1 0\r\nSET k 1\r\n")
             try await old.expectReply(is: "+OK\r\n")
-            try await new.expectInline("CLIENT KILL ID 1", begins: "-ERR this version offers only")
             try await new.send("CLIENT KILL NAME n\r\nCLIENT KILL NAME n\r\nGET k\r\n")
             for reply in [":1\r\n", ":0\r\n", "$-1\r\n"] { try await new.expectReply(is: reply) }
             try await old.waitForClose()

@@ -28,10 +28,11 @@ struct Command: Sendable {
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec],
         _ categories: CommandCategories, tips: CommandTips = [], mayTakeLong: Bool = false,
-        _ execute: @escaping OnKeys
+        in container: StaticString? = nil, _ execute: @escaping OnKeys
     ) {
         spec = CommandSpec(
-            name, arity, flags, keys: keys, categories, tips: tips, mayTakeLong: mayTakeLong)
+            name, arity, flags, keys: keys, categories, tips: tips, mayTakeLong: mayTakeLong,
+            in: container)
         onKeys = KeyHandler(execute: execute)
         onKeyspace = nil
     }

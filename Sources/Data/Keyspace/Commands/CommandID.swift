@@ -21,7 +21,10 @@ public struct CommandID: Hashable, Sendable {
         rawValue = UInt16(place) | bits
     }
 
-    @inline(__always) var place: Int { Int(rawValue & (Self.serverWriteBit &- 1)) }
+    /// The index of the command in its table.
+    public var place: Int {
+        @inlinable @inline(__always) get { Int(rawValue & 0x7FF) }
+    }
 
     /// Whether the keyspace executes the command on the keys it names, which are all in one slot;
     /// the keyspace's other commands visit all slots, or one they name by number.

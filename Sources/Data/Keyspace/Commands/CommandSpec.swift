@@ -158,17 +158,19 @@ package struct CommandTips: NamedOptions {
     package static let nondeterministicOutput = Self(rawValue: 1 << 0)
     package static let requestMultiShard = Self(rawValue: 1 << 1)
     package static let requestAllShards = Self(rawValue: 1 << 2)
-    package static let requestSpecial = Self(rawValue: 1 << 3)
-    package static let responseSum = Self(rawValue: 1 << 4)
-    package static let responseAllSucceeded = Self(rawValue: 1 << 5)
-    package static let responseSpecial = Self(rawValue: 1 << 6)
-    package static let nondeterministicOrder = Self(rawValue: 1 << 7)
-    package static let responseLeast = Self(rawValue: 1 << 8)
+    package static let requestAllNodes = Self(rawValue: 1 << 3)
+    package static let requestSpecial = Self(rawValue: 1 << 4)
+    package static let responseSum = Self(rawValue: 1 << 5)
+    package static let responseAllSucceeded = Self(rawValue: 1 << 6)
+    package static let responseSpecial = Self(rawValue: 1 << 7)
+    package static let nondeterministicOrder = Self(rawValue: 1 << 8)
+    package static let responseLeast = Self(rawValue: 1 << 9)
 
     static let names: [StaticString] = [
         "nondeterministic_output", "request_policy:multi_shard", "request_policy:all_shards",
-        "request_policy:special", "response_policy:agg_sum", "response_policy:all_succeeded",
-        "response_policy:special", "nondeterministic_output_order", "response_policy:agg_min",
+        "request_policy:all_nodes", "request_policy:special", "response_policy:agg_sum",
+        "response_policy:all_succeeded", "response_policy:special",
+        "nondeterministic_output_order", "response_policy:agg_min",
     ]
 }
 

@@ -6,9 +6,11 @@ package import RESPCodec
 /// 1,024 places, confirmed by comparing the words. Immutable after its initialiser, so shared
 /// freely.
 package struct CommandTable: @unchecked Sendable {
-    /// The commands of the keyspace, and the container of two of them.
+    /// The commands of the keyspace, and the containers of some of them.
     package static let standard = CommandTable(
-        serverCommands: [CommandSpec("cluster", -2, [], [.slow])])
+        serverCommands: [
+            CommandSpec("cluster", -2, [], [.slow]), CommandSpec("memory", -2, [], [.slow]),
+        ])
 
     static let keyspaceCount = Command.families.joined().count
 
@@ -31,7 +33,7 @@ package struct CommandTable: @unchecked Sendable {
 
     /// The memory of a table is never freed, so keep it in a global constant.
     ///
-    /// - Parameter serverCommands: They must include the container `cluster`.
+    /// - Parameter serverCommands: They must include the containers `cluster` and `memory`.
     package init(serverCommands: [CommandSpec]) {
         var commands: [Command?] = Command.families.joined().map { $0 }
         commands += serverCommands.map { _ in nil }
@@ -96,6 +98,9 @@ package struct CommandTable: @unchecked Sendable {
         }
         return nil
     }
+
+    /// Whether the command has subcommands.
+    package func isContainer(_ id: CommandID) -> Bool { facts[id.place].isContainer }
 
     /// The subcommand of this name, in either case.
     package func subcommand(

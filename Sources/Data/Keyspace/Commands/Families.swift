@@ -125,6 +125,9 @@ extension Command {
             [.keyspace, .read, .slow], tips: [.nondeterministicOutput]
         ) { $0.dump($1, into: &$2) },
         Command(
+            "usage", -3, [.readOnly], keys: [.at(2, [.readOnly])], [.read, .slow], in: "memory"
+        ) { $0.memoryUsage($1, into: &$2) },
+        Command(
             "restore", -4, [.write, .denyOOM], keys: [.at(1, [.overwrite, .update])],
             [.keyspace, .write, .slow, .dangerous], mayTakeLong: true
         ) { $0.restore($1, into: &$2) },

@@ -53,7 +53,7 @@ extension StorePartition {
 
     fileprivate mutating func contains(_ key: [UInt8], in slot: HashSlot, now: Int64) -> Bool {
         defer { effects?.endCommand(slot: slot) }
-        return key.withUnsafeBytes { find($0, in: slot, now: now).entry != nil }
+        return key.withUnsafeBytes { find($0, in: slot, now: now, isRead: true).entry != nil }
     }
 
     fileprivate mutating func pack(_ key: [UInt8], in slot: HashSlot, now: Int64) -> KeyParcel? {

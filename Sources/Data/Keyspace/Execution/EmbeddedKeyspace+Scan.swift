@@ -188,9 +188,10 @@ extension StorePartition {
                 reply.bulk(entry.key)
                 return true
             }
-            guard role == .primary else { continue }
+            guard role == .primary, !isExpiryPaused else { continue }
             let slot = HashSlot(Int(entry.slot))!
             remove(entry)
+            counters.expiredKeys += 1
             effects?.endCommand(slot: slot)
         }
         return false

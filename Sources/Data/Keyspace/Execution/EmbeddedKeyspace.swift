@@ -167,6 +167,11 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         sum { $0.expireSome(now: now, limit: limit) }
     }
 
+    /// While expiry is paused, expired keys are hidden, and only writes remove them.
+    package func setExpiryPaused(_ isPaused: Bool) {
+        forEachPartition { $0.isExpiryPaused = isPaused }
+    }
+
     /// When the next key expires, in Unix milliseconds: until then the active step has nothing to
     /// do.
     package func nextExpiry() -> Int64? {

@@ -21,10 +21,18 @@ extension StorePartition {
         handlers[call.command.place].execute(&self, call, &reply)
     }
 
-    /// Looks up the key at a position of the request.
+    /// Looks up the key at a position of the request. For a read, that is a hit or a miss.
     @inline(__always)
     mutating func find(_ call: KeyspaceCall, _ position: Int) -> Place {
-        find(call.arguments[position], in: call.slot, now: call.time)
+        let isRead = !call.command.isKeyspaceWrite
+        let place = find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
+        if isRead { countRead(at: place) }
+        return place
+    }
+
+    @inline(__always)
+    mutating func countRead(at place: Place) {
+        if place.location == nil { counters.misses &+= 1 } else { counters.hits &+= 1 }
     }
 
     /// Looks up a key that must be missing or hold a value of this type. Otherwise writes the error

@@ -23,6 +23,23 @@ extension StorePartition {
         reply.simple(find(call, 1).entry?.type.name ?? "none")
     }
 
+    /// `MEMORY USAGE key [SAMPLES count]`: the block of the key, and its place among the expiry
+    /// times. As in Redis, it is neither a hit nor a miss.
+    mutating func memoryUsage(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        for position in stride(from: 3, to: frame.count, by: 2) {
+            guard equalsIgnoringCase(frame[position], "samples"), position + 1 < frame.count else {
+                return reply.error("ERR syntax error")
+            }
+            guard let samples = integerArgument(frame[position + 1], into: &reply) else { return }
+            guard samples >= 0 else { return reply.error("ERR syntax error") }
+        }
+        guard let entry = find(frame[2], in: call.slot, now: call.time, isRead: true).entry else {
+            return reply.null()
+        }
+        reply.integer(entry.byteCount + (entry.expires ? ExpiryQueue.itemByteCount : 0))
+    }
+
     // MARK: Expiry
 
     mutating func ttl(_ call: KeyspaceCall, unit: TimeUnit, into reply: inout ReplyWriter) {

@@ -88,7 +88,7 @@ extension StorePartition {
         if options.returnsOld {
             guard let found = find(call, 1, as: .string, into: &reply) else { return }
             place = found
-            writeValue(at: place, into: &reply)
+            writeOldValue(at: place, into: &reply)
         } else {
             place = find(call, 1)
         }

@@ -38,13 +38,13 @@ extension StorePartition {
 
     mutating func getset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeValue(at: place, into: &reply)
+        writeOldValue(at: place, into: &reply)
         propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
     }
 
     mutating func getdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeValue(at: place, into: &reply)
+        writeOldValue(at: place, into: &reply)
         if let entry = place.entry { remove(entry) }
     }
 
@@ -71,8 +71,14 @@ extension StorePartition {
         reply.integer(place.entry?.valueCount ?? 0)
     }
 
+    /// A write that answers with the old value counts as a read too, as in Redis.
+    mutating func writeOldValue(at place: Place, into reply: inout ReplyWriter) {
+        countRead(at: place)
+        writeValue(at: place, into: &reply)
+    }
+
     @inline(__always)
-    func writeValue(at place: Place, into reply: inout ReplyWriter) {
+    private func writeValue(at place: Place, into reply: inout ReplyWriter) {
         if let entry = place.entry {
             reply.bulk(entry.value)
         } else {

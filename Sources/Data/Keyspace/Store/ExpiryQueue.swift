@@ -9,6 +9,7 @@ struct ExpiryQueue: ~Copyable {
     }
 
     private static let initialCapacity = 16
+    static let itemByteCount = MemoryLayout<Item>.stride
 
     private var items: UnsafeMutablePointer<Item>?
     private var capacity = 0
@@ -16,12 +17,19 @@ struct ExpiryQueue: ~Copyable {
 
     deinit { items?.deallocate() }
 
-    var byteCount: Int { capacity &* MemoryLayout<Item>.stride }
+    var byteCount: Int { capacity &* Self.itemByteCount }
 
     /// The entry that expires first.
     var first: (when: Int64, entry: Entry)? {
         guard count > 0, let items else { return nil }
         return (items[0].when, items[0].entry)
+    }
+
+    /// Calls `body` with up to `limit` expiry times, from evenly spaced places of the heap.
+    func sample(_ limit: Int, _ body: (Int64) -> Void) {
+        guard let items else { return }
+        let size = min(limit, count)
+        for index in 0..<size { body(items[(2 * index + 1) * count / (2 * size)].when) }
     }
 
     /// When the entry expires; nil when it does not.

@@ -15,8 +15,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     package let index: Int
     /// Changes made to keys since the start; Redis' `dirty`.
     package internal(set) var changes: UInt64 = 0
-    /// Keys that were removed because their time had come.
-    package private(set) var expiredKeys: UInt64 = 0
+    var counters = KeyspaceCounters()
+    /// Set while only writes remove expired keys.
+    var isExpiryPaused = false
 
     let handlers = CommandTable.standard.onKeys
     private let seed: HashSeed
@@ -92,7 +93,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Removes up to `limit` keys whose time has come, soonest first; the number removed. A replica
     /// leaves that to its primary.
     package mutating func expireSome(now: Int64, limit: Int) -> Int {
-        guard role == .primary else { return 0 }
+        guard role == .primary, !isExpiryPaused else { return 0 }
         var removed = 0
         var arriving: [(when: Int64, entry: Entry)] = []
         while removed + arriving.count < limit, let first = contents.expiries.first,
@@ -111,7 +112,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
                 continue
             }
             remove(first.entry)
-            expiredKeys += 1
+            counters.expiredKeys += 1
             removed += 1
             effects?.endCommand(slot: slot)
         }
@@ -178,7 +179,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
 
     /// Looks the key up. A key whose time has come is not found; a primary also removes it.
     @inline(__always)
-    mutating func find(_ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64) -> Place {
+    mutating func find(
+        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64, isRead: Bool = false
+    ) -> Place {
         let hash = hash(of: key)
         let table = layout.place(of: slot)
         precondition(
@@ -188,9 +191,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         if let entry = place.entry, entry.expires, isExpired(entry, now: now) {
             if Mutant.replicaShowsExpired.isPlanted, role == .replica { return place }
             place.location = nil
-            guard role == .primary else { return place }
+            guard role == .primary, !isRead || !isExpiryPaused else { return place }
             remove(entry)
-            expiredKeys &+= 1
+            counters.expiredKeys &+= 1
         }
         return place
     }

@@ -60,6 +60,7 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     /// The same for a flush that clients wait for.
     private let flushBegan = Atomic<Int64>(0)
     private let isFlushPlanned = Atomic<Bool>(false)
+    private let baseTiming = Mutex(RunTiming())
 
     /// - Parameter time: How long the recovery has taken.
     init(
@@ -108,7 +109,12 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         writer.withLock { writer in
             writeBegan.store(NodeClock.now().nanoseconds, ordering: .relaxed)
             defer { writeBegan.store(0, ordering: .relaxed) }
-            return body(&writer)
+            let hadBase = writer.log.isBaseUnderWay
+            let result = body(&writer)
+            if writer.log.isBaseUnderWay != hadBase {
+                baseTiming.withLock { $0.update(isRunning: !hadBase, at: NodeClock.now()) }
+            }
+            return result
         }
     }
 
@@ -204,10 +210,14 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         writer.withLock { writer in
             status.byteCount = writer.log.byteCount
             status.isBaseUnderWay = writer.log.isBaseUnderWay
+            status.isBaseBlocked = writer.state.isRewriteBlocked
+            status.baseByteCount = writer.log.baseByteCount
+            status.unwrittenByteCount = journal.journaled &- writer.state.written
             status.isFlushDue = writer.log.isFlushDue
             status.failure =
                 writer.stall ?? (writer.state.admission.refusesWrites ? Self.shortage : nil)
         }
+        status.baseTiming = baseTiming.withLock { $0 }
         (status.recoveredByteCount, status.recoveryTime) = recovery
         return status
     }

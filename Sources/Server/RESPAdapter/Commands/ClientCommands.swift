@@ -1,6 +1,5 @@
 import EmberCluster
 import HostSystem
-import NIOCore
 import RESPCodec
 import Synchronization
 
@@ -45,11 +44,7 @@ enum ClientCommands {
         request.sender.touch(request.id, at: now)
         var clients = request.server.registry.clients
         if request.count == 4, request.has("type", at: 2) {
-            let (type, isNormal) = (request.text(at: 3), request.has("normal", at: 3))
-            guard isNormal || ["master", "replica", "slave", "pubsub"].contains(type) else {
-                throw .line("ERR Unknown client type '\(type)'")
-            }
-            if !isNormal { clients = [] }
+            if try !request.isNormalClientType(at: 3) { clients = [] }
         } else if request.count > 3, request.has("id", at: 2) {
             let ids = Set((3..<request.count).map { parseDigits(request.frame[$0]) })
             guard !ids.contains(nil) else { throw .line("ERR Invalid client ID") }
@@ -58,23 +53,6 @@ enum ClientCommands {
             throw .syntax
         }
         reply.verbatim(clients.map { $0.line(at: now) + "\n" }.joined())
-    }
-
-    /// `CLIENT KILL NAME name`, as of Valkey 9. It spares the caller. The reply leaves when the
-    /// other connections are closed, so none of their requests is executed after it.
-    static func kill(_ request: Request) throws(CommandError) -> PendingReply {
-        guard request.count == 4, request.has("name", at: 2), !request.frame[3].isEmpty else {
-            throw .line("ERR this version offers only CLIENT KILL NAME name")
-        }
-        let name = request.text(at: 3)
-        let channels = request.server.registry.clients.filter { other in
-            other !== request.sender && other.details.withLock { $0.name == name }
-        }.map(\.channel)
-        for channel in channels { channel.close(promise: nil) }
-        return PendingReply { _ in
-            for channel in channels { try? await channel.closeFuture.get() }
-            return .integer(channels.count)
-        }
     }
 
     /// `NO-EVICT` and `NO-TOUCH`: there is no eviction, so `ON` and `OFF` change nothing.
@@ -117,6 +95,15 @@ enum ClientCommands {
 }
 
 extension Request {
+    /// Reads a type of client. All clients of a node have the type `normal`.
+    func isNormalClientType(at position: Int) throws(CommandError) -> Bool {
+        let type = text(at: position)
+        guard ["normal", "master", "replica", "slave", "pubsub"].contains(type.lowercased()) else {
+            throw .line("ERR Unknown client type '\(type)'")
+        }
+        return has("normal", at: position)
+    }
+
     /// An argument that `CLIENT LIST` can show as it is.
     ///
     /// - Parameter subject: What an error calls the text.
@@ -140,12 +127,17 @@ private let clientHelp = [
     "GETREDIR", "    Always -1: nothing is tracked.",
     "ID", "    The number of this connection.",
     "INFO", "    This connection's line of LIST.",
-    "KILL NAME name", "    Closes the other connections that have this name.",
+    "KILL ip:port", "    Closes the connection from this address.",
+    "KILL filter value [filter value ...]",
+    "    Closes the connections that match all filters: ID, ADDR, LADDR, USER, TYPE, NAME, MAXAGE",
+    "    in seconds, and SKIPME (YES|NO), which spares this connection by default.",
     "LIST [TYPE type] [ID id ...]", "    One line per connection.",
     "NO-EVICT (ON|OFF)", "    Accepted; no connection is ever evicted.",
     "NO-TOUCH (ON|OFF)", "    Accepted; no access time is kept.",
+    "PAUSE milliseconds [WRITE|ALL]", "    Makes writes, or all commands, wait for so long.",
     "REPLY (ON|OFF|SKIP)", "    Which replies are sent.",
     "SETINFO (LIB-NAME|LIB-VER) value", "    What the client library says of itself.",
     "SETNAME name", "    Names this connection.",
     "TRACKING OFF", "    Accepted; tracking cannot be switched on.",
+    "UNPAUSE", "    Ends a pause.",
 ]

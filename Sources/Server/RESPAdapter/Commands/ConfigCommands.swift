@@ -13,7 +13,7 @@ enum ConfigCommands {
     }
 
     static func resetStatistics(_ request: Request, into reply: inout ReplyWriter) {
-        request.server.statistics.reset()
+        request.server.statistics.reset(request.server)
         reply.ok()
     }
 
@@ -35,6 +35,10 @@ enum ConfigCommands {
             ("cluster-node-timeout", "\(settings.nodeTimeoutMilliseconds)"),
             (fullCoverageName, server.published.requiresFullCoverage ? "yes" : "no"),
             ("databases", "1"),
+            ("io-threads", "\(settings.threads)"),
+            (latencyThresholdName, "\(server.latency.milliseconds)"),
+            ("latency-tracking", "yes"),
+            ("latency-tracking-info-percentiles", "50 99 99.9"),
             ("maxclients", "\(settings.connectionLimit)"),
             ("maxmemory", "\(settings.memoryLimit ?? 0)"),
             ("maxmemory-clients", "\(settings.totalHeldInputLimit)"),
@@ -43,6 +47,8 @@ enum ConfigCommands {
             ("proto-max-bulk-len", "\(settings.requestLimits.bulkByteLimit)"),
             ("requirepass", ""),
             ("save", ""),
+            (slowLogThresholdName, "\(server.slowLog.microseconds)"),
+            (slowLogLimitName, "\(server.slowLog.limit)"),
             ("tcp-backlog", "\(settings.backlog)"),
             ("tcp-keepalive", "300"),
             ("timeout", "0"),
@@ -65,8 +71,8 @@ enum ConfigCommands {
         for parameter in found { reply.field(parameter.name, parameter.value) }
     }
 
-    /// `CONFIG SET name value [name value ...]`. Only the ``switches`` can change while the node
-    /// runs; the command line sets all others. A value that equals the current one gives OK.
+    /// `CONFIG SET name value [name value ...]`. Only the ``switches`` and ``numbers`` can change
+    /// while the node runs. A value that equals the current one gives OK.
     static func set(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.count >= 4, request.count % 2 == 0 else { throw request.arityError }
         let parameters = parameters(of: request.server)
@@ -84,6 +90,9 @@ enum ConfigCommands {
                     throw .line(failure + "argument must be 'yes' or 'no'")
                 }
                 changes.append { change(request.server.published, value == "yes") }
+            } else if let number = numbers.first(where: { request.has($0.name, at: position) }) {
+                let value = try number.read(request.frame[position + 1], failure: failure)
+                changes.append { number.change(request.server, value) }
             } else if value != known.value.lowercased() {
                 let reason =
                     sharedNames.contains { request.has($0, at: position) }
@@ -102,6 +111,9 @@ private let fullCoverageName: StaticString = "cluster-require-full-coverage"
 private let readsWhenDownName: StaticString = "cluster-allow-reads-when-down"
 private let replicaMigrationName: StaticString = "cluster-allow-replica-migration"
 private let migrationBarrierName: StaticString = "cluster-migration-barrier"
+private let latencyThresholdName: StaticString = "latency-monitor-threshold"
+private let slowLogThresholdName: StaticString = "slowlog-log-slower-than"
+private let slowLogLimitName: StaticString = "slowlog-max-len"
 
 /// Settings of the whole cluster, which only the log changes.
 private let sharedNames = [replicaMigrationName, migrationBarrierName]
@@ -112,12 +124,44 @@ private let switches: [(name: StaticString, change: @Sendable (PublishedState, B
     (fullCoverageName, { $0.requireFullCoverage($1) }),
 ]
 
+/// A number that can change while the node runs.
+private struct NumberParameter: Sendable {
+    let name: StaticString
+    let range: ClosedRange<Int>
+    let change: @Sendable (ServerContext, Int) -> Void
+
+    /// - Parameter failure: The beginning of an error line.
+    func read(_ text: UnsafeRawBufferPointer, failure: String) throws(CommandError) -> Int {
+        guard let value = parseDecimal(text).map({ Int($0) }) else {
+            throw .line(failure + "argument couldn't be parsed into an integer")
+        }
+        guard range.contains(value) else {
+            let (lowest, highest) = (range.lowerBound, range.upperBound)
+            throw .line(failure + "argument must be between \(lowest) and \(highest) inclusive")
+        }
+        return value
+    }
+}
+
+private let numbers = [
+    NumberParameter(name: latencyThresholdName, range: 0...Int.max) {
+        $0.latency.milliseconds = $1
+    },
+    NumberParameter(name: slowLogThresholdName, range: -1...Int.max) {
+        $0.slowLog.microseconds = $1
+    },
+    NumberParameter(name: slowLogLimitName, range: 0...RESPServerSettings.slowLogLimitMax) {
+        $0.slowLog.limit = $1
+    },
+]
+
 private func lowercase(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
 
 private let configHelp = [
     "GET pattern [pattern ...]", "    Parameters and their values.",
     "SET name value",
-    "    Changes cluster-require-full-coverage or cluster-allow-reads-when-down until the node",
+    "    Changes cluster-require-full-coverage, cluster-allow-reads-when-down,",
+    "    slowlog-log-slower-than, slowlog-max-len or latency-monitor-threshold until the node",
     "    restarts. Any other parameter must have this value already.",
     "RESETSTAT", "    Starts the totals of INFO again.",
     "REWRITE", "    Refused: settings come from the command line.",

@@ -18,20 +18,27 @@ private enum InfoSection: String, CaseIterable {
     case replication
     case cpu
     case modules
+    case commandstats
+    case errorstats
+    case latencystats
     case cluster
     case keyspace
+
+    /// Whether `INFO` without arguments has the section.
+    var isDefault: Bool { self != .commandstats && self != .latencystats }
 }
 
 struct InfoCommand {
     private let server: ServerContext
 
-    /// `INFO [section ...]`; `default`, `all` and `everything` name every section.
+    /// `INFO [section ...]`; `all` and `everything` name every section.
     static func info(_ request: Request, into reply: inout ReplyWriter) {
         let asked = (1..<request.count).map { request.text(at: $0).lowercased() }
-        let isAll =
-            asked.isEmpty || asked.contains { ["default", "all", "everything"].contains($0) }
+        let isAll = asked.contains("all") || asked.contains("everything")
+        let isDefault = asked.isEmpty || asked.contains("default")
         var info = InfoText()
-        for section in InfoSection.allCases where isAll || asked.contains(section.rawValue) {
+        for section in InfoSection.allCases
+        where isAll || isDefault && section.isDefault || asked.contains(section.rawValue) {
             InfoCommand(server: request.server).write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
@@ -41,23 +48,22 @@ struct InfoCommand {
         switch section {
         case .server: writeServer(to: &info)
         case .clients: writeClients(to: &info)
-        case .memory: writeMemory(to: &info)
+        case .memory: MemoryReport(server).write(to: &info)
         case .persistence:
             info.section("Persistence")
             // Clients wait for this.
             info.field("loading", server.serving.effects.isLoading ? 1 : 0)
             writeKeyFiles(to: &info)
             writePersistence(server.persistence?.status, to: &info)
-        case .stats: writeStats(to: &info)
+        case .stats: StatisticsInfo(server).writeStats(to: &info)
+        case .commandstats: StatisticsInfo(server).writeCommands(to: &info)
+        case .errorstats: StatisticsInfo(server).writeErrors(to: &info)
+        case .latencystats: StatisticsInfo(server).writePercentiles(to: &info)
         case .replication:
             info.section("Replication")
             ReplicationPicture(server.published.view.lastKnown, server.service.replicas.status)
                 .writeInfo(to: &info)
-        case .cpu:
-            let (user, system) = ProcessMetrics.cpuMicroseconds
-            info.section("CPU")
-            info.field("used_cpu_sys", microseconds: system)
-            info.field("used_cpu_user", microseconds: user)
+        case .cpu: writeCPU(to: &info)
         case .modules: info.section("Modules")
         case .cluster:
             info.section("Cluster")
@@ -89,43 +95,44 @@ struct InfoCommand {
         info.field("connected_clients", server.registry.count)
         info.field("maxclients", server.settings.connectionLimit)
         info.field("client_query_buffer_limit", server.settings.heldInputLimit)
-        info.field("blocked_clients", 0)
-    }
-
-    private func writeMemory(to info: inout InfoText) {
-        let used = server.keyspace.bytesUsed()
-        let resident = server.residentBytes()
-        info.section("Memory")
-        info.field("used_memory", used)
-        info.field("used_memory_human", humanBytes: used)
-        info.field("used_memory_rss", resident)
-        info.field("used_memory_rss_human", humanBytes: resident)
-        info.field("used_memory_dataset", used)
-        info.field("mem_clients_normal", server.heldBytes.load(ordering: .relaxed))
-        info.field("maxmemory_clients", server.settings.totalHeldInputLimit)
-        info.field("maxmemory", server.settings.memoryLimit ?? 0)
-        info.field("maxmemory_human", humanBytes: server.settings.memoryLimit ?? 0)
-        info.field("maxmemory_policy", "noeviction")
+        let (statistics, now) = (server.statistics, NodeClock.now())
+        info.field("client_recent_max_input_buffer", statistics.recentMax(.input, at: now))
+        info.field("client_recent_max_output_buffer", statistics.recentMax(.output, at: now))
+        let blocked = statistics.blockedClients.load(ordering: .relaxed)
+        info.field("blocked_clients", blocked + statistics.pausedClients.load(ordering: .relaxed))
+        info.field("tracking_clients", 0)
+        info.field("clients_in_timeout_table", blocked)
+        let pause = server.pause.current(at: now)
+        info.field("paused_actions", pause.map { $0.scope == .all ? "all" : "write" } ?? "none")
+        info.field(
+            "paused_timeout_milliseconds", now.duration(to: pause?.end ?? now).wholeMilliseconds)
     }
 
     private func writeKeyFiles(to info: inout InfoText) {
         let status = server.service.keyFiles.status
+        let changeCount = server.keyspace.changeCount()
+        info.field("rdb_changes_since_last_save", changeCount - status.savedChangeCount)
         info.field("rdb_bgsave_in_progress", status.isSaving ? 1 : 0)
         info.field("rdb_last_save_time", status.lastSuccess)
         info.field("rdb_last_bgsave_status", status.hasSucceeded ? "ok" : "err")
+        info.field("rdb_last_bgsave_time_sec", status.timing.lastSeconds)
+        info.field("rdb_current_bgsave_time_sec", status.timing.currentSeconds)
         info.field("rdb_saves", status.saves)
     }
 
-    private func writeStats(to info: inout InfoText) {
-        let totals = server.statistics.totals
-        info.section("Stats")
-        info.field("total_connections_received", totals.connectionsReceived)
-        info.field("total_commands_processed", totals.commands)
-        info.field("total_net_input_bytes", totals.inputBytes)
-        info.field("total_net_output_bytes", totals.outputBytes)
-        info.field("rejected_connections", totals.connectionsRejected)
-        info.field("evicted_keys", 0)
-        info.field("total_error_replies", totals.errorReplies)
+    private func writeCPU(to info: inout InfoText) {
+        let own = ProcessMetrics.cpuMicroseconds(of: .process)
+        let children = ProcessMetrics.cpuMicroseconds(of: .children)
+        info.section("CPU")
+        info.field("used_cpu_sys", microseconds: own.system)
+        info.field("used_cpu_user", microseconds: own.user)
+        info.field("used_cpu_sys_children", microseconds: children.system)
+        info.field("used_cpu_user_children", microseconds: children.user)
+        // The main thread of Redis is the one that executes all commands.
+        guard server.settings.threads == 1 else { return }
+        let thread = ProcessMetrics.cpuMicroseconds(of: .callingThread)
+        info.field("used_cpu_sys_main_thread", microseconds: thread.system)
+        info.field("used_cpu_user_main_thread", microseconds: thread.user)
     }
 
     /// `db0` is there only when keys are: `redis-cli --cluster create` concludes from it that a
@@ -134,8 +141,9 @@ struct InfoCommand {
         let count = server.keyspace.totalKeyCount()
         info.section("Keyspace")
         guard count > 0 else { return }
-        info.field(
-            "db0", text: "keys=\(count),expires=\(server.keyspace.expiringKeyCount()),avg_ttl=0")
+        let expiring = server.keyspace.expiringKeyCount()
+        let ttl = server.keyspace.estimateExpiry(now: NodeClock.wallMilliseconds()).meanMilliseconds
+        info.field("db0", text: "keys=\(count),expires=\(expiring),avg_ttl=\(ttl)")
     }
 }
 
@@ -155,8 +163,21 @@ private func writePersistence(_ status: PersistenceStatus?, to info: inout InfoT
     info.field("aof_rewrite_in_progress", status?.isBaseUnderWay == true ? 1 : 0)
     info.field("aof_last_write_status", text: status?.failure == nil ? "ok" : "err")
     guard let status else { return }
+    info.field("aof_last_rewrite_time_sec", status.baseTiming.lastSeconds)
+    info.field("aof_current_rewrite_time_sec", status.baseTiming.currentSeconds)
+    info.field("aof_last_bgrewrite_status", status.isBaseBlocked ? "err" : "ok")
     info.field("aof_current_size", status.byteCount)
+    info.field("aof_base_size", status.baseByteCount)
+    info.field("aof_buffer_length", status.unwrittenByteCount)
     info.field("aof_pending_bio_fsync", status.isFlushDue ? 1 : 0)
     info.field("ember_recovered_bytes", status.recoveredByteCount)
     info.field("ember_recovery_ms", status.recoveryTime.wholeMilliseconds)
+}
+
+/// Redis writes -1 for a run that there is not.
+extension RunTiming {
+    fileprivate var lastSeconds: Int64 { last?.components.seconds ?? -1 }
+    fileprivate var currentSeconds: Int64 {
+        since?.duration(to: NodeClock.now()).components.seconds ?? -1
+    }
 }

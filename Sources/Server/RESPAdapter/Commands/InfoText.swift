@@ -1,4 +1,4 @@
-/// Writes `name:value` lines into one block of bytes. `INFO` has about fifty lines, and a string
+/// Writes `name:value` lines into one block of bytes. `INFO` has over a hundred lines, and a string
 /// for each would cost more than the rest of the request.
 struct InfoText {
     private(set) var bytes: [UInt8] = []
@@ -39,6 +39,13 @@ struct InfoText {
         endLine()
     }
 
+    /// Writes a field whose name is made at run time, such as `cmdstat_get`.
+    mutating func field(_ prefix: StaticString, _ name: String, text value: String) {
+        append(prefix)
+        bytes.append(contentsOf: "\(name):\(value)".utf8)
+        endLine()
+    }
+
     /// Appends lines that were rendered earlier.
     mutating func lines(_ text: [UInt8]) { bytes.append(contentsOf: text) }
 
@@ -71,7 +78,7 @@ struct InfoText {
         bytes.append([0x42, 0x4B, 0x4D, 0x47, 0x54][unit])
     }
 
-    init() { bytes.reserveCapacity(4_096) }
+    init() { bytes.reserveCapacity(8_192) }
 
     private mutating func begin(_ name: StaticString) {
         append(name)
@@ -98,4 +105,11 @@ struct InfoText {
         }
         bytes[start...].reverse()
     }
+}
+
+/// A number that is not negative, rounded to so many decimals.
+func decimalText(_ value: Double, decimals: Int = 2) -> String {
+    let scale = (0..<decimals).reduce(UInt64(1)) { scale, _ in scale * 10 }
+    let scaled = UInt64(min(value * Double(scale) + 0.5, 1e19))
+    return "\(scaled / scale).\(String(scale + scaled % scale).dropFirst())"
 }

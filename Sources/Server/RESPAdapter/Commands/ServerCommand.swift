@@ -85,8 +85,9 @@ extension CommandID {
     static let exec = named("exec")
     static let hello = named("hello")
     static let ping = named("ping")
+    static let unpause = named("client|unpause")
 
     private static func named(_ name: String) -> CommandID {
-        ServerCommand.table.topLevel.first { $0.fullName == name }!.id
+        ServerCommand.table.all.first { $0.fullName == name }!.id
     }
 }

@@ -14,6 +14,7 @@ extension ServerCommand {
     static let all: [ServerCommand] = {
         let groups: [(StaticString, [Row])] = [
             ("client", client), ("config", config), ("command", command), ("cluster", cluster),
+            ("slowlog", slowLog), ("latency", latency), ("memory", memory),
         ]
         return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
@@ -37,6 +38,9 @@ extension ServerCommand {
         Row("select", 2, [.always, .fast], .fastConnection, .now(ConnectionCommands.select)),
         Row("client", -2, [], .slow, .container),
         Row("config", -2, [], .slow, .container),
+        Row("slowlog", -2, [], .slow, .container),
+        Row("latency", -2, [], .slow, .container),
+        Row("memory", -2, [], .slow, .container),
         Row(
             "info", -1, .always, [.slow, .dangerous],
             tips: [.nondeterministicOutput, .requestAllShards, .responseSpecial],
@@ -126,8 +130,11 @@ extension ServerCommand {
             "getredir", 2, [.noScript, .always], .slowConnection, isListed: false,
             .now { $1.integer(-1) }),
         Row(
-            "kill", -2, [.admin, .noScript, .always], [.slowAdmin, .connection], isListed: false,
-            .later(ClientCommands.kill)),
+            "kill", -3, [.admin, .noScript, .always], [.slowAdmin, .connection],
+            .client(ClientControlCommands.kill)),
+        Row(
+            "pause", -3, [.admin, .noScript, .always], [.slowAdmin, .connection],
+            .client(ClientControlCommands.pause)),
         Row(
             "no-touch", 3, [.noScript, .always], .slowConnection, isListed: false,
             .now(ClientCommands.toggle)),
@@ -141,15 +148,15 @@ extension ServerCommand {
             "trackinginfo", 2, [.noScript, .always], .slowConnection, isListed: false,
             .now(ClientCommands.trackingInfo)),
         Row(
-            "unpause", 2, [.admin, .noScript, .always], [.slowAdmin, .connection], isListed: false,
-            .now { $1.ok() }),
+            "unpause", 2, [.admin, .noScript, .always], [.slowAdmin, .connection],
+            .now(ClientControlCommands.unpause)),
     ]
 
     private static let config: [Row] = [
         Row("get", -3, [.admin, .noScript, .always], .slowAdmin, .now(ConfigCommands.get)),
         Row("help", 2, .always, .slow, .now(ConfigCommands.help)),
         Row(
-            "resetstat", 2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
+            "resetstat", 2, [.admin, .noScript, .always], .slowAdmin,
             .now(ConfigCommands.resetStatistics)),
         Row(
             "rewrite", 2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
@@ -175,6 +182,49 @@ extension ServerCommand {
         Row(
             "list", -2, .always, .slowConnection, tips: [.nondeterministicOrder],
             .now(IntrospectionCommands.list)),
+    ]
+
+    private static let slowLog: [Row] = [
+        Row(
+            "get", -2, [.admin, .always], .slowAdmin, tips: [.varies, .requestAllNodes],
+            .now(SlowLogCommands.get)),
+        Row("help", 2, .always, .slow, .now(SlowLogCommands.help)),
+        Row(
+            "len", 2, [.admin, .always], .slowAdmin,
+            tips: [.varies, .requestAllNodes, .responseSum],
+            .now { $1.integer($0.server.slowLog.count) }),
+        Row(
+            "reset", 2, [.admin, .always], .slowAdmin, tips: .onAllNodes,
+            .now(SlowLogCommands.reset)),
+    ]
+
+    private static let latency: [Row] = [
+        Row(
+            "doctor", 2, [.admin, .noScript, .always], .slowAdmin, tips: .fromAllNodes,
+            .now(LatencyCommands.doctor)),
+        Row(
+            "graph", 3, [.admin, .noScript, .always], .slowAdmin, tips: .fromAllNodes,
+            .now(LatencyCommands.graph)),
+        Row("help", 2, .always, .slow, .now(LatencyCommands.help)),
+        Row(
+            "histogram", -2, [.admin, .noScript, .always], .slowAdmin, tips: .fromAllNodes,
+            .now(LatencyCommands.histogram)),
+        Row(
+            "history", 3, [.admin, .noScript, .always], .slowAdmin, tips: .fromAllNodes,
+            .now(LatencyCommands.history)),
+        Row(
+            "latest", 2, [.admin, .noScript, .always], .slowAdmin, tips: .fromAllNodes,
+            .now(LatencyCommands.latest)),
+        Row(
+            "reset", -2, [.admin, .noScript, .always], .slowAdmin, tips: .onAllNodes,
+            .now(LatencyCommands.reset)),
+    ]
+
+    /// `MEMORY USAGE` is a command of the keyspace.
+    private static let memory: [Row] = [
+        Row("doctor", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.doctor)),
+        Row("help", 2, .always, .slow, .now(MemoryCommands.help)),
+        Row("stats", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.stats)),
     ]
 
     private static let cluster: [Row] = [
@@ -281,4 +331,7 @@ extension CommandCategories {
 
 extension CommandTips {
     fileprivate static let varies = nondeterministicOutput
+    fileprivate static let onAllNodes: Self = [.requestAllNodes, .responseAllSucceeded]
+    fileprivate static let fromAllNodes: Self = [.varies, .requestAllNodes, .responseSpecial]
+    fileprivate static let fromAllShards: Self = [.varies, .requestAllShards, .responseSpecial]
 }

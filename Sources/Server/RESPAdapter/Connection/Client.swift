@@ -66,7 +66,10 @@ struct Client {
     func answerLater(_ pending: PendingReply) { connection.answerLater(pending) }
 
     /// Like ``answerLater(_:)``, but the work is cancelled when the client's input ends.
-    func block(on pending: PendingReply) { state.pointee.wait = connection.answerLater(pending) }
+    func block(on pending: PendingReply) {
+        state.pointee.wait = connection.answerLater(pending)
+        connection.setBlocked(state.pointee.wait != nil)
+    }
 
     /// The connection closes when all replies are written.
     func close() { state.pointee.phase = .closing }
@@ -136,6 +139,11 @@ extension Client: CommandThread {
         }
     }
 
+    func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
+        let nanoseconds = thread.state.pointee.timer.lapInTransaction()
+        connection.countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
+    }
+
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? {
         guard id == .hello, ServerCommand.all[id.serverIndex].accepts(sizeOf: frame) else {
             return nil
@@ -146,6 +154,7 @@ extension Client: CommandThread {
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
         do throws(CommandError) {
             answerLater(try SlotCommands.execute(transaction, request))
+            transaction.forEach { id, _ in state.pointee.lateCommands.append(id) }
         } catch {
             error.write(into: &reply)
         }

@@ -84,6 +84,12 @@ struct ConnectionState: ~Copyable {
     var isInExec = false
     /// The last blocking command. It is cancelled when the client's input ends.
     var wait: Task<Void, Never>?
+    /// Set while ``wait`` has not ended.
+    var isBlocked = false
+    /// The command that answers later, unless it is a blocking one.
+    var lateCall: LateCall?
+    /// The commands of a transaction that answers later.
+    var lateCommands: [CommandID] = []
     /// Nil before the connection is active and after it is gone.
     var context: ChannelHandlerContext?
 

@@ -27,8 +27,7 @@ extension RESPConnection {
     func write(_ context: ChannelHandlerContext) {
         let count = thread.state.pointee.reply.count
         guard count > 0 else { return }
-        server.statistics.outputBytes.wrappingAdd(
-            UInt64(truncatingIfNeeded: count), ordering: .relaxed)
+        countOutput(count)
         let output = thread.takeOutput(context.channel.allocator)
         guard server.serving.effects.safeOffset == EffectProgress.unlimited,
             state.pointee.heldReplies == 0

@@ -26,14 +26,14 @@ extension RESPConnection {
         shared.pointee.reply.version = connection.pointee.options.version
         var consumed = 0
         var commands = 0
-        var errors = 0
         var pause = ConnectionState.Pause.inputUsed
         reading: while consumed < input.count {
             let rest = UnsafeRawBufferPointer(rebasing: input[consumed...])
             switch connection.pointee.parser.next(rest) {
             case .request(let frame, let count):
                 let mark = shared.pointee.reply.count
-                if let id = resolve(frame, since: mark) { dispatch(id, frame) }
+                let id = resolve(frame, since: mark)
+                if let id { dispatch(id, frame) }
                 if connection.pointee.phase != .serving, connection.pointee.isPostponed {
                     connection.pointee.isPostponed = false
                     pause = .phaseChanged
@@ -42,8 +42,7 @@ extension RESPConnection {
                 consumed &+= count
                 commands &+= 1
                 if shared.pointee.reply.hasOverflowed { replaceOverflow(since: mark) }
-                let reply = shared.pointee.reply.bytes
-                if reply.count > mark, reply[mark] == UInt8(ascii: "-") { errors &+= 1 }
+                countCall(id, frame, since: mark, connection, shared)
                 if connection.pointee.options.replyMode != .on { keepOrDropReply(since: mark) }
                 if connection.pointee.phase != .serving {
                     pause = .phaseChanged
@@ -69,7 +68,7 @@ extension RESPConnection {
                 pause = .phaseChanged
             }
         }
-        server.statistics.add(commands: commands, errors: errors)
+        shared.pointee.counters.add(commands, to: .commands)
         info.touch(connection.pointee.lastCommand, at: shared.pointee.gate.refreshedAt)
         return (consumed, pause)
     }
@@ -131,7 +130,9 @@ extension RESPConnection {
     /// command passes again. A queued one passes when it is queued, and not at `EXEC`.
     @inline(__always)
     private func dispatch(_ id: CommandID, _ frame: CommandFrame) {
-        if state.pointee.isInTransaction || state.pointee.options.isAsking {
+        if state.pointee.isInTransaction || state.pointee.options.isAsking
+            || thread.state.pointee.pause != nil
+        {
             executeInContext(id, frame)
         } else if id.isKeyed {
             executeKeyed(id, frame)
@@ -140,9 +141,10 @@ extension RESPConnection {
         }
     }
 
-    /// A command behind `MULTI` or `ASKING`.
+    /// A command behind `MULTI`, `ASKING` or `CLIENT PAUSE`.
     @inline(never)
     private func executeInContext(_ id: CommandID, _ frame: CommandFrame) {
+        if mustPause(id, frame) { return pause() }
         if state.pointee.isInTransaction {
             executeInTransaction(id, frame)
         } else if id.isKeyed {
@@ -305,6 +307,7 @@ extension RESPConnection {
     @inline(never)
     private func refuse(_ error: ProtocolError) {
         thread.state.pointee.reply.error(text: error.text)
+        server.statistics.countError(code: "ERR")
         state.pointee.phase = .closing
         server.logger.debug(
             "protocol error", metadata: ["client": "\(info.address)", "error": "\(error.text)"])

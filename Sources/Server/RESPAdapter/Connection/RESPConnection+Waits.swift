@@ -83,6 +83,29 @@ extension RESPConnection {
         thread.waits.resumeWhenUnthrottled(self)
     }
 
+    /// Whether `CLIENT PAUSE` holds the command back. As in Redis, it holds back no redirect.
+    func mustPause(_ id: CommandID, _ frame: CommandFrame) -> Bool {
+        guard let scope = thread.state.pointee.pause else { return false }
+        let transaction = id == .exec ? state.pointee.session?.transaction : nil
+        let isWrite = transaction?.hasWrites ?? id.isWrite
+        guard isWrite || scope == .all else { return false }
+        // Otherwise only a restart could end a pause that was too long by mistake.
+        if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
+        let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)
+        guard case .slot(let slot) = route else { return true }
+        let gate = thread.state.pointee.gate
+        return gate.routing.isOwnedHere(slot) || gate.routing.isPaused(slot)
+            || gate.openRoute(slot) != nil
+            || !isWrite && state.pointee.options.readsCopies && gate.mayReadCopy(of: slot)
+    }
+
+    /// Makes the present request wait until the pause ends, or the routing changes.
+    func pause() {
+        state.pointee.phase = .yielding
+        state.pointee.isPostponed = true
+        thread.waits.resumeWhenUnpaused(self)
+    }
+
     // MARK: Pending replies
 
     /// The connection executes nothing until the reply is written. The reply is dropped if the
@@ -115,6 +138,7 @@ extension RESPConnection {
         state.pointee.phase = .serving
         thread.state.pointee.reply.version = state.pointee.options.version
         compose(result)
+        endLateCall(with: result)
         keepOrDropReply(since: 0)
         if case .success(.end) = result { state.pointee.phase = .closing }
         write(context)

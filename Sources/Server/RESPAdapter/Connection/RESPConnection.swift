@@ -54,6 +54,7 @@ final class RESPConnection: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         state.pointee.context = nil
         state.pointee.wait?.cancel()
+        endLateCall(with: nil)
         Client(self).endSession()
         server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.
@@ -65,8 +66,7 @@ final class RESPConnection: ChannelInboundHandler {
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
         var input = Self.unwrapInboundIn(data)
-        server.statistics.inputBytes.wrappingAdd(
-            UInt64(truncatingIfNeeded: input.readableBytes), ordering: .relaxed)
+        countInput(input.readableBytes)
         if state.pointee.backlog.readableBytes == 0, state.pointee.phase == .serving,
             !state.pointee.isOutputFull
         {

@@ -40,9 +40,16 @@ final class IOThread: @unchecked Sendable {
         /// When this node became primary, as of that command.
         fileprivate(set) var primarySince: Revision = 0
         fileprivate var expiry = ActiveExpiry()
+        /// The commands that `CLIENT PAUSE` holds back, as of the last refresh.
+        private(set) var pause: ClientPause.Scope?
+        let counters: ThreadCounters
+        var timer = CommandTimer()
+        /// A command that takes so many nanoseconds may be an event of `SLOWLOG` or `LATENCY`.
+        private(set) var slowNanoseconds: Int64 = 0
 
-        init(_ serving: ServingState) {
-            gate = ServingGate(serving)
+        init(_ server: ServerContext) {
+            gate = ServingGate(server.serving)
+            counters = server.statistics.addThread()
         }
 
         /// Brings the clocks, the lease and the routing up to date.
@@ -56,6 +63,9 @@ final class IOThread: @unchecked Sendable {
                 server.keyspace.follow($0, at: $1)
             }
             wallMilliseconds = NodeClock.wallMilliseconds()
+            pause = server.pause.scope(at: gate.refreshedAt)
+            slowNanoseconds = min(server.slowLog.threshold, server.latency.threshold)
+            timer.restart()
             guard progress == 0 else { return }
             replyLease = gate.replyLease
             primarySince = gate.routing.primarySince
@@ -80,7 +90,7 @@ final class IOThread: @unchecked Sendable {
         self.eventLoop = eventLoop
         executor = EventLoopExecutor(eventLoop)
         state = .allocate(capacity: 1)
-        state.initialize(to: State(server.serving))
+        state.initialize(to: State(server))
         // A reply begins behind those of its batch.
         state.pointee.reply.byteLimit =
             server.settings.outputPauseBytes + server.settings.replyByteLimit
@@ -112,8 +122,13 @@ final class IOThread: @unchecked Sendable {
         eventLoop.scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { [self] in
             state.pointee.refresh(server, at: 0)
             let (gate, now) = (state.pointee.gate, state.pointee.wallMilliseconds)
+            server.pause.endIfOver(at: gate.refreshedAt, in: server.keyspace)
             let delay = state.pointee.expiry.runCycle(
                 on: server.keyspace, gate: gate, now: now, clock: NodeClock.now)
+            server.latency.add(.expireCycle, nanoseconds: state.pointee.timer.lap())
+            if delay == ActiveExpiry.pause, !gate.isThrottled {
+                state.pointee.counters.add(1, to: .interruptedExpiryCycles)
+            }
             expireKeys(after: delay)
         }
     }
@@ -180,7 +195,11 @@ final class IOThread: @unchecked Sendable {
 
     private func flushAll() {
         // One write for all commands of the turn, before any of their replies leaves.
-        server.persistence?.commit()
+        if let persistence = server.persistence {
+            state.pointee.timer.restart()
+            persistence.commit()
+            server.latency.add(.keyLogWrite, nanoseconds: state.pointee.timer.lap())
+        }
         held.writeReleased()
         // Two lists in turn: a connection that flushes may be called back and ask again.
         assert(state.pointee.flushing.isEmpty, "a flush began within a flush")

@@ -18,10 +18,18 @@ enum ProcessMetrics {
         return pages * sysconf(Int32(_SC_PAGESIZE))
     }
 
+    /// Whose processor time is meant, with the numbers of `getrusage`.
+    enum Consumer: Int32 {
+        /// Those that have ended.
+        case children = -1
+        case process = 0
+        case callingThread = 1
+    }
+
     /// Processor time used since the start, in microseconds.
-    static var cpuMicroseconds: (user: Int, system: Int) {
+    static func cpuMicroseconds(of consumer: Consumer) -> (user: Int, system: Int) {
         var usage = rusage()
-        getrusage(__rusage_who_t(RUSAGE_SELF.rawValue), &usage)
+        getrusage(__rusage_who_t(consumer.rawValue), &usage)
         return (microseconds(usage.ru_utime), microseconds(usage.ru_stime))
     }
 

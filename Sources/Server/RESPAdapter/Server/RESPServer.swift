@@ -74,7 +74,16 @@ package final class RESPServer: Sendable {
     package var connections: Int { context.registry.count }
 
     /// The work of the server since its start.
-    package var totals: RESPServerTotals { context.statistics.totals }
+    package var totals: RESPServerTotals { context.statistics.totals(of: context.keyspace) }
+
+    /// The commands that clients have sent since the start, in the order of their table.
+    package var commands: [CommandStatistics] { context.statistics.commands }
+
+    /// Commands that have entered `SLOWLOG` since the start.
+    package var slowCommands: Int { context.slowLog.total }
+
+    /// Whether `CLIENT PAUSE` holds commands back.
+    package var isPaused: Bool { context.pause.scope(at: NodeClock.now()) != nil }
 
     /// Waits until clients have gone elsewhere: none has sent a command for `silence`. A client
     /// that sends one is redirected to the new primary, which is better than a closed connection.

@@ -53,6 +53,16 @@ package struct RESPServerSettings: Sendable {
     /// but tools can still count and list them. Lower: less time to notice a mistake. Higher: more
     /// memory.
     package var outdatedKeyLifetime = Duration.seconds(60)
+    /// Commands that take so many microseconds enter `SLOWLOG`; negative: none does. Lower: more
+    /// commands are copied, under one lock. Higher: fewer slow ones are seen.
+    package var slowLogMicroseconds = 10_000
+    /// Entries of `SLOWLOG`, up to ``slowLogLimitMax``. Lower: less history. Higher: up to 8 KiB
+    /// for each.
+    package var slowLogLimit = 128
+    package static let slowLogLimitMax = 10_000
+    /// `LATENCY` records the events that keep an I/O thread for so long; zero: none. Lower: short
+    /// events displace older ones. Higher: fewer are seen.
+    package var latencyThreshold = Duration.zero
     /// The product's version, for `INFO`.
     package var version = "dev"
     /// Connections that wait to be accepted; Redis' `tcp-backlog`.

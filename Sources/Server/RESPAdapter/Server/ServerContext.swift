@@ -19,6 +19,9 @@ final class ServerContext: Sendable {
     let logger: Logger
     let registry: ConnectionRegistry
     let statistics = ServerStatistics()
+    let slowLog: SlowLog
+    let latency: LatencyMonitor
+    let pause = ClientPause()
     let topology = TopologyReplies()
     let clusterInfo = PreparedText { view, published in
         Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
@@ -48,6 +51,8 @@ final class ServerContext: Sendable {
         published = service.published
         serving = service.published.serving
         persistence = service.persistence
+        slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
+        latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }
 

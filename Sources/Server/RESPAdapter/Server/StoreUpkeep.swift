@@ -48,6 +48,7 @@ final class StoreUpkeep: @unchecked Sendable {
             self.followTopology()
             self.dropOutdated()
             self.watchMemory()
+            self.server.statistics.sample(self.server.keyspace, at: NodeClock.now())
             self.server.keyspace.watchTraffic(at: NodeClock.now())
             self.schedule()
         }

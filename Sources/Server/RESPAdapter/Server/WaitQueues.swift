@@ -2,6 +2,7 @@ import ClusterEngine
 import DataPath
 import EmberCluster
 import NIOCore
+import Synchronization
 
 /// The connections of one I/O thread whose requests wait, and the timers that resume them.
 ///
@@ -12,6 +13,8 @@ final class WaitQueues {
     private static let turnPause = TimeAmount.microseconds(100)
     /// How often the gate is refreshed while requests wait. A handover takes milliseconds.
     private static let waitInterval = TimeAmount.milliseconds(1)
+    /// The same during `CLIENT PAUSE`, which lasts for seconds.
+    private static let pauseInterval = TimeAmount.milliseconds(10)
 
     private let server: ServerContext
     private let eventLoop: any EventLoop
@@ -22,6 +25,8 @@ final class WaitQueues {
     private var waiting: [RESPConnection] = []
     /// Connections whose writes wait for the links, in the order in which they resume.
     private var throttled: [RESPConnection] = []
+    /// Connections that `CLIENT PAUSE` holds back.
+    private var paused: [RESPConnection] = []
     /// The routing when the first of ``waiting`` began to wait for slots. Nil if one waits for a
     /// lease, or for room on the disk.
     private var routingOfWait: RoutingSnapshot?
@@ -79,6 +84,28 @@ final class WaitQueues {
             guard !self.waitGoesOn else { return self.pollForService() }
             let connections = self.waiting
             self.waiting = []
+            for connection in connections { connection.takeTurn() }
+        }
+    }
+
+    /// Resumes the connection when the pause or the routing has changed.
+    func resumeWhenUnpaused(_ connection: RESPConnection) {
+        paused.append(connection)
+        server.statistics.pausedClients.wrappingAdd(1, ordering: .relaxed)
+        if paused.count == 1 { pollPause(state.pointee.pause, state.pointee.gate.routing) }
+    }
+
+    private func pollPause(_ scope: ClientPause.Scope?, _ routing: RoutingSnapshot) {
+        eventLoop.assumeIsolated().scheduleTask(in: Self.pauseInterval) {
+            self.state.pointee.refresh(self.server, at: 0)
+            let isSame =
+                self.state.pointee.pause == scope && self.state.pointee.gate.routing === routing
+            // Clients that have left must not pile up during a long pause.
+            let connections = self.paused
+            self.paused = isSame ? connections.filter { $0.state.pointee.context != nil } : []
+            self.server.statistics.pausedClients.wrappingSubtract(
+                connections.count - self.paused.count, ordering: .relaxed)
+            guard self.paused.isEmpty else { return self.pollPause(scope, routing) }
             for connection in connections { connection.takeTurn() }
         }
     }

@@ -29,8 +29,15 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
     /// Millions of keys would keep a thread from its clients or its replicas for seconds.
     @Sendable private static func free(keyCount: Int, by free: @escaping @Sendable () -> Void) {
         guard keyCount > 1_000_000 else { return free() }
-        NIOThreadPool.singleton.submit { _ in free() }
+        pendingKeyCount.wrappingAdd(keyCount, ordering: .relaxed)
+        NIOThreadPool.singleton.submit { _ in
+            free()
+            pendingKeyCount.wrappingSubtract(keyCount, ordering: .relaxed)
+        }
     }
+
+    /// Keys of this process that wait to be freed by another thread.
+    static let pendingKeyCount = Atomic<Int>(0)
 
     deinit {
         cells.deinitialize(count: layout.partitionCount)

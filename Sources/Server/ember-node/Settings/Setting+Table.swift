@@ -21,7 +21,7 @@ extension Setting {
     static var groups: [(title: String, rows: [Setting])] {
         [
             ("Storage", storage), ("Network", network), ("Clients", clients),
-            ("Failures and elections", failures), ("Log", log),
+            ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
         ]
     }
 
@@ -179,6 +179,26 @@ extension Setting {
                 "restart-wait-ms", \.engine.restartWait, .milliseconds(0...86_400_000),
                 help: "after all nodes of a shard have stopped, how long it waits for those that "
                     + "may have more keys; the value of the Raft leader counts"),
+        ]
+    }
+
+    private static var slowCommands: [Setting] {
+        [
+            Setting(
+                "slowlog-slower-than-us", \.resp.slowLogMicroseconds,
+                .number(0...3_600_000_000, unit: "MICROSECONDS"),
+                help: "commands that take so long enter SLOWLOG; CONFIG SET "
+                    + "slowlog-log-slower-than changes it until the next start"),
+            Setting(
+                "slowlog-max-len", \.resp.slowLogLimit,
+                .number(0...RESPServerSettings.slowLogLimitMax),
+                help: "entries that SLOWLOG keeps; CONFIG SET slowlog-max-len changes it until the "
+                    + "next start"),
+            Setting(
+                "latency-monitor-threshold-ms", \.resp.latencyThreshold,
+                .milliseconds(0...3_600_000),
+                help: "LATENCY records what keeps an I/O thread for so long, and nothing with 0; "
+                    + "CONFIG SET latency-monitor-threshold changes it until the next start"),
         ]
     }
 

@@ -1,5 +1,5 @@
 // Rate, errors and duration of the API itself. Labels are route templates and not paths, so clients
-// cannot add series.
+// cannot add series. The routes of a method share one histogram, so a new route adds few.
 
 import HTTPServer
 import Synchronization
@@ -8,8 +8,7 @@ import Synchronization
 final class HTTPMetrics: Sendable {
     /// Seconds. From what a prepared reply takes to what a long poll takes.
     private static let bounds: [Double] = [
-        0.000_1, 0.000_25, 0.000_5, 0.001, 0.002_5, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1,
-        2.5, 5, 10, 30, 60,
+        0.000_1, 0.000_5, 0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10, 60,
     ]
     /// The same in nanoseconds.
     private static let nanosecondBounds = bounds.map { UInt64($0 * 1e9) }
@@ -23,12 +22,12 @@ final class HTTPMetrics: Sendable {
     private struct Series {
         let key: Key
         var count: UInt64 = 0
-        /// Position of the route's histogram, which all status codes share.
+        var nanoseconds: UInt64 = 0
+        /// Position of the method's histogram.
         let timing: Int
     }
 
     private struct Timing {
-        let template: String
         let method: String
         var counts = [UInt64](repeating: 0, count: bounds.count + 1)
         var nanoseconds: UInt64 = 0
@@ -41,12 +40,8 @@ final class HTTPMetrics: Sendable {
 
         mutating func position(of key: Key) -> Int {
             if let known = positions[key] { return known }
-            let timing =
-                timings.firstIndex { $0.template == key.template && $0.method == key.method }
-                ?? timings.endIndex
-            if timing == timings.endIndex {
-                timings.append(Timing(template: key.template, method: key.method))
-            }
+            let timing = timings.firstIndex { $0.method == key.method } ?? timings.endIndex
+            if timing == timings.endIndex { timings.append(Timing(method: key.method)) }
             series.append(Series(key: key, timing: timing))
             positions[key] = series.endIndex - 1
             return series.endIndex - 1
@@ -88,6 +83,7 @@ final class HTTPMetrics: Sendable {
             let position = state.position(of: key)
             let timing = state.series[position].timing
             state.series[position].count += 1
+            state.series[position].nanoseconds += nanoseconds
             state.timings[timing].counts[place] += 1
             state.timings[timing].nanoseconds += nanoseconds
         }
@@ -112,12 +108,22 @@ final class HTTPMetrics: Sendable {
                 ], one.count)
         }
         page.family(
+            "ember_http_request_seconds_total", .counter,
+            "Time of the requests to a route, waiting included.")
+        let used = Dictionary(grouping: series.filter { $0.count > 0 }) {
+            [$0.key.template, $0.key.method]
+        }
+        for (route, statuses) in used.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            let nanoseconds = statuses.reduce(0) { $0 + $1.nanoseconds }
+            page.sample(["route": route[0], "method": route[1]], Double(nanoseconds) / 1e9)
+        }
+        page.family(
             "ember_http_request_duration_seconds", .histogram,
             "Time from a request's header to the end of its reply, waiting included.")
         for timing in timings {
             page.histogram(
-                ["route": timing.template, "method": timing.method], bounds: Self.bounds,
-                counts: timing.counts, sum: Double(timing.nanoseconds) / 1e9)
+                ["method": timing.method], bounds: Self.bounds, counts: timing.counts,
+                sum: Double(timing.nanoseconds) / 1e9)
         }
     }
 }

@@ -1,0 +1,84 @@
+// What `INFO`, `MEMORY STATS` and the metrics say about the store.
+
+/// Totals since the start of the process. They never fall.
+package struct KeyspaceCounters: Hashable, Sendable {
+    /// Keys that reads have found, and have not found.
+    package internal(set) var hits: UInt64 = 0
+    package internal(set) var misses: UInt64 = 0
+    /// Keys that were removed because their time had come. A replica removes none by itself.
+    package internal(set) var expiredKeys: UInt64 = 0
+
+    package init() {}
+}
+
+/// The memory of a store, in bytes.
+package struct KeyspaceMemory: Hashable, Sendable {
+    /// ``EmbeddedKeyspace/bytesUsed()``, which includes the others.
+    package fileprivate(set) var used = 0
+    /// The tables of the slots without their keys: what an empty store takes.
+    package fileprivate(set) var tables = 0
+    /// The queue of expiry times.
+    package fileprivate(set) var expiries = 0
+    /// The headers of the keys.
+    package fileprivate(set) var headers = 0
+
+    package var overhead: Int { tables + expiries + headers }
+    package var dataset: Int { used - overhead }
+}
+
+/// Estimates about the keys that have an expiry time.
+package struct ExpiryEstimate: Hashable, Sendable {
+    /// The mean time to live of those that have not expired, in milliseconds; 0 without any.
+    package let meanMilliseconds: Int64
+    /// The share that has expired and is not removed yet, from 0 to 1.
+    package let staleShare: Double
+}
+
+extension EmbeddedKeyspace {
+    package func counters() -> KeyspaceCounters {
+        var sum = KeyspaceCounters()
+        forEachPartition {
+            sum.hits += $0.counters.hits
+            sum.misses += $0.counters.misses
+            sum.expiredKeys += $0.counters.expiredKeys
+        }
+        return sum
+    }
+
+    /// Changes made to keys since the start.
+    package func changeCount() -> UInt64 {
+        var sum: UInt64 = 0
+        forEachPartition { sum += $0.changes }
+        return sum
+    }
+
+    package func memory() -> KeyspaceMemory {
+        var sum = KeyspaceMemory()
+        forEachPartition {
+            sum.used += $0.bytesUsed
+            sum.tables += $0.contents.tablesByteCount
+            sum.expiries += $0.contents.expiries.byteCount
+            sum.headers += $0.keyCount * Entry.headerBytes
+        }
+        return sum
+    }
+
+    /// Samples 16 keys of each partition.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    package func estimateExpiry(now: Int64) -> ExpiryEstimate {
+        let limit = 16
+        var (live, stale, milliseconds) = (0.0, 0.0, 0.0)
+        forEachPartition { partition in
+            let weight = max(1, Double(partition.contents.expiries.count) / Double(limit))
+            partition.contents.expiries.sample(limit) { when in
+                guard when >= now else { return stale += weight }
+                live += weight
+                milliseconds += weight * (Double(when) - Double(now))
+            }
+        }
+        return ExpiryEstimate(
+            meanMilliseconds: Int64(min(milliseconds / max(live, 1), 9e18)),
+            staleShare: stale / max(live + stale, 1))
+    }
+}

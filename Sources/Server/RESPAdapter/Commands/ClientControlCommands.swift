@@ -1,0 +1,134 @@
+import EmberCluster
+import HostSystem
+import Logging
+import NIOCore
+import RESPCodec
+import Synchronization
+
+/// The subcommands of `CLIENT` that act on other connections. Their replies wait until the other
+/// I/O threads have obeyed, unless they are part of a transaction.
+enum ClientControlCommands {
+    private typealias Filter = (ClientInfo) -> Bool
+
+    /// A century, in milliseconds. A longer pause would overflow the clock.
+    private static let pauseMax: Int64 = 100 * 365 * 86_400_000
+
+    // MARK: KILL
+
+    /// `CLIENT KILL ip:port` and `CLIENT KILL filter value [filter value ...]`
+    static func kill(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        let isOldForm = request.count == 3
+        let address = request.text(at: 2)
+        let filters: [Filter] = isOldForm ? [{ $0.address == address }] : try filters(of: request)
+        let found = request.server.registry.clients.filter { other in
+            filters.allSatisfy { $0(other) }
+        }
+        if isOldForm, found.isEmpty { throw .line("ERR No such client") }
+        let (others, count) = (found.filter { $0 !== request.sender }.map(\.channel), found.count)
+        for channel in others { channel.close(promise: nil) }
+        if others.count < count { client.close() }
+        guard others.count == count, count > 0, !client.isInExec else {
+            return isOldForm ? reply.ok() : reply.integer(count)
+        }
+        client.answerLater(
+            PendingReply { _ in
+                for channel in others { try? await channel.closeFuture.get() }
+                return isOldForm ? .ok : .integer(count)
+            })
+    }
+
+    /// As in Redis, the last value of a filter counts.
+    private static func filters(of request: Request) throws(CommandError) -> [Filter] {
+        guard request.count % 2 == 0 else { throw .syntax }
+        let sender = request.sender
+        var filters: [String: Filter] = ["skipme": { $0 !== sender }]
+        for position in stride(from: 2, to: request.count, by: 2) {
+            let name = request.text(at: position).lowercased()
+            filters[name] = try filter(name, request, at: position + 1)
+        }
+        return Array(filters.values)
+    }
+
+    private static func filter(
+        _ name: String, _ request: Request, at position: Int
+    ) throws(CommandError) -> Filter {
+        let (text, sender) = (request.text(at: position), request.sender)
+        switch name {
+        case "id":
+            guard let id = parseDecimal(request.frame[position]), id > 0 else {
+                throw .line("ERR client-id should be greater than 0")
+            }
+            return { $0.id == id }
+        case "maxage":
+            guard let seconds = parseDecimal(request.frame[position]) else {
+                throw .line("ERR maxage is not an integer or out of range")
+            }
+            guard seconds > 0 else { throw .line("ERR maxage should be greater than 0") }
+            let now = NodeClock.now()
+            return { $0.since.duration(to: now).components.seconds >= seconds }
+        case "type":
+            let isNormal = try request.isNormalClientType(at: position)
+            return { _ in isNormal }
+        case "user":
+            guard text == "default" else { throw .line("ERR No such user '\(text)'") }
+            return { _ in true }
+        case "addr": return { $0.address == text }
+        case "laddr": return { $0.localAddress == text }
+        case "name" where !text.isEmpty: return { $0.details.withLock { $0.name == text } }
+        case "skipme" where request.has("yes", at: position): return { $0 !== sender }
+        case "skipme" where request.has("no", at: position): return { _ in true }
+        default: throw .syntax
+        }
+    }
+
+    // MARK: PAUSE
+
+    /// `CLIENT PAUSE milliseconds [WRITE|ALL]`
+    static func pause(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard request.count <= 4 else { throw request.arityError }
+        let isWrites = request.count == 4 && request.has("write", at: 3)
+        guard isWrites || request.count == 3 || request.has("all", at: 3) else {
+            throw .line("ERR CLIENT PAUSE mode must be WRITE or ALL")
+        }
+        guard let timeout = parseDecimal(request.frame[2]) else {
+            throw .line("ERR timeout is not an integer or out of range")
+        }
+        guard timeout >= 0 else { throw .line("ERR timeout is negative") }
+        let server = request.server
+        server.pause.begin(
+            isWrites ? .writes : .all, for: .milliseconds(min(timeout, pauseMax)),
+            at: NodeClock.now(), in: server.keyspace)
+        server.logger.notice(
+            "clients paused",
+            metadata: [
+                "commands": isWrites ? "write" : "all", "ms": "\(timeout)",
+                "client": "\(request.sender.address)",
+            ])
+        guard server.settings.threads > 1, !client.isInExec else { return reply.ok() }
+        // A thread that runs a task has ended its batch, and its next batch sees the pause.
+        var loops: [any EventLoop] = []
+        for other in server.registry.clients {
+            let loop = other.channel.eventLoop
+            if !loops.contains(where: { $0 === loop }) { loops.append(loop) }
+        }
+        let batches = loops.map { $0.submit {} }
+        client.answerLater(
+            .ok { _ in
+                for batch in batches { try? await batch.get() }
+            })
+    }
+
+    static func unpause(_ request: Request, into reply: inout ReplyWriter) {
+        let server = request.server
+        if server.pause.scope(at: NodeClock.now()) != nil {
+            server.logger.notice(
+                "clients unpaused", metadata: ["client": "\(request.sender.address)"])
+        }
+        server.pause.endIfOver(at: .distantFuture, in: server.keyspace)
+        reply.ok()
+    }
+}

@@ -1,0 +1,150 @@
+import HostSystem
+import Keyspace
+import RESPCodec
+
+/// The subcommands of `LATENCY`.
+enum LatencyCommands {
+    private typealias Event = LatencyMonitor.Event
+
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "LATENCY", latencyHelp, into: &reply)
+    }
+
+    static func latest(_ request: Request, into reply: inout ReplyWriter) {
+        let histories = request.server.latency.histories
+        reply.array(histories.count)
+        for (event, history) in histories {
+            let last = history.samples[history.samples.count - 1]
+            reply.array(4)
+            reply.bulk(text: event.rawValue)
+            reply.integer(last.unixSeconds)
+            reply.integer(last.milliseconds)
+            reply.integer(history.maxMilliseconds)
+        }
+    }
+
+    /// `LATENCY HISTORY event`
+    static func history(_ request: Request, into reply: inout ReplyWriter) {
+        let samples = namedHistory(request)?.samples ?? []
+        reply.array(samples.count)
+        for sample in samples {
+            reply.array(2)
+            reply.integer(sample.unixSeconds)
+            reply.integer(sample.milliseconds)
+        }
+    }
+
+    /// `LATENCY RESET [event ...]`
+    static func reset(_ request: Request, into reply: inout ReplyWriter) {
+        let named = (2..<request.count).compactMap { Event(rawValue: request.text(at: $0)) }
+        let events = request.count == 2 ? Event.allCases : named
+        reply.integer(events.count(where: request.server.latency.remove))
+    }
+
+    /// `LATENCY HISTOGRAM [command ...]`. The name of a container means all its subcommands.
+    static func histogram(_ request: Request, into reply: inout ReplyWriter) {
+        let names = Set((2..<request.count).map { request.text(at: $0).lowercased() })
+        let commands = request.server.statistics.commandsSinceReset.filter { command in
+            let container = String(command.name.prefix { $0 != "|" })
+            return command.calls > 0
+                && (names.isEmpty || names.contains(command.name) || names.contains(container))
+        }
+        reply.map(commands.count)
+        for command in commands {
+            // The buckets of Redis: each power of two from 1,024 ns on that has further calls.
+            var buckets: [(microseconds: Int, calls: UInt64)] = []
+            for exponent in 10...36 {
+                let calls = command.histogram.count(belowPowerOfTwo: exponent)
+                if calls > buckets.last?.calls ?? 0 {
+                    buckets.append(((1 << exponent) / 1_000, calls))
+                }
+            }
+            reply.bulk(text: command.name)
+            reply.map(2)
+            reply.field("calls", buckets.last?.calls ?? 0)
+            reply.bulk("histogram_usec")
+            reply.map(buckets.count)
+            for bucket in buckets {
+                reply.integer(bucket.microseconds)
+                reply.integer(Int64(bucket.calls))
+            }
+        }
+    }
+
+    // MARK: Texts for people
+
+    /// `LATENCY GRAPH event`: a bar for each of the latest samples.
+    static func graph(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let name = request.text(at: 2)
+        guard let history = namedHistory(request) else {
+            throw .line("ERR No samples available for event '\(name)'")
+        }
+        let (samples, width) = (history.samples.suffix(20), Int64(50))
+        let times = samples.map(\.milliseconds)
+        let (low, high) = (times.min() ?? 0, times.max() ?? 0)
+        let now = NodeClock.wallMilliseconds() / 1_000
+        var text = """
+            \(name) - high \(high) ms, low \(low) ms (all time high \(history.maxMilliseconds) ms)
+            \(String(repeating: "-", count: 80))
+
+            """
+        for sample in samples {
+            let length = Int(max(1, sample.milliseconds * width / max(high, 1)))
+            text += String(repeating: "#", count: length)
+            text += String(repeating: " ", count: Int(width) - length)
+            text += " \(sample.milliseconds) ms, \(now - sample.unixSeconds) s ago\n"
+        }
+        reply.verbatim(text)
+    }
+
+    static func doctor(_ request: Request, into reply: inout ReplyWriter) {
+        let threshold = request.server.latency.milliseconds
+        var paragraphs = request.server.latency.histories.map { event, history in
+            let times = history.samples.map(\.milliseconds)
+            return """
+                \(event.rawValue): \(times.count) seconds with spikes, on average \
+                \(times.reduce(0, +) / Int64(times.count)) ms, at worst \
+                \(history.maxMilliseconds) ms.
+                \(advice(for: event))
+
+                """
+        }
+        if threshold == 0 {
+            paragraphs.append(
+                "The latency monitor is off. CONFIG SET latency-monitor-threshold MILLISECONDS "
+                    + "switches it on.\n")
+        } else if paragraphs.isEmpty {
+            paragraphs.append("Nothing has kept an I/O thread for \(threshold) ms or longer.\n")
+        }
+        reply.verbatim(paragraphs.joined(separator: "\n"))
+    }
+
+    private static func advice(for event: Event) -> String {
+        switch event {
+        case .command:
+            "SLOWLOG GET names the commands. Use SCAN in place of KEYS, and smaller transactions."
+        case .fastCommand:
+            "Either the values are very large, or the process had to wait for a processor or for "
+                + "swap. SLOWLOG GET names the commands."
+        case .expireCycle:
+            "Many keys expire at once. Spread their expiry times, or raise --io-threads."
+        case .keyLogWrite:
+            "The kernel was slow to take writes. Check the load of the data directory's disk."
+        }
+    }
+
+    private static func namedHistory(_ request: Request) -> LatencyMonitor.History? {
+        let event = Event(rawValue: request.text(at: 2))
+        return request.server.latency.histories.first { $0.event == event }?.history
+    }
+}
+
+private let latencyHelp = [
+    "DOCTOR", "    A report about the events, with advice.",
+    "GRAPH event", "    Draws the latest samples of the event.",
+    "HISTOGRAM [command ...]",
+    "    For each command, how many calls took up to so many microseconds.",
+    "HISTORY event", "    The samples of the event: Unix time and milliseconds.",
+    "LATEST", "    For each event: its last sample, and its maximum.",
+    "RESET [event ...]", "    Removes the samples of these events, or of all.",
+]

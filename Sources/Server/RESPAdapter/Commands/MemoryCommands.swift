@@ -1,0 +1,121 @@
+import ClusterService
+import Keyspace
+import RESPCodec
+import Synchronization
+
+/// The memory of a node at one moment, in bytes.
+struct MemoryReport {
+    let store: KeyspaceMemory
+    let peak: Int
+    let resident: Int
+    let backlog: Int
+    let clients: Int
+    let settings: RESPServerSettings
+
+    init(_ server: ServerContext) {
+        store = server.keyspace.memory()
+        peak = server.statistics.peakBytes(including: store.used)
+        resident = server.residentBytes()
+        backlog = server.service.replicas.status?.backlogByteCount ?? 0
+        clients = server.heldBytes.load(ordering: .relaxed)
+        settings = server.settings
+    }
+
+    var fragmentationRatio: Double { Double(resident) / Double(store.used) }
+
+    /// The section of `INFO`.
+    func write(to info: inout InfoText) {
+        info.section("Memory")
+        info.field("used_memory", store.used)
+        info.field("used_memory_human", humanBytes: store.used)
+        info.field("used_memory_rss", resident)
+        info.field("used_memory_rss_human", humanBytes: resident)
+        info.field("used_memory_peak", peak)
+        info.field("used_memory_peak_human", humanBytes: peak)
+        info.field("used_memory_overhead", store.overhead)
+        info.field("used_memory_startup", store.tables)
+        info.field("used_memory_dataset", store.dataset)
+        info.field("used_memory_lua", 0)
+        info.field("used_memory_scripts", 0)
+        info.field("number_of_cached_scripts", 0)
+        info.field("mem_fragmentation_ratio", text: decimalText(fragmentationRatio))
+        info.field("mem_fragmentation_bytes", resident - store.used)
+        info.field("mem_not_counted_for_evict", backlog + clients)
+        info.field("mem_replication_backlog", backlog)
+        info.field("mem_clients_normal", clients)
+        info.field("maxmemory_clients", settings.totalHeldInputLimit)
+        info.field("maxmemory", settings.memoryLimit ?? 0)
+        info.field("maxmemory_human", humanBytes: settings.memoryLimit ?? 0)
+        info.field("maxmemory_policy", "noeviction")
+        info.field(
+            "lazyfree_pending_objects", LockedPartitions.pendingKeyCount.load(ordering: .relaxed))
+    }
+}
+
+/// The subcommands of `MEMORY` that name no key.
+enum MemoryCommands {
+    /// Memory that the doctor does not speak of: the program, its threads and their buffers.
+    private static let slack = 64 << 20
+
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "MEMORY", memoryHelp, into: &reply)
+    }
+
+    static func stats(_ request: Request, into reply: inout ReplyWriter) {
+        let report = MemoryReport(request.server)
+        let (store, keyCount) = (report.store, request.server.keyspace.storedKeyCount())
+        let grown = store.used - store.tables
+        reply.map(14)
+        reply.field("peak.allocated", report.peak)
+        reply.field("total.allocated", store.used)
+        reply.field("startup.allocated", store.tables)
+        reply.field("replication.backlog", report.backlog)
+        reply.field("clients.normal", report.clients)
+        reply.bulk("db.0")
+        reply.map(2)
+        reply.field("overhead.hashtable.main", store.headers)
+        reply.field("overhead.hashtable.expires", store.expiries)
+        reply.field("overhead.total", store.overhead)
+        reply.field("keys.count", keyCount)
+        reply.field("keys.bytes-per-key", keyCount == 0 ? 0 : grown / keyCount)
+        reply.field("dataset.bytes", store.dataset)
+        reply.bulk("dataset.percentage")
+        reply.double(100 * Double(store.dataset) / Double(max(grown, 1)))
+        reply.bulk("peak.percentage")
+        reply.double(100 * Double(store.used) / Double(report.peak))
+        reply.bulk("fragmentation")
+        reply.double(report.fragmentationRatio)
+        reply.field("fragmentation.bytes", report.resident - store.used)
+    }
+
+    static func doctor(_ request: Request, into reply: inout ReplyWriter) {
+        let report = MemoryReport(request.server)
+        let (used, settings) = (report.store.used, report.settings)
+        var findings: [String] = []
+        if let limit = settings.memoryLimit, used > limit / 10 * 9 {
+            findings.append(
+                "The keys take \(used) of the \(limit) bytes of --max-memory, and nothing is "
+                    + "evicted. Raise the limit, delete keys, or move slots to another shard.")
+        }
+        let known = used + report.backlog + report.clients
+        if report.resident > known / 2 * 3 + slack {
+            findings.append(
+                "The process has \(report.resident) resident bytes, but keys, backlog and clients "
+                    + "take only \(known). The keys took \(report.peak) at their peak. New keys "
+                    + "use the memory of deleted ones, and a restart gives it back.")
+        }
+        if report.clients > settings.totalHeldInputLimit / 2 {
+            findings.append(
+                "Requests and replies that wait take \(report.clients) bytes, more than half of "
+                    + "--client-buffers-mb. Some clients do not read their replies.")
+        }
+        if findings.isEmpty { findings = ["The memory of this node shows no problem."] }
+        reply.verbatim(findings.joined(separator: "\n\n") + "\n")
+    }
+}
+
+private let memoryHelp = [
+    "DOCTOR", "    A report about problems of the memory, with advice.",
+    "STATS", "    What the memory is used for.",
+    "USAGE key [SAMPLES count]", "    The bytes that the key and its value take.",
+]

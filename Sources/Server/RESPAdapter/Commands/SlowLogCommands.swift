@@ -1,0 +1,40 @@
+import RESPCodec
+
+/// The subcommands of `SLOWLOG`.
+enum SlowLogCommands {
+    static func help(_: Request, into reply: inout ReplyWriter) {
+        writeHelp(of: "SLOWLOG", slowLogHelp, into: &reply)
+    }
+
+    /// `SLOWLOG GET [count]`
+    static func get(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        guard request.count <= 3 else { throw request.arityError }
+        guard let count = request.count == 2 ? 10 : parseDecimal(request.frame[2]), count >= -1
+        else { throw .line("ERR count should be greater than or equal to -1") }
+        let entries = request.server.slowLog.latest(count < 0 ? .max : Int(count))
+        reply.array(entries.count)
+        for entry in entries {
+            reply.array(6)
+            reply.integer(entry.id)
+            reply.integer(entry.unixSeconds)
+            reply.integer(entry.microseconds)
+            reply.array(entry.arguments.count)
+            for argument in entry.arguments { argument.withUnsafeBytes { reply.bulk($0) } }
+            reply.bulk(text: entry.address)
+            reply.bulk(text: entry.clientName)
+        }
+    }
+
+    static func reset(_ request: Request, into reply: inout ReplyWriter) {
+        request.server.slowLog.removeAll()
+        reply.ok()
+    }
+}
+
+private let slowLogHelp = [
+    "GET [count]",
+    "    The newest entries: 10 by default, all with -1. Each has its id, the Unix time, the",
+    "    duration in microseconds, the arguments, and the address and the name of the client.",
+    "LEN", "    The number of entries.",
+    "RESET", "    Removes all entries.",
+]

@@ -1,0 +1,175 @@
+// Counts the commands of a connection. No handler takes part, so a new command needs only its row.
+//
+// As in Redis, a call is *rejected* if it gets an error before it is executed, and has *failed* if
+// its execution ends with one. A queued command counts when `EXEC` executes it.
+
+import DataPath
+import EmberCluster
+import HostSystem
+import Keyspace
+import NIOCore
+import RESPCodec
+import Synchronization
+
+/// A command that answers later. It is counted when it has its reply.
+struct LateCall {
+    let id: CommandID
+    let startedAt: Instant
+    /// For `SLOWLOG`. The request is gone by then.
+    let arguments: [[UInt8]]
+}
+
+extension RESPConnection {
+    // MARK: Bytes
+
+    @inline(__always)
+    func countInput(_ byteCount: Int) {
+        let counters = thread.state.pointee.counters
+        counters.add(1, to: .reads)
+        counters.add(byteCount, to: .inputBytes)
+        counters.note(
+            byteCount &+ state.pointee.backlog.readableBytes, in: .input,
+            at: thread.state.pointee.gate.refreshedAt)
+    }
+
+    @inline(__always)
+    func countOutput(_ byteCount: Int) {
+        let counters = thread.state.pointee.counters
+        counters.add(1, to: .writes)
+        counters.add(byteCount, to: .outputBytes)
+        counters.note(
+            byteCount &+ state.pointee.heldReplyBytes &+ state.pointee.unreadOutput.bytes,
+            in: .output, at: thread.state.pointee.gate.refreshedAt)
+    }
+
+    // MARK: Commands
+
+    /// Counts a request whose reply begins at `mark`.
+    ///
+    /// - Parameter id: Nil if the request fits no row of the table.
+    @inline(__always)
+    func countCall(
+        _ id: CommandID?, _ frame: CommandFrame, since mark: Int,
+        _ connection: UnsafeMutablePointer<ConnectionState>,
+        _ shared: UnsafeMutablePointer<IOThread.State>
+    ) {
+        let nanoseconds = shared.pointee.timer.lap()
+        let reply = shared.pointee.reply.bytes
+        guard let id, nanoseconds < shared.pointee.slowNanoseconds, reply.count > mark,
+            reply[mark] != UInt8(ascii: "-"), !connection.pointee.isInTransaction
+        else { return countUnusualCall(id, frame, since: mark, nanoseconds: nanoseconds) }
+        shared.pointee.counters.addCall(of: id, nanoseconds: nanoseconds)
+    }
+
+    @inline(never)
+    private func countUnusualCall(
+        _ id: CommandID?, _ frame: CommandFrame, since mark: Int, nanoseconds: Int64
+    ) {
+        let reply = UnsafeRawBufferPointer(rebasing: thread.state.pointee.reply.bytes[mark...])
+        guard let id else { return countRejection(of: Self.command(named: frame), reply) }
+        if state.pointee.isInTransaction, ServerCommand.table[id].inTransaction != .immediate {
+            countRejection(of: id, reply)
+        } else if state.pointee.phase == .waiting, !state.pointee.isBlocked {
+            state.pointee.lateCall = LateCall(
+                id: id, startedAt: NodeClock.now().advanced(by: .nanoseconds(-nanoseconds)),
+                arguments: SlowLog.arguments(of: id, frame))
+        } else {
+            countCall(id, frame, reply: reply, nanoseconds: nanoseconds)
+        }
+    }
+
+    /// Counts a command that was not queued, and does not answer later.
+    func countCall(
+        _ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer, nanoseconds: Int64
+    ) {
+        let code = Self.errorCode(of: reply)
+        if let code, Self.isRejection(code, reply) { return countRejection(of: id, reply) }
+        countExecution(of: id, nanoseconds: nanoseconds, errorCode: code)
+        guard nanoseconds >= thread.state.pointee.slowNanoseconds else { return }
+        let isFast = ServerCommand.table[id].flags.contains(.fast)
+        server.latency.add(isFast ? .fastCommand : .command, nanoseconds: nanoseconds)
+        server.slowLog.add(id, nanoseconds: nanoseconds, from: info) {
+            SlowLog.arguments(of: id, frame)
+        }
+    }
+
+    private func countExecution(of id: CommandID, nanoseconds: Int64, errorCode: String?) {
+        thread.state.pointee.counters.addCall(of: id, nanoseconds: nanoseconds)
+        guard let errorCode else { return }
+        thread.state.pointee.counters.increment(.failed, of: id)
+        server.statistics.countError(code: errorCode)
+    }
+
+    /// Does nothing unless the reply is an error.
+    private func countRejection(of id: CommandID?, _ reply: UnsafeRawBufferPointer) {
+        guard let code = Self.errorCode(of: reply) else { return }
+        server.statistics.countError(code: code)
+        if let id { thread.state.pointee.counters.increment(.rejected, of: id) }
+    }
+
+    // MARK: Commands that answer later
+
+    /// The time in which a client is blocked is not that of its command, as in Redis.
+    func setBlocked(_ isBlocked: Bool) {
+        guard isBlocked != state.pointee.isBlocked else { return }
+        state.pointee.isBlocked = isBlocked
+        server.statistics.blockedClients.wrappingAdd(isBlocked ? 1 : -1, ordering: .relaxed)
+    }
+
+    /// Counts the command that the connection has waited for. It has kept no other client waiting,
+    /// so it is no event of `LATENCY`.
+    ///
+    /// - Parameter result: Nil if the client has left before it.
+    func endLateCall(with result: Result<LateReply, ClusterError>?) {
+        setBlocked(false)
+        guard let call = state.pointee.lateCall.take() else { return }
+        let nanoseconds = call.startedAt.duration(to: NodeClock.now()).wholeNanoseconds
+        countExecution(
+            of: call.id, nanoseconds: nanoseconds, errorCode: result.flatMap(Self.errorCode))
+        server.slowLog.add(call.id, nanoseconds: nanoseconds, from: info) { call.arguments }
+        if case .success(.several(let results)) = result {
+            for (id, result) in zip(state.pointee.lateCommands, results) {
+                countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(result))
+            }
+        }
+        state.pointee.lateCommands = []
+    }
+
+    // MARK: Errors
+
+    /// The command of a request that has a wrong number of arguments; nil for an unknown one.
+    private static func command(named frame: CommandFrame) -> CommandID? {
+        let table = ServerCommand.table
+        guard let id = table.command(named: frame[0]) else { return nil }
+        guard frame.count > 1, table.isContainer(id) else { return id }
+        return table.subcommand(named: frame[1], of: id)
+    }
+
+    /// The errors of the checks before an execution: routing, access, memory, disk and replicas.
+    private static let rejectionCodes: Set<String> = [
+        "ASK", "CLUSTERDOWN", "CROSSSLOT", "LOADING", "MISCONF", "MOVED", "NOAUTH", "NOPERM",
+        "NOREPLICAS", "OOM", "TRYAGAIN",
+    ]
+
+    private static func isRejection(_ code: String, _ reply: UnsafeRawBufferPointer) -> Bool {
+        rejectionCodes.contains(code)
+            || reply.starts(with: "-EXECABORT Transaction discarded because of: ".utf8)
+    }
+
+    /// The first word of an error reply; nil for another reply.
+    private static func errorCode(of reply: UnsafeRawBufferPointer) -> String? {
+        reply.first == UInt8(ascii: "-") ? firstWord(of: reply.dropFirst()) : nil
+    }
+
+    private static func errorCode(_ result: Result<LateReply, ClusterError>) -> String? {
+        if case .failure(let error) = result {
+            return firstWord(of: RESPErrorTable.line(for: error).utf8)
+        }
+        guard case .success(.error(let line)) = result else { return nil }
+        return firstWord(of: line.utf8)
+    }
+
+    private static func firstWord(of line: some Collection<UInt8>) -> String {
+        String(decoding: line.prefix { $0 > 0x20 }, as: UTF8.self)
+    }
+}

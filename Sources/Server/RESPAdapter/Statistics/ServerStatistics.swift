@@ -1,0 +1,189 @@
+import ClusterService
+import EmberCluster
+package import Keyspace
+import Synchronization
+
+/// The counters of one RESP server. They never fall, as Prometheus expects. `CONFIG RESETSTAT`
+/// keeps their values as a baseline, which `INFO` subtracts.
+///
+/// Any thread may use it.
+final class ServerStatistics: Sendable {
+    /// The values at the last `CONFIG RESETSTAT`.
+    struct Baseline {
+        var totals = RESPServerTotals()
+        var commands: [CommandID: CommandStatistics] = [:]
+        var fullSyncs = 0
+        var partialSyncs = 0
+    }
+
+    private struct Samples {
+        var peakBytes = 0
+        var last: (commands: UInt64, at: Instant)?
+        var commandsPerSecond = 0
+    }
+
+    let connectionsReceived = Atomic<UInt64>(0)
+    let connectionsRejected = Atomic<UInt64>(0)
+    /// Connections in a blocking command.
+    let blockedClients = Atomic<Int>(0)
+    /// Connections that `CLIENT PAUSE` holds back.
+    let pausedClients = Atomic<Int>(0)
+    private let threads = Mutex<[ThreadCounters]>([])
+    /// By the first word of the error. No client chooses that word, so there are few.
+    private let errors = Mutex<[String: UInt64]>([:])
+    private let lastReset = Mutex(Baseline())
+    private let samples = Mutex(Samples())
+
+    deinit { for thread in allThreads { thread.deallocate() } }
+
+    private var allThreads: [ThreadCounters] { threads.withLock { $0 } }
+
+    // MARK: Counting
+
+    /// Counters for one more I/O thread. They are valid as long as this object is.
+    func addThread() -> ThreadCounters {
+        let counters = ThreadCounters(commandCount: ServerCommand.table.all.count)
+        threads.withLock { $0.append(counters) }
+        return counters
+    }
+
+    func countError(code: String) { errors.withLock { $0[code, default: 0] += 1 } }
+
+    /// To be called about once a second, for ``commandsPerSecond`` and the peak of the memory.
+    func sample(_ keyspace: NodeKeyspace, at now: Instant) {
+        _ = peakBytes(including: keyspace.bytesUsed())
+        let commands = sum(.commands)
+        samples.withLock { samples in
+            if let last = samples.last, last.at < now {
+                let seconds = last.at.duration(to: now) / .seconds(1)
+                samples.commandsPerSecond = Int(Double(commands - last.commands) / seconds + 0.5)
+            }
+            samples.last = (commands, now)
+        }
+    }
+
+    /// `CONFIG RESETSTAT`
+    func reset(_ server: ServerContext) {
+        let replication = server.service.replicas.status
+        let baseline = Baseline(
+            totals: totals(of: server.keyspace),
+            commands: Dictionary(uniqueKeysWithValues: commands.map { ($0.id, $0) }),
+            fullSyncs: replication?.fullSyncs ?? 0, partialSyncs: replication?.partialSyncs ?? 0)
+        lastReset.withLock { $0 = baseline }
+    }
+
+    // MARK: Reading
+
+    /// Read it before the counters, so that it is never above them.
+    var baseline: Baseline { lastReset.withLock { $0 } }
+
+    var commandsPerSecond: Int { samples.withLock { $0.commandsPerSecond } }
+
+    /// The highest memory of the keys that was seen so far, with this reading.
+    func peakBytes(including used: Int) -> Int {
+        samples.withLock { samples in
+            samples.peakBytes = max(samples.peakBytes, used)
+            return samples.peakBytes
+        }
+    }
+
+    func recentMax(_ buffer: ThreadCounters.Buffer, at now: Instant) -> Int {
+        allThreads.map { $0.recentMax(buffer, at: now) }.max() ?? 0
+    }
+
+    func totals(of keyspace: NodeKeyspace) -> RESPServerTotals {
+        RESPServerTotals(
+            connectionsReceived: connectionsReceived.load(ordering: .relaxed),
+            connectionsRejected: connectionsRejected.load(ordering: .relaxed),
+            commands: sum(.commands), errors: errors.withLock { $0 }, reads: sum(.reads),
+            writes: sum(.writes), inputBytes: sum(.inputBytes), outputBytes: sum(.outputBytes),
+            interruptedExpiryCycles: sum(.interruptedExpiryCycles), keyspace: keyspace.counters())
+    }
+
+    /// The commands that were used since the start, in the order of their table.
+    var commands: [CommandStatistics] {
+        let threads = allThreads
+        return ServerCommand.table.all.compactMap { spec in
+            func sum(_ field: ThreadCounters.Field) -> UInt64 {
+                threads.reduce(0) { $0 &+ $1[spec.id, field] }
+            }
+            let (calls, rejected) = (sum(.calls), sum(.rejected))
+            guard calls > 0 || rejected > 0 else { return nil }
+            var command = CommandStatistics(
+                id: spec.id, calls: calls, nanoseconds: sum(.nanoseconds), rejected: rejected,
+                failed: sum(.failed))
+            for thread in threads { thread.addHistogram(of: spec.id, to: &command.histogram) }
+            return command
+        }
+    }
+
+    /// The same since the last `CONFIG RESETSTAT`.
+    var commandsSinceReset: [CommandStatistics] {
+        let before = baseline.commands
+        return commands.map { command in before[command.id].map(command.subtracting) ?? command }
+            .filter { $0.calls > 0 || $0.rejected > 0 }
+    }
+
+    private func sum(_ total: ThreadCounters.Total) -> UInt64 {
+        allThreads.reduce(0) { $0 + $1[total] }
+    }
+}
+
+/// Totals since the start.
+package struct RESPServerTotals: Hashable, Sendable {
+    package var connectionsReceived: UInt64 = 0
+    /// Connections above the limit.
+    package var connectionsRejected: UInt64 = 0
+    /// Requests that were answered.
+    package var commands: UInt64 = 0
+    /// Error replies by their first word, also those inside the reply of `EXEC`.
+    package var errors: [String: UInt64] = [:]
+    /// Reads from sockets, and batches of replies.
+    var reads: UInt64 = 0
+    var writes: UInt64 = 0
+    /// Bytes of requests, as they came.
+    package var inputBytes: UInt64 = 0
+    /// Bytes of replies, also of those that could not be written.
+    package var outputBytes: UInt64 = 0
+    /// Cycles of expiry whose time was over before their work.
+    var interruptedExpiryCycles: UInt64 = 0
+    package var keyspace = KeyspaceCounters()
+
+    package var errorReplies: UInt64 { errors.values.reduce(0, +) }
+}
+
+/// The calls of one command.
+package struct CommandStatistics: Sendable {
+    package enum Kind: String, CaseIterable, Sendable {
+        case read
+        case write
+        case other
+    }
+
+    let id: CommandID
+    /// Executions, also those that failed.
+    package fileprivate(set) var calls: UInt64
+    package fileprivate(set) var nanoseconds: UInt64
+    /// Requests that got an error and were not executed.
+    package fileprivate(set) var rejected: UInt64
+    /// Executions that ended with an error.
+    package fileprivate(set) var failed: UInt64
+    package fileprivate(set) var histogram = LatencyHistogram()
+
+    /// Such as `get` or `cluster|nodes`.
+    package var name: String { ServerCommand.table[id].fullName }
+
+    package var kind: Kind {
+        id.isWrite ? .write : ServerCommand.table[id].flags.contains(.readOnly) ? .read : .other
+    }
+
+    fileprivate func subtracting(_ earlier: CommandStatistics) -> CommandStatistics {
+        var rest = self
+        rest.calls -= earlier.calls
+        rest.nanoseconds &-= earlier.nanoseconds
+        rest.rejected -= earlier.rejected
+        rest.failed -= earlier.failed
+        rest.histogram.counts = zip(histogram.counts, earlier.histogram.counts).map { $0 - $1 }
+        return rest
+    }
+}

@@ -1,0 +1,94 @@
+// The clients and their commands in `/metrics`. A command has series only when it was used, and
+// the commands share three histograms, so that the series stay few.
+
+import HTTPAdapter
+import Keyspace
+import RESPAdapter
+
+enum RESPMetrics {
+    /// Bounds of the histograms, as powers of two of nanoseconds: from 4 microseconds to a second.
+    private static let exponents = Array(stride(from: 12, through: 30, by: 2))
+
+    static func write(_ resp: RESPServer, to page: inout MetricsText) {
+        let totals = resp.totals
+        page.gauge(
+            "ember_resp_connected_clients", "Open Redis client connections.", resp.connections)
+        page.counter(
+            "ember_resp_connections_received_total", "Redis client connections accepted.",
+            totals.connectionsReceived)
+        page.counter(
+            "ember_resp_connections_rejected_total",
+            "Redis client connections refused at the limit.", totals.connectionsRejected)
+        page.counter(
+            "ember_resp_commands_total", "Redis commands answered.", totals.commands)
+        page.counter(
+            "ember_resp_error_replies_total", "Redis commands answered with an error.",
+            totals.errorReplies)
+        page.family("ember_resp_errors_total", .counter, "Error replies, by their first word.")
+        for (code, count) in totals.errors.sorted(by: <) { page.sample(["code": code], count) }
+        page.counter(
+            "ember_resp_input_bytes_total", "Bytes read from Redis clients.", totals.inputBytes)
+        page.counter(
+            "ember_resp_output_bytes_total", "Bytes written to Redis clients.",
+            totals.outputBytes)
+        page.counter(
+            "ember_resp_slow_commands_total", "Commands that have entered SLOWLOG.",
+            resp.slowCommands)
+        page.gauge(
+            "ember_resp_paused", "Whether CLIENT PAUSE holds commands back.", resp.isPaused ? 1 : 0)
+        page.counter(
+            "ember_keyspace_hits_total", "Keys that reads have found.", totals.keyspace.hits)
+        page.counter(
+            "ember_keyspace_misses_total", "Keys that reads have not found.",
+            totals.keyspace.misses)
+        page.counter(
+            "ember_keyspace_expired_keys_total",
+            "Keys that this node has removed, as a primary, because their time had come.",
+            totals.keyspace.expiredKeys)
+        let commands = resp.commands
+        writeCounters(of: commands, to: &page)
+        writeDurations(of: commands, to: &page)
+    }
+
+    private static func writeCounters(
+        of commands: [CommandStatistics], to page: inout MetricsText
+    ) {
+        page.family(
+            "ember_resp_command_calls_total", .counter,
+            "Executions of a command, also those that failed and those inside EXEC.")
+        for command in commands { page.sample(["command": command.name], command.calls) }
+        page.family(
+            "ember_resp_command_seconds_total", .counter, "Time of the executions of a command.")
+        for command in commands {
+            page.sample(["command": command.name], Double(command.nanoseconds) / 1e9)
+        }
+        page.family(
+            "ember_resp_command_errors_total", .counter,
+            "Calls that were rejected before their execution, or failed in it.")
+        for command in commands {
+            for (outcome, count) in [("rejected", command.rejected), ("failed", command.failed)]
+            where count > 0 {
+                page.sample(["command": command.name, "outcome": outcome], count)
+            }
+        }
+    }
+
+    private static func writeDurations(
+        of commands: [CommandStatistics], to page: inout MetricsText
+    ) {
+        page.family(
+            "ember_resp_command_duration_seconds", .histogram,
+            "Time of the executions of commands, by kind: read, write or other.")
+        for kind in CommandStatistics.Kind.allCases {
+            var (histogram, nanoseconds) = (LatencyHistogram(), UInt64(0))
+            for command in commands where command.kind == kind {
+                histogram.add(command.histogram)
+                nanoseconds &+= command.nanoseconds
+            }
+            let totals = exponents.map(histogram.count(belowPowerOfTwo:)) + [histogram.total]
+            page.histogram(
+                ["kind": kind.rawValue], bounds: exponents.map { Double(1 << $0) / 1e9 },
+                counts: zip(totals, [0] + totals).map { $0 - $1 }, sum: Double(nanoseconds) / 1e9)
+        }
+    }
+}
