@@ -131,9 +131,9 @@ def acknowledge_failovers(host, port):
     """Without this, five failovers of a shard would block its next one."""
     url = f"http://{host}:{port + 1_000}/v1/failovers"
     with urllib.request.urlopen(url, timeout=10) as reply:
-        failovers = json.load(reply)["failovers"]
+        failovers = json.load(reply)["operations"]
     for failover in failovers:
-        if not failover["is_acknowledged"]:
+        if failover["failover"] and not failover["failover"]["is_acknowledged"]:
             request = urllib.request.Request(f"{url}/{failover['id']}/acknowledge", method="POST")
             urllib.request.urlopen(request, timeout=10).close()
 
@@ -263,6 +263,15 @@ class Cluster:
         url = f"http://127.0.0.1:{self.ports[node] + 1_000}{path}"
         with urllib.request.urlopen(url, timeout=10) as reply:
             return json.load(reply)
+
+    def list(self, path, name):
+        """The items of all pages."""
+        page = self.get(f"{path}?page_size=1000")
+        items = page[name]
+        while token := page["next_page_token"]:
+            page = self.get(f"{path}?page_size=1000&page_token={token}")
+            items += page[name]
+        return items
 
     def patch(self, path, change, node=0):
         request = urllib.request.Request(

@@ -214,7 +214,7 @@ def measure_fleet(program, table, directory):
         body = {"nodes": [{"address": f"127.0.0.1:{port}"} for port in ports]}
         job = post(f"http://127.0.0.1:{ports[0] + 1_000}/v1/cluster/bootstrap?wait=60s", body)
         if job["state"] != "succeeded":
-            raise Trouble(f"the cluster does not form: {job['phase']}, {job['last_error']}")
+            raise Trouble(f"the cluster does not form: {job['phase']}, {job['blockers']}")
         for port in ports:
             wait_until(lambda port=port: is_whole(port), f"node {port} sees a whole cluster", 60)
         table.limit(

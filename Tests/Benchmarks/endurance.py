@@ -74,9 +74,12 @@ def trouble(cluster, node):
     os.kill(pid, signal.SIGCONT)
 
 
-def admits(failover, when):
+def admits(operation, when):
     """Whether the record says that a write of this time may be lost."""
-    if failover["outcome"] != "succeeded" or failover["lost_bytes"] == 0:
+    failover = operation["failover"]
+    if operation["state"] != "succeeded" or not failover:
+        return False
+    if failover["lost_bytes"] == 0 and failover["lost_bytes_accuracy"] == "exact":
         return False
     began, kept = (text and datetime.datetime.fromisoformat(text).timestamp()
                    for text in (failover["began_at"], failover["writes_kept_until"]))
@@ -108,7 +111,7 @@ def measure_losses(arguments, directory, table, durability):
         kept = sum(len(ledger.kept) for ledger in ledgers)
         what = f"{durability}, {arguments.rounds} kills and stops, {kept:,} writes"
         table.limit(f"{what}: lost", [len(lost)], "", 0 if durability == "sync" else None)
-        records = cluster.get("/v1/failovers")["failovers"]
+        records = cluster.list("/v1/failovers", "operations")
         untold = [when for when in lost if not any(admits(record, when) for record in records)]
         table.limit("  lost outside of what the failover records say", [len(untold)], "", 0)
         table.limit("  doubled", [doubled], "", 0)
@@ -189,7 +192,7 @@ def measure_saturated(arguments, directory, table):
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
         await_health(cluster)
         term = cluster.get("/v1/raft")["term"]
-        before = len(cluster.get("/v1/failovers")["failovers"])
+        before = len(cluster.list("/v1/failovers", "operations"))
         words = ["redis-benchmark", "-c", "50", "-P", "16", "-r", "100000", "-n", "1000000000",
                  "-q", "--cluster", "-p", str(cluster.base_port), "-t"]
         report(f"saturated: {seconds} s of load")
@@ -206,7 +209,7 @@ def measure_saturated(arguments, directory, table):
                 load.kill()
                 load.wait()
         used += cpu_of(cluster)
-        failovers = len(cluster.get("/v1/failovers")["failovers"]) - before
+        failovers = len(cluster.list("/v1/failovers", "operations")) - before
         table.limit("saturated: processor time of the nodes",
                     [used / (time.monotonic() - begin) * 100], " %", None)
         table.limit("  failovers", [failovers], "", 0)

@@ -66,17 +66,17 @@ def fill(port):
 
 def take_over(cluster, source):
     """Keys per second."""
-    job = cluster.post("/v1/cluster/import", json.dumps({"source": f"127.0.0.1:{source}"}))
-    path = f"/v1/imports/{job['id']}"
+    job = cluster.post("/v1/imports", json.dumps({"source": f"127.0.0.1:{source}"}))
+    path = f"/v1/operations/{job['id']}"
 
     def follows():
         progress = cluster.get(path)
         if progress["state"] != "running":
-            raise Trouble(f"the import ended: {cluster.get('/v1/operations/' + job['id'])}")
-        return progress["phase"] == "following" and progress["keys_behind"] < 1_000
+            raise Trouble(f"the import ended: {progress}")
+        return progress["phase"] == "following" and progress["import"]["keys_behind"] < 1_000
 
     wait_until(follows, "the import follows the source", seconds=120)
-    speed = cluster.get(path)["keys_per_second"]
+    speed = cluster.get(path)["import"]["keys_per_second"]
     ended = cluster.post(path + "/cutover?wait=60s")
     if ended["state"] != "succeeded":
         raise Trouble(f"no cut-over: {ended}")
@@ -87,7 +87,7 @@ def ports_by_slot(cluster):
     """The port of the owner of each slot."""
     ports = {node["id"]: node["resp_port"] for node in cluster.get("/v1/nodes")["nodes"]}
     slots = []
-    for owner in cluster.get("/v1/slots")["ranges"]:
+    for owner in cluster.list("/v1/slots", "ranges"):
         slots += [ports[owner["primary_id"]]] * (owner["end"] - owner["start"] + 1)
     return slots
 

@@ -98,8 +98,8 @@ def phase_of(cluster, job):
     migration = cluster.get(f"/v1/migrations/{job}")
     if migration["state"] != "running":
         return migration["state"]
-    progress = migration["moves"][0]["progress"]
-    return progress["phase"] if progress else "unknown"
+    progress = migration["migration"]["moves"][0]["progress"]
+    return progress["state"] if progress else "unknown"
 
 
 def has_ended(cluster, job):
@@ -142,7 +142,7 @@ def disturb(cluster, source, target, phase, victim):
     action = random.choice(("cutover", "cutover", "cancel"))
     for job in jobs:
         wait_until(lambda: has_ended(cluster, job)
-                   or cluster.post(f"/v1/migrations/{job}/{action}"), f"{action} of {job}")
+                   or cluster.post(f"/v1/operations/{job}/{action}"), f"{action} of {job}")
     for job in jobs:
         wait_for_end(cluster, job)
     return jobs, moment
@@ -186,7 +186,7 @@ def check(cluster, jobs, target, faults):
     migrations = [cluster.get(f"/v1/migrations/{job}") for job in jobs]
     for migration, slots in zip(migrations, HALVES):
         moved = owners[slots.start:slots.stop].count(port)
-        is_right = moved == migration["slots_moved"] and (
+        is_right = moved == migration["migration"]["slots_moved"] and (
             moved == len(slots) or migration["state"] == "cancelled")
         faults["migrations that ended otherwise than they say"] += not is_right
     return [migration["state"] for migration in migrations]

@@ -106,7 +106,7 @@ import Testing
         #expect(blockers.map(\.code) == [.servesSlots, .hasReplicas])
         // Without its slots the shard would have no keys. A replica can serve them.
         #expect(blockers.allSatisfy { !$0.message.contains("unassign") })
-        #expect(blockers[1].message.contains("/v1/shards/\(shard(1, journal))/failovers"))
+        #expect(blockers[1].message.contains("/v1/failovers"))
         journal.expectChange(.removeNode(node(3)))
         #expect(record(1, journal).replicas == [])
         #expect(journal.state.slots(servedBy: node(1)) == .all)

@@ -86,7 +86,9 @@ extension RealProcesses {
             try await eventually(
                 "no slot is in quarantine",
                 holds: {
-                    let slots = try await clients[0].get("/v1/slots?consistency=linearizable").json
+                    let slots = try await clients[0].get(
+                        "/v1/slots?consistency=linearizable&page_size=1000"
+                    ).json
                     return slots["ranges"].list.allSatisfy {
                         $0["quarantine_shard_id"].string == nil
                     }
@@ -150,7 +152,8 @@ extension RealProcesses {
             #expect(zip(revisions, revisions.dropFirst()).allSatisfy(<))
             for client in clients {
                 let slots = try await eventually("node \(client.port) reads linearizably") {
-                    let reply = try await client.get("/v1/slots?consistency=linearizable")
+                    let reply = try await client.get(
+                        "/v1/slots?consistency=linearizable&page_size=1000")
                     return reply.status == 200 ? try reply.json : nil
                 }
                 #expect(slots["revision"].int ?? 0 >= revisions.last ?? 0)
@@ -194,7 +197,7 @@ private actor SlotChanges {
     func run() async throws {
         for (turn, slot) in slots.enumerated() where !isStopped {
             let shard = shards[turn % shards.count]
-            let body = #"{"assignments":[{"shard_id":"\#(shard)","ranges":["\#(slot)"]}]}"#
+            let body = #"{"assignments":[{"shard_id":"\#(shard)","slots":["\#(slot)"]}]}"#
             // What was not acknowledged may have happened or not: the slot is not used again.
             let client = clients[(turn / shards.count) % clients.count]
             guard let reply = try? await client.send("PUT", "/v1/slots/assignments", body),

@@ -62,7 +62,7 @@ extension RealProcesses.Import {
             try await Cluster.bootstrap([client])
             func plan(_ fields: String) async throws -> String {
                 let body = #"{"source":"127.0.0.1:\#(source)"\#(fields)}"#
-                let reply = try await client.send("POST", "/v1/cluster/import?dry_run", body)
+                let reply = try await client.send("POST", "/v1/imports?dry_run", body)
                 #expect(reply.status == 200, "\(reply.text)")
                 return reply.text
             }

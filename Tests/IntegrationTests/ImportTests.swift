@@ -55,7 +55,7 @@ extension RealProcesses {
                 _ = try await begin(#"{"file":"dump.rdb"}"#, client, "?wait=30s")
                 #expect(try await client.redis("dbsize") == "200")
                 let again = try await client.send(
-                    "POST", "/v1/cluster/import?wait=30s", #"{"file":"dump.rdb"}"#)
+                    "POST", "/v1/imports?wait=30s", #"{"file":"dump.rdb"}"#)
                 #expect(again.text.contains("has 200 keys already"), "\(again.text)")
             }
         }
@@ -132,7 +132,7 @@ extension RealProcesses {
         func begin(
             _ body: String, _ client: NodeClient, _ query: String = ""
         ) async throws -> String {
-            let reply = try await client.send("POST", "/v1/cluster/import" + query, body)
+            let reply = try await client.send("POST", "/v1/imports" + query, body)
             #expect(reply.status == (query.isEmpty ? 202 : 200), "\(reply.text)")
             return try reply.json["id"].string ?? ""
         }
@@ -163,7 +163,7 @@ extension RealProcesses {
         }
 
         func cutOver(_ id: String, _ client: NodeClient) async throws {
-            let reply = try await client.send("POST", "/v1/imports/\(id)/cutover?wait=30s")
+            let reply = try await client.send("POST", "/v1/operations/\(id)/cutover?wait=30s")
             #expect(try reply.json["state"].string == "succeeded", "\(reply.text)")
         }
 

@@ -47,7 +47,7 @@ extension RealProcesses {
                                 $0["type"].string == "not_joining"
                             }
                             let ready = try await client.get("/readyz").status == 200
-                            return ready && joining?["holds"].bool == true
+                            return ready && joining?["is_ok"].bool == true
                                 && cluster["nodes"]["alive"].int == cluster["node_count"].int
                         })
                 }

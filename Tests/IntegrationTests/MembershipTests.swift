@@ -102,7 +102,7 @@ extension RealProcesses {
         ) async throws {
             let shard = try await Cluster.shard(of: client.id, seenFrom: entry)
             let range = #"{"start":\#(slots.lowerBound),"end":\#(slots.upperBound)}"#
-            let body = #"{"assignments":[{"shard_id":"\#(shard)","ranges":[\#(range)]}]}"#
+            let body = #"{"assignments":[{"shard_id":"\#(shard)","slots":[\#(range)]}]}"#
             try await eventually(
                 "the slots are assigned",
                 holds: {

@@ -38,9 +38,10 @@ extension RealProcesses {
             try await eventually(
                 "the slots have moved",
                 holds: {
-                    let progress = try await client.get("/v1/migrations/\(id)").json
+                    let progress = try await client.get("/v1/operations/\(id)").json
                     return progress["state"].string == "succeeded"
-                        && progress["slots_moved"].int == progress["slots_total"].int
+                        && progress["migration"]["slots_moved"].int
+                            == progress["migration"]["slots_total"].int
                 })
         }
 
@@ -70,8 +71,8 @@ extension RealProcesses {
                 try await rebalance(clients[0], #"{"strategy":"memory","threshold_percent":0}"#)
                 var bytes: [Int] = []
                 for client in clients {
-                    let slots = try await client.get("/v1/slots/stats?limit=16384").json["slots"]
-                    bytes.append(slots.list.compactMap { $0["memory_bytes"].int }.reduce(0, +))
+                    let slots = try await client.all("slots", of: "/v1/slots/stats")
+                    bytes.append(slots.compactMap { $0["memory_bytes"].int }.reduce(0, +))
                 }
                 #expect(abs(Double(bytes[0]) / Double(bytes[1]) - 1) < 0.1, "\(bytes)")
             }
@@ -100,7 +101,7 @@ extension RealProcesses {
                     #expect(plan.text.contains("not known") == false)
                 }
                 let job = try await clients[0].send("POST", "/v1/migrations?wait=60s", all)
-                #expect(try job.json["state"].string == "failed", "\(job.text)")
+                #expect(job.status == 424, "\(job.text)")
                 // Slot 15495, and most of the tenth that is left.
                 for number in 0..<60 {
                     #expect(connections.ask(["SET", "{a}\(number)", value], in: "") == "+OK")
@@ -125,7 +126,7 @@ extension RealProcesses {
                 let job = try await clients[0].send("POST", "/v1/rebalances?wait=60s", order).json
                 #expect(job["state"].string == "succeeded", "\(job)")
                 #expect(try await clients[0].send("POST", "/v1/rebalances", order).status == 412)
-                let path = "/v1/migrations/\(job["id"].string ?? "")/slots"
+                let path = "/v1/operations/\(job["id"].string ?? "")/slots"
                 let ranges = try await clients[0].get(path).json["ranges"].list
                 #expect(ranges.map { [$0["start"].int, $0["end"].int] } == [[3_300, 3_309]])
                 #expect(ranges.first?["state"].string == "at_target")

@@ -65,7 +65,7 @@ extension RealProcesses {
                             })
                         let checks = try await client.get("/readyz?verbose").json["checks"].list
                         let socket = checks.first { $0["name"].string == "gossip_socket" }
-                        #expect(socket?["ok"].bool == true)
+                        #expect(socket?["is_ok"].bool == true)
                     }
                 }
             }

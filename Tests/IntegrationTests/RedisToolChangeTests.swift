@@ -52,9 +52,9 @@ extension RealProcesses {
                 let job = try #require(started["id"].string)
                 #expect(try await clients[0].redis("CLUSTER", "FORGET", empty).hasPrefix("ERR"))
                 #expect(try await Cluster.shard(of: clients[2].id, seenFrom: clients[0]) == shard)
-                _ = try await clients[0].send("POST", "/v1/migrations/\(job)/cancel")
+                _ = try await clients[0].send("POST", "/v1/operations/\(job)/cancel")
                 let ended = try await clients[0].get("/v1/operations/\(job)?wait=30s").json
-                #expect(ended["state"].string == "cancelled")
+                #expect(ended["code"].string == "operation_cancelled")
 
                 try await tool("del-node", entry, empty)
                 #expect(try await !Cluster.members(seenFrom: clients[0]).contains(empty))

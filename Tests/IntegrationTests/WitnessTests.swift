@@ -21,8 +21,10 @@ extension RealProcesses {
             let client = try await waitForPrimary(among: nodes[1...]).client
             #expect(try await client.redis("EXISTS", "kept") == "1")
             #expect(try await client.redis("EXISTS", "lost") == "0")
-            let records = try await client.get("/v1/failovers").json["failovers"].list
-            return records.first { $0["outcome"].string == "succeeded" }?["lost_bytes"].int
+            let records = try await client.get("/v1/failovers").json["operations"].list
+            let record = records.first { $0["state"].string == "succeeded" }?["failover"]
+            return record?["lost_bytes_accuracy"].string == "exact"
+                ? record?["lost_bytes"].int : nil
         }
 
         private static let valueLength = 48_000_000

@@ -53,6 +53,10 @@ class Node:
             raise OSError(document)  # It is starting.
         return document
 
+    def identity(self):
+        document = self.cluster()
+        return document.get("node_id") or document["self_id"]  # Its name before 0.4.
+
     def refused_count(self):
         with urllib.request.urlopen(f"http://127.0.0.1:{self.port + 1_000}/metrics") as page:
             return int(re.search(rb"^ember_bus_refused_total (\d+)", page.read(), re.M)[1])
@@ -89,7 +93,7 @@ class Upgrade:
 
     def owns(self, node, slot):
         owner = node.call("GET", f"/v1/slots/{slot}")[1]
-        return owner.get("primary_id", owner.get("node_id")) == node.cluster()["self_id"]
+        return owner.get("primary_id", owner.get("node_id")) == node.identity()
 
     def agree(self):
         seen = [node.cluster() for node in self.nodes]
@@ -103,9 +107,12 @@ class Upgrade:
         return any(ask(node.port, "SET", f"key{i}", "1").startswith(b"+OK") for i in range(1_000))
 
     def lead(self, node):
-        identity = node.cluster()["self_id"]
+        identity = node.identity()
         def leads():
-            node.call("POST", "/v1/raft/leader_transfers", {"target_id": identity})
+            status, _ = node.call(
+                "POST", "/v1/raft/transfer_leadership", {"target_node_id": identity})
+            if status == 404:  # A release before 0.4.
+                node.call("POST", "/v1/raft/leader_transfers", {"target_id": identity})
             return node.cluster()["leader_id"] == identity
         wait_until(leads, f"{node.name} does not lead")
 
@@ -142,7 +149,7 @@ class Upgrade:
 
     def hold_back(self, node):
         """The old node is named, and the level stays."""
-        identity = self.nodes[0].cluster()["self_id"]
+        identity = self.nodes[0].identity()
         _, plan = node.call("PUT", "/v1/cluster/feature_level?dry_run=true", {"level": LEVEL})
         status, _ = node.call("PUT", "/v1/cluster/feature_level", {"level": LEVEL})
         subjects = [blocker["subject"] for blocker in plan["blockers"]]

@@ -189,7 +189,7 @@ groups:
           summary: >-
             Clients of slots that leave {{ $labels.instance }} wait {{ $value }} s on average
           action: >-
-            PATCH /v1/migrations/ID with a lower bytes_per_second, or pause it until there is less
+            PATCH /v1/operations/ID with a lower bytes_per_second, or pause it until there is less
             load.
 
       - alert: ClientsRejected

@@ -165,7 +165,7 @@ extension ClusterState {
         let served = slots.slots(of: shard.id)
         if !served.isEmpty {
             // With replicas, the advice is that of the next blocker.
-            let advice = "; move them first, with POST /v1/nodes/\(node.id)/drain"
+            let advice = "; move them first, with POST /v1/drains"
             blockers.append(
                 Blocker(
                     code: .servesSlots, subject: "node:\(node.id)",

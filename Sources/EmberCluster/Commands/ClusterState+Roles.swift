@@ -110,7 +110,7 @@ extension ClusterState {
             return nil
         }
         return .invalidArgument(
-            pointer: "/successor_id", message: "node \(successor) is no replica of the shard")
+            pointer: "/target_node_id", message: "node \(successor) is no replica of the shard")
     }
 
     /// The successor begins a new history. The former primary becomes a replica.
@@ -192,7 +192,7 @@ extension Shard {
         return Blocker(
             code: .hasReplicas, subject: "shard:\(id)",
             message: "\(left) would be left without a primary; make a replica the primary first, "
-                + "with POST /v1/shards/\(id)/failovers, or CLUSTER FAILOVER at the replica")
+                + "with POST /v1/failovers, or CLUSTER FAILOVER at the replica")
     }
 
     /// Maximum number of replicas. A handful is usual.

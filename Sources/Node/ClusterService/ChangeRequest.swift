@@ -56,10 +56,9 @@ extension ClusterService {
     /// shard up to then block no further ones.
     ///
     /// - Returns: False if the log has no such failover.
-    package func acknowledgeFailover(_ id: Revision) async throws(ClusterError) -> Bool {
-        let state = try await stableState()
-        guard state.failovers[id] != nil || state.skippedFailovers[id] != nil else { return false }
-        try await commit(.automate(.acknowledge(id)))
+    package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> Bool {
+        guard let record = try await stableState().failoverRevision(of: id) else { return false }
+        try await commit(.automate(.acknowledge(record)))
         return true
     }
 

@@ -5,8 +5,7 @@ import GossipProtocol
 extension ClusterService {
     /// Starts a job that gives a shard another primary. The same order under way is the same job.
     ///
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` when the shard has no replica,
-    ///   or not the one that is named. ``ClusterError/blocked(_:)`` when the job could not succeed.
+    /// - Throws: ``ClusterError/blocked(_:)`` when the job could not succeed.
     package func startFailover(
         _ order: FailoverOrder, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
@@ -27,15 +26,21 @@ extension ClusterService {
     package static func planFailover(
         _ order: FailoverOrder, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.failover(order), idempotencyKey, in: view)
         guard let shard = view.state.shards[order.shard] else { throw .unknownShard(order.shard) }
-        plan.steps = [.failOver(order.shard)]
+        if let node = order.successor, view.state.nodes[node] == nil { throw .unknownNode(node) }
         // A repeated request has the answer of the first one.
         let isRepeated = view.state.jobs.contains {
             $0.kind == .failover(order)
                 && (!$0.status.isEnded
                     || idempotencyKey != nil && $0.idempotencyKey == idempotencyKey)
         }
+        if !isRepeated, let blocker = shard.blocker(ofSuccessor: order.successor) {
+            return ChangePlan(
+                steps: [.failOver(order.shard)], blockers: [.blocked([blocker])],
+                revision: view.state.revision)
+        }
+        var plan = try plan(.failover(order), idempotencyKey, in: view)
+        plan.steps = [.failOver(order.shard)]
         guard !isRepeated else { return plan }
         let preview = FailoverPreview(
             shard, naming: order.successor, mode: order.mode, in: view)
@@ -44,6 +49,18 @@ extension ClusterService {
         }
         plan.warnings = preview.warnings(of: order.mode)
         return plan
+    }
+}
+
+extension Shard {
+    /// Nil if the shard has this replica, or any replica when none is named.
+    fileprivate func blocker(ofSuccessor node: NodeID?) -> Blocker? {
+        guard !replicas.contains(where: { node == nil || $0 == node }) else { return nil }
+        let lack =
+            node.map { "node \($0) is no replica of the shard" } ?? "the shard has no replica"
+        return Blocker(
+            code: .noCandidate, subject: "shard:\(id)",
+            message: "\(lack); make one with PUT /v1/nodes/{id}/replication or CLUSTER REPLICATE")
     }
 }
 

@@ -75,7 +75,8 @@ extension ClusterService {
             isPartial: request.isPartial)
     }
 
-    /// Has an import take the last changes of its source and end.
+    /// Has an import take the last changes of its source and end, or lets the slots of a
+    /// migration change hands.
     ///
     /// - Parameter timeout: How long to wait for that end; may be zero.
     /// - Throws: ``ClusterError/notReady(_:)`` while it still copies.
@@ -84,7 +85,10 @@ extension ClusterService {
     ) async throws(ClusterError) -> Job {
         _ = try await planningView()
         let job = try job(text)
-        guard case .keyImport = job.kind else { throw .unknownJob(text) }
+        guard case .keyImport = job.kind else {
+            let change = MigrationOptionsChange(cutOver: .automatic)
+            return try await follow(controlMigration(job.id, change), for: timeout)
+        }
         if job.status == .succeeded { return job }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
         if job.phase == ImportOrder.cutOverPhase { return try await follow(job, for: timeout) }

@@ -56,7 +56,7 @@ extension ClusterService {
 
     /// - Throws: ``ClusterError/unknownJob(_:)``, also for a text that is no UUID.
     package func job(_ text: String) throws(ClusterError) -> Job {
-        guard let id = JobID(text), let job = view.state.jobs[id] else { throw .unknownJob(text) }
+        guard let job = JobID(text).flatMap(view.state.operation) else { throw .unknownJob(text) }
         return job
     }
 

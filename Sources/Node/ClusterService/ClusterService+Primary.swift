@@ -36,15 +36,16 @@ extension ClusterService {
         return .here((shard, comparison))
     }
 
-    /// The number of keys in the slot, and at most `limit` of them.
+    /// The number of keys in the slot, and a page of them; see ``SlotKeys/keys(in:from:limit:)``.
     ///
     /// - Throws: ``ClusterError/slotUnassigned(_:)``.
     package func listKeys(
-        of slot: HashSlot, limit: Int, in view: ClusterView
-    ) throws(ClusterError) -> PrimaryResult<(count: Int, keys: [[UInt8]])> {
+        of slot: HashSlot, cursor: UInt64, limit: Int, in view: ClusterView
+    ) throws(ClusterError) -> PrimaryResult<(count: Int, keys: [[UInt8]], next: UInt64)> {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
-        return .here((keys.keyCount(in: slot), keys.keys(in: slot, limit: limit)))
+        let page = keys.keys(in: slot, from: cursor, limit: limit)
+        return .here((keys.keyCount(in: slot), page.keys, page.next))
     }
 }
 

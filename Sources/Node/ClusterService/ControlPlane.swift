@@ -34,8 +34,8 @@ extension ControlPlane {
 package protocol SlotKeys: Sendable {
     /// Keys, memory and traffic of the slot on this node, even if another node serves it.
     func load(of slot: HashSlot) -> SlotLoad
-    /// At most `limit` keys, in no order.
-    func keys(in slot: HashSlot, limit: Int) -> [[UInt8]]
+    /// A page of at most `limit` keys. `cursor` is 0 at the start, and `next` is 0 at the end.
+    func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
 }

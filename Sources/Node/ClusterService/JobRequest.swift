@@ -51,7 +51,7 @@ extension ClusterService {
     }
 
     /// Like ``waitForEnd(of:within:)``, but returns the job as it is if there is no time to wait.
-    func follow(_ job: Job, for timeout: Duration) async throws(ClusterError) -> Job {
+    package func follow(_ job: Job, for timeout: Duration) async throws(ClusterError) -> Job {
         guard timeout > .zero, !job.status.isEnded else { return job }
         return try await waitForEnd(of: job, within: timeout)
     }

@@ -33,12 +33,6 @@ package struct MigrationRequest: Sendable {
     }
 }
 
-/// An operator's order to a migration that runs.
-package enum MigrationControl: Sendable {
-    case steer(MigrationOptionsChange)
-    case cancel
-}
-
 extension ClusterService {
     /// Starts the migration that reaches the goal, or returns the job of an earlier request with
     /// the same key.
@@ -69,18 +63,21 @@ extension ClusterService {
         return try await planMigration(plan, idempotencyKey: key, in: view)
     }
 
-    /// - Returns: False if the job is no migration. Then nothing changes.
-    /// - Throws: ``ClusterError/unknownJob(_:)``, ``ClusterError/jobEnded(_:)``.
+    /// Changes how an operation moves its slots, and returns it.
+    ///
+    /// - Throws: ``ClusterError/unknownJob(_:)``, ``ClusterError/jobEnded(_:)``, and
+    ///   ``ClusterError/unsupported(_:)`` if it moves no slots.
     package func controlMigration(
-        _ id: JobID, _ order: MigrationControl
-    ) async throws(ClusterError) -> Bool {
-        guard let job = try await stableState().jobs[id] else { throw .unknownJob(id.description) }
-        guard case .migration = job.kind else { return false }
-        switch order {
-        case .steer(let change): try await steerMigration(id, change)
-        case .cancel: _ = try await cancelJob(id.description)
+        _ id: JobID, _ change: MigrationOptionsChange
+    ) async throws(ClusterError) -> Job {
+        guard let found = try await stableState().operation(id) else {
+            throw .unknownJob(id.description)
         }
-        return true
+        guard case .migration = found.kind else {
+            throw .unsupported("operation \(id) moves no slots, so this does not apply to it")
+        }
+        try await steerMigration(id, change)
+        return try job(id.description)
     }
 
     /// All of them are checked here. The log checks the first one again.

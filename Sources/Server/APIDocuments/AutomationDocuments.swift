@@ -35,3 +35,16 @@ public struct PauseDocument: Codable, Hashable, Sendable {
         self.expires_at = expires_at
     }
 }
+
+/// A page of the pauses that are in force.
+public struct PauseListDocument: Codable, Hashable, Sendable {
+    /// By scope.
+    public var pauses: [PauseDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
+
+    package init(pauses: [PauseDocument], next_page_token: String?) {
+        self.pauses = pauses
+        self.next_page_token = next_page_token
+    }
+}

@@ -25,8 +25,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case slotQuarantined = "slot_quarantined"
     /// Only the named primary can answer.
     case slotServedElsewhere = "slot_served_elsewhere"
-    /// The named operation is in the way, or has ended already.
-    case conflictingJob = "conflicting_job"
+    /// The named operation is in the way.
+    case conflictingOperation = "conflicting_operation"
     /// This node takes no changes until it has joined the other cluster.
     case nodeJoining = "node_joining"
     /// Both sides of a join own the same slots.
@@ -57,4 +57,6 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case sourceUnreadable = "source_unreadable"
     /// The source has data that this cluster does not store. `partial` leaves it out.
     case unsupportedData = "unsupported_data"
+    /// An import cannot read or write some keys at the moment. It tries again.
+    case importStalled = "import_stalled"
 }

@@ -7,7 +7,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     /// All of them, also those that hold.
     public var conditions: [ClusterConditionDocument]
     /// The node that answers.
-    public var self_id: String
+    public var node_id: String
     /// Null while no leader is known here.
     @Nullable public var leader_id: String?
     /// The Raft term. It rises with each election.
@@ -46,7 +46,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
     public var pauses: [PauseDocument]
 
     package init(
-        id: String, health: String, conditions: [ClusterConditionDocument], self_id: String,
+        id: String, health: String, conditions: [ClusterConditionDocument], node_id: String,
         leader_id: String?, term: UInt64, revision: UInt64, is_stale: Bool,
         feature_level: Int, durability: String, node_count: Int, nodes: NodeCountsDocument,
         shard_count: Int,
@@ -58,7 +58,7 @@ public struct ClusterDocument: Codable, Hashable, Sendable {
         self.id = id
         self.health = health
         self.conditions = conditions
-        self.self_id = self_id
+        self.node_id = node_id
         self.leader_id = leader_id
         self.term = term
         self.revision = revision
@@ -85,13 +85,13 @@ public struct ClusterConditionDocument: Codable, Hashable, Sendable {
     /// A stable name, such as `leader_known` or `slots_served`.
     public var type: String
     /// False means trouble.
-    public var holds: Bool
+    public var is_ok: Bool
     /// The finding, often with the remedy. Its text may change.
     public var message: String
 
-    package init(type: String, holds: Bool, message: String) {
+    package init(type: String, is_ok: Bool, message: String) {
         self.type = type
-        self.holds = holds
+        self.is_ok = is_ok
         self.message = message
     }
 }

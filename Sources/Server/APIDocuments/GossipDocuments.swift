@@ -8,15 +8,18 @@ public struct GossipTableDocument: Codable, Hashable, Sendable {
     public var local_health_score: Int
     /// All other nodes that gossip knows.
     public var members: [GossipMemberDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
     package init(
         node_id: String, boot_epoch: UInt64, local_health_score: Int,
-        members: [GossipMemberDocument]
+        members: [GossipMemberDocument], next_page_token: String?
     ) {
         self.node_id = node_id
         self.boot_epoch = boot_epoch
         self.local_health_score = local_health_score
         self.members = members
+        self.next_page_token = next_page_token
     }
 }
 

@@ -13,7 +13,7 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     /// Leaves out what this cluster does not store.
     public var partial: Bool?
 
-    /// The body of `POST /v1/cluster/import`.
+    /// The body of `POST /v1/imports`.
     public init(
         source: String? = nil, file: String? = nil, username: String? = nil,
         password: String? = nil, merge: Bool? = nil, partial: Bool? = nil
@@ -29,58 +29,42 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
 
 /// How far an import is.
 public struct ImportDocument: Codable, Hashable, Sendable {
-    /// Id of the operation.
-    public var id: String
-    /// An ``OperationState``.
-    public var state: String
-    /// `copying`, `following`, `cutting over` or `cancelling`; at the end `done`, or where it
-    /// failed.
-    public var phase: String
-    /// `host:port`, or the name of a file.
-    public var source: String
     /// The node that runs it.
     public var node_id: String
     /// Base URL of that node's API, which knows all fields.
     @Nullable public var node_url: String?
     /// Keys that this cluster has taken.
-    public var keys: Int
+    public var keys_copied: Int
     /// Null on other nodes than the one that runs the import, as are the fields below.
     @Nullable public var keys_total: Int?
     /// Share of the copy that is done, from 0 to 100.
     @Nullable public var percent: Double?
     /// Read from the source so far.
-    @Nullable public var bytes: Int?
+    @Nullable public var bytes_copied: Int?
     /// On average while keys are copied.
     @Nullable public var keys_per_second: Int?
     /// Estimated time until all keys are copied.
     @Nullable public var eta_ms: Int64?
     /// Keys that were read or have changed, and that this cluster does not have yet.
     @Nullable public var keys_behind: Int?
-    /// Why some keys are not taken at the moment, or why the import has failed. All nodes know it.
-    @Nullable public var trouble: String?
     /// Things that this cluster does not store, with an example each.
     @Nullable public var left_out: [String]?
 
     package init(
-        id: String, state: String, phase: String, source: String, node_id: String,
-        node_url: String?, keys: Int, keys_total: Int? = nil, percent: Double? = nil,
-        bytes: Int? = nil, keys_per_second: Int? = nil, eta_ms: Int64? = nil,
-        keys_behind: Int? = nil, trouble: String? = nil, left_out: [String]? = nil
+        node_id: String,
+        node_url: String?, keys_copied: Int, keys_total: Int? = nil, percent: Double? = nil,
+        bytes_copied: Int? = nil, keys_per_second: Int? = nil, eta_ms: Int64? = nil,
+        keys_behind: Int? = nil, left_out: [String]? = nil
     ) {
-        self.id = id
-        self.state = state
-        self.phase = phase
-        self.source = source
         self.node_id = node_id
         self.node_url = node_url
-        self.keys = keys
+        self.keys_copied = keys_copied
         self.keys_total = keys_total
         self.percent = percent
-        self.bytes = bytes
+        self.bytes_copied = bytes_copied
         self.keys_per_second = keys_per_second
         self.eta_ms = eta_ms
         self.keys_behind = keys_behind
-        self.trouble = trouble
         self.left_out = left_out
     }
 }

@@ -3,16 +3,16 @@ public struct MigrationRequestDocument: Codable, Hashable, Sendable {
     /// At least one range. Slots that the target has already are skipped.
     public var slots: [SlotRangeInput]
     /// The shard that gets the slots.
-    public var target_shard_id: ShardReference
+    public var target_shard_id: String
     /// If given, the slots must be of this shard.
-    public var source_shard_id: ShardReference?
+    public var source_shard_id: String?
     /// Rate, priority and cut-over; the defaults when left out.
     public var options: MigrationOptionsDocument?
 
     /// The body of `POST /v1/migrations`.
     public init(
-        slots: [SlotRangeInput], target_shard_id: ShardReference,
-        source_shard_id: ShardReference? = nil, options: MigrationOptionsDocument? = nil
+        slots: [SlotRangeInput], target_shard_id: String,
+        source_shard_id: String? = nil, options: MigrationOptionsDocument? = nil
     ) {
         self.slots = slots
         self.target_shard_id = target_shard_id
@@ -25,7 +25,7 @@ public struct MigrationRequestDocument: Codable, Hashable, Sendable {
 public enum CutOver: String, Hashable, Sendable, CaseIterable {
     /// At once.
     case automatic
-    /// After `POST /v1/migrations/{id}/cutover`.
+    /// After `POST /v1/operations/{id}/cutover`.
     case manual
     /// At `cutover_at`.
     case scheduled
@@ -42,7 +42,7 @@ public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
     /// RFC 3339. It implies the cut-over `scheduled`, and goes with no other.
     public var cutover_at: String?
 
-    /// The body of `PATCH /v1/migrations/{id}`, or a part of a request that starts one.
+    /// The body of `PATCH /v1/operations/{id}`, or a part of a request that starts one.
     public init(
         bytes_per_second: UInt64? = nil, priority: Int? = nil, cutover: String? = nil,
         cutover_at: String? = nil
@@ -52,14 +52,6 @@ public struct MigrationOptionsDocument: Codable, Hashable, Sendable {
         self.cutover = cutover
         self.cutover_at = cutover_at
     }
-}
-
-/// An action on a migration that runs.
-public enum MigrationAction: String, Hashable, Sendable, CaseIterable {
-    case pause
-    case resume
-    case cutover
-    case cancel
 }
 
 /// A rebalance spreads this evenly over the shards.
@@ -79,7 +71,7 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
     /// A ``RebalanceStrategy``.
     public var strategy: String?
     /// Shards that give all their slots away.
-    public var excluded_shard_ids: [ShardReference]?
+    public var excluded_shard_ids: [String]?
     /// Shards that are not named have weight 1.
     public var weights: [ShardWeightDocument]?
     /// Nothing moves while no shard is further from its share than this.
@@ -94,7 +86,7 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
 
     /// The body of `POST /v1/rebalances`.
     public init(
-        strategy: String? = nil, excluded_shard_ids: [ShardReference]? = nil,
+        strategy: String? = nil, excluded_shard_ids: [String]? = nil,
         weights: [ShardWeightDocument]? = nil, threshold_percent: Int? = nil,
         plan: [PlanStepDocument]? = nil, based_on_revision: UInt64? = nil,
         options: MigrationOptionsDocument? = nil
@@ -111,41 +103,22 @@ public struct RebalanceRequestDocument: Codable, Hashable, Sendable {
 
 /// A shard with weight 2 gets twice as much as one with weight 1.
 public struct ShardWeightDocument: Codable, Hashable, Sendable {
-    /// A shard id: 40 hexadecimal digits.
-    public var shard_id: ShardReference
+    /// A shard id, or a unique prefix of one.
+    public var shard_id: String
     /// From 0 to 1,000. With 0 the shard gives all its slots away.
     public var weight: Int
 
     /// An item of `weights` in a rebalance.
-    public init(shard_id: ShardReference, weight: Int) {
+    public init(shard_id: String, weight: Int) {
         self.shard_id = shard_id
         self.weight = weight
     }
 }
 
-/// A page of migrations, the newest first.
-public struct MigrationListDocument: Codable, Hashable, Sendable {
-    /// At most `page_size`, without the live progress of their moves.
-    public var migrations: [MigrationDocument]
-    /// The `page_token` for the next page; null on the last one.
-    @Nullable public var next_page_token: String?
-
-    package init(migrations: [MigrationDocument], next_page_token: String?) {
-        self.migrations = migrations
-        self.next_page_token = next_page_token
-    }
-}
-
 /// How far an operation that moves slots is.
 public struct MigrationDocument: Codable, Hashable, Sendable {
-    /// Id of the operation.
-    public var id: String
-    /// An ``OperationState``.
-    public var state: String
-    /// `ready` when only the cut-over is missing.
-    public var phase: String
     /// An operator has paused it. `state` stays `running`.
-    public var paused: Bool
+    public var is_paused: Bool
     /// Those in force now.
     public var options: MigrationOptionsDocument
     /// Migrations that go first; null unless it may go on.
@@ -162,21 +135,15 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
     @Nullable public var keys_per_second: Int?
     /// Estimated time until the end. Null without an estimate, and after the end.
     @Nullable public var eta_ms: Int64?
-    /// The reason why it does not go on, or has failed.
-    @Nullable public var trouble: String?
     /// One for each pair of source and target.
     public var moves: [SlotMoveDocument]
 
     package init(
-        id: String, state: String, phase: String, paused: Bool, options: MigrationOptionsDocument,
+        is_paused: Bool, options: MigrationOptionsDocument,
         queue_position: Int?, slots_total: Int, slots_moved: Int, keys_moved: Int,
-        percent: Double, keys_per_second: Int?, eta_ms: Int64?, trouble: String?,
-        moves: [SlotMoveDocument]
+        percent: Double, keys_per_second: Int?, eta_ms: Int64?, moves: [SlotMoveDocument]
     ) {
-        self.id = id
-        self.state = state
-        self.phase = phase
-        self.paused = paused
+        self.is_paused = is_paused
         self.options = options
         self.queue_position = queue_position
         self.slots_total = slots_total
@@ -185,7 +152,6 @@ public struct MigrationDocument: Codable, Hashable, Sendable {
         self.percent = percent
         self.keys_per_second = keys_per_second
         self.eta_ms = eta_ms
-        self.trouble = trouble
         self.moves = moves
     }
 }
@@ -198,8 +164,8 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
     public var target_shard_id: String
     /// The slots that the source still owns.
     public var remaining_slots: [SlotRangeDocument]
-    /// Live progress of the source. Only `GET /v1/migrations/{id}` asks for it. Null after the end,
-    /// and if the source does not answer.
+    /// Live progress of the source. Null in lists and replies to changes, after the end, and
+    /// if the source does not answer.
     @Nullable public var progress: MoveProgressDocument?
 
     package init(
@@ -217,8 +183,13 @@ public struct SlotMoveDocument: Codable, Hashable, Sendable {
 public struct MigrationSlotListDocument: Codable, Hashable, Sendable {
     /// They do not overlap.
     public var ranges: [MigrationSlotsDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
-    package init(ranges: [MigrationSlotsDocument]) { self.ranges = ranges }
+    package init(ranges: [MigrationSlotsDocument], next_page_token: String?) {
+        self.ranges = ranges
+        self.next_page_token = next_page_token
+    }
 }
 
 /// Consecutive slots of one move that are equally far.
@@ -256,7 +227,7 @@ public struct MigrationSlotsDocument: Codable, Hashable, Sendable {
 }
 
 /// The present step of a move.
-public enum MovePhase: String, Hashable, Sendable, CaseIterable {
+public enum MoveState: String, Hashable, Sendable, CaseIterable {
     /// Other moves go first, or the next attempt is not due yet.
     case waiting
     case copying
@@ -270,8 +241,8 @@ public enum MovePhase: String, Hashable, Sendable, CaseIterable {
 
 /// Progress of a move at `observed_at`.
 public struct MoveProgressDocument: Codable, Hashable, Sendable {
-    /// A ``MovePhase``.
-    public var phase: String
+    /// A ``MoveState``.
+    public var state: String
     /// What was copied again counts again.
     public var bytes_copied: Int64
     /// Over the last second; null if nothing is copied, or has been for a shorter time.
@@ -290,10 +261,10 @@ public struct MoveProgressDocument: Codable, Hashable, Sendable {
     public var observed_at: String
 
     package init(
-        phase: String, bytes_copied: Int64, bytes_per_second: Int64?, bytes_left: Int64,
+        state: String, bytes_copied: Int64, bytes_per_second: Int64?, bytes_left: Int64,
         backlog_bytes: Int64, pauses: Int64, paused_ms: Int64, retries: Int64, observed_at: String
     ) {
-        self.phase = phase
+        self.state = state
         self.bytes_copied = bytes_copied
         self.bytes_per_second = bytes_per_second
         self.bytes_left = bytes_left
@@ -302,5 +273,16 @@ public struct MoveProgressDocument: Codable, Hashable, Sendable {
         self.paused_ms = paused_ms
         self.retries = retries
         self.observed_at = observed_at
+    }
+}
+
+/// Request: other nodes serve what this one serves.
+public struct DrainRequestDocument: Codable, Hashable, Sendable {
+    /// Its id, a unique prefix of that, its address, or `self`.
+    public var node_id: String
+
+    /// The body of `POST /v1/drains`.
+    public init(node_id: String) {
+        self.node_id = node_id
     }
 }

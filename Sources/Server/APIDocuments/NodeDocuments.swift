@@ -35,12 +35,14 @@ public struct NodeDocument: Codable, Hashable, Sendable {
     @Nullable public var boot_epoch: UInt64?
     /// Of the last change to this record; `If-Match` compares it.
     public var revision: UInt64
+    /// Whether the operator wants it to vote: `auto`, `prefer` or `never`.
+    public var voting: String
 
     package init(
         id: String, address: String, host: String, resp_port: UInt16, http_port: UInt16,
         bus_port: UInt16, shard_id: String, role: String, health: String, slot_count: Int,
         raft_role: String, is_leader: Bool, is_self: Bool,
-        zone: String, promotion_rule: String, boot_epoch: UInt64?, revision: UInt64
+        zone: String, promotion_rule: String, boot_epoch: UInt64?, revision: UInt64, voting: String
     ) {
         self.id = id
         self.address = address
@@ -59,6 +61,7 @@ public struct NodeDocument: Codable, Hashable, Sendable {
         self.promotion_rule = promotion_rule
         self.boot_epoch = boot_epoch
         self.revision = revision
+        self.voting = voting
     }
 }
 
@@ -68,10 +71,13 @@ public struct NodeListDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Whatever their health.
     public var nodes: [NodeDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
-    package init(revision: UInt64, nodes: [NodeDocument]) {
+    package init(revision: UInt64, nodes: [NodeDocument], next_page_token: String?) {
         self.revision = revision
         self.nodes = nodes
+        self.next_page_token = next_page_token
     }
 }
 

@@ -1,6 +1,7 @@
 /// A kind of operation.
 public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case bootstrap
+    case restore
     case join
     case failover
     case migration
@@ -25,11 +26,11 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     public var state: String
     /// The present step, or the last one.
     public var phase: String
-    /// The object of the operation, as `kind:id`; null for the cluster as a whole.
-    @Nullable public var subject: String?
-    /// Empty for other kinds than `bootstrap` and `join`.
-    public var params: OperationParamsDocument
-    /// `rest:` or `resp:` and the client's address.
+    /// The object of the operation, as `kind:id`.
+    public var subject: String
+    /// What was asked for. Null if the cluster began it by itself, or the log does not have it.
+    @Nullable public var request: OperationRequestDocument?
+    /// `rest:` or `resp:` and the client's address; `cluster` for an automatic failover.
     public var created_by: String
     /// As the node that took the request read its clock.
     public var created_at: String
@@ -38,41 +39,71 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     /// Of the last change to this record.
     public var revision: UInt64
     /// Why it failed; null unless it did.
-    @Nullable public var last_error: OperationErrorDocument?
+    @Nullable public var error: OperationErrorDocument?
     /// What it waits for while it runs, or what it has failed on.
     public var blockers: [BlockerDocument]
     /// True until it has ended.
-    public var cancellable: Bool
+    public var is_cancellable: Bool
+    /// Null unless it moves slots.
+    @Nullable public var migration: MigrationDocument?
+    /// Null unless it is an import.
+    @Nullable public var `import`: ImportDocument?
+    /// Null until a failover is decided or skipped.
+    @Nullable public var failover: FailoverDocument?
 
     package init(
-        id: String, kind: String, state: String, phase: String, subject: String?,
-        params: OperationParamsDocument, created_by: String, created_at: String, ended_at: String?,
-        revision: UInt64, last_error: OperationErrorDocument?, blockers: [BlockerDocument],
-        cancellable: Bool
+        id: String, kind: String, state: String, phase: String, subject: String,
+        request: OperationRequestDocument?, created_by: String, created_at: String,
+        ended_at: String?,
+        revision: UInt64, error: OperationErrorDocument?, blockers: [BlockerDocument],
+        is_cancellable: Bool, migration: MigrationDocument? = nil, keyImport: ImportDocument? = nil,
+        failover: FailoverDocument? = nil
     ) {
         self.id = id
         self.kind = kind
         self.state = state
         self.phase = phase
         self.subject = subject
-        self.params = params
+        self.request = request
         self.created_by = created_by
         self.created_at = created_at
         self.ended_at = ended_at
         self.revision = revision
-        self.last_error = last_error
+        self.error = error
         self.blockers = blockers
-        self.cancellable = cancellable
+        self.is_cancellable = is_cancellable
+        self.migration = migration
+        self.`import` = keyImport
+        self.failover = failover
     }
 }
 
-/// The parameters that an operation began with.
-public struct OperationParamsDocument: Codable, Hashable, Sendable {
-    /// A join has exactly one.
-    public var nodes: [NodeTargetDocument]
+/// The request that made an operation, under the name of its kind. It has no secrets.
+public struct OperationRequestDocument: Codable, Hashable, Sendable {
+    /// The body of `POST /v1/cluster/bootstrap`.
+    public var bootstrap: ClusterManifestDocument?
+    /// The body of `POST /v1/cluster/restore`, without the snapshot.
+    public var restore: ClusterManifestDocument?
+    /// The body of `POST /v1/nodes`.
+    public var join: NodeAdditionDocument?
+    /// The body of `POST /v1/failovers`.
+    public var failover: FailoverRequestDocument?
+    /// The body of `POST /v1/migrations`.
+    public var migration: MigrationRequestDocument?
+    /// The body of `POST /v1/imports`, without credentials.
+    public var `import`: ImportRequestDocument?
 
-    package init(nodes: [NodeTargetDocument]) {
-        self.nodes = nodes
+    package init(
+        bootstrap: ClusterManifestDocument? = nil, restore: ClusterManifestDocument? = nil,
+        join: NodeAdditionDocument? = nil, failover: FailoverRequestDocument? = nil,
+        migration: MigrationRequestDocument? = nil, keyImport: ImportRequestDocument? = nil
+    ) {
+        self.bootstrap = bootstrap
+        self.restore = restore
+        self.join = join
+        self.failover = failover
+        self.migration = migration
+        self.`import` = keyImport
     }
 }
 

@@ -22,16 +22,16 @@ public struct HealthCheckDocument: Codable, Hashable, Sendable {
     /// A stable name, such as `caught_up` or `lease`. `?exclude=` accepts it.
     public var name: String
     /// False makes `/readyz` answer 503, unless the check is advisory.
-    public var ok: Bool
+    public var is_ok: Bool
     /// The check does not affect readiness: the node serves its slots even if it fails.
-    public var advisory: Bool
+    public var is_advisory: Bool
     /// One clause for people. Its text may change.
     public var message: String
 
-    package init(name: String, ok: Bool, advisory: Bool, message: String) {
+    package init(name: String, is_ok: Bool, is_advisory: Bool, message: String) {
         self.name = name
-        self.ok = ok
-        self.advisory = advisory
+        self.is_ok = is_ok
+        self.is_advisory = is_advisory
         self.message = message
     }
 }
@@ -41,13 +41,13 @@ public struct RoleDocument: Codable, Hashable, Sendable {
     /// `primary`, `replica` or `leader`.
     public var role: String
     /// True with status 200, false with 503.
-    public var holds: Bool
+    public var is_ok: Bool
     /// One clause for people. Its text may change.
     public var message: String
 
-    package init(role: String, holds: Bool, message: String) {
+    package init(role: String, is_ok: Bool, message: String) {
         self.role = role
-        self.holds = holds
+        self.is_ok = is_ok
         self.message = message
     }
 }

@@ -23,6 +23,8 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case notAcceptable = "not_acceptable"
     /// Read the operation that `blockers` names. If it still runs, wait for its end or cancel it.
     case conflictingOperation = "conflicting_operation"
+    /// Read the operation for its outcome. An operation that has ended never changes.
+    case operationEnded = "operation_ended"
     /// Read the owner again. To move the slot with its keys, use `POST /v1/migrations`.
     case slotBusy = "slot_busy"
     /// Form the cluster with `POST /v1/cluster/bootstrap`, or use `PUT /v1/slots/assignments`.
@@ -47,6 +49,8 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case notLeader = "not_leader"
     /// Remove what `blockers` lists. `?dry_run=true` shows what is left.
     case blockedByGuard = "blocked_by_guard"
+    /// Do what `detail` says, such as raising the feature level.
+    case unsupported
     /// Take the slots from one side, with `CLUSTER DELSLOTSRANGE` or `DELETE
     /// /v1/slots/assignments`.
     case slotsOverlap = "slots_overlap"
@@ -62,6 +66,10 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case protocolVersion = "protocol_version"
     /// Use a new key for each new request.
     case idempotencyKeyReused = "idempotency_key_reused"
+    /// Read `error` and `blockers` of `operation`, remove the cause, and start a new operation.
+    case operationFailed = "operation_failed"
+    /// Start a new operation, if it is still wanted. Finished steps were not undone.
+    case operationCancelled = "operation_cancelled"
     /// Reserved. This version does not send it.
     case preconditionRequired = "precondition_required"
     /// Repeat after `Retry-After`.
@@ -98,6 +106,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .methodNotAllowed: (405, "The method is not allowed here")
         case .notAcceptable: (406, "No acceptable representation")
         case .conflictingOperation: (409, "Another operation is in the way")
+        case .operationEnded: (409, "The operation has ended")
         case .slotBusy: (409, "The slot has an owner")
         case .slotUnassigned: (409, "The slot has no owner")
         case .slotQuarantined: (409, "The slot may still be served by its former owner")
@@ -109,6 +118,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .unsupportedMediaType: (415, "The body must be application/json")
         case .notLeader: (421, "This node does not lead")
         case .blockedByGuard: (422, "Safety guards block the request")
+        case .unsupported: (422, "The cluster cannot do this in its present state")
         case .slotsOverlap: (422, "Both sides own the same slots")
         case .bothHaveSeveralNodes: (422, "Clusters of several nodes never merge")
         case .peerJoiningElsewhere: (422, "The other node is joining another cluster")
@@ -116,6 +126,8 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .clusterFull: (422, "The cluster has as many nodes as it takes")
         case .protocolVersion: (422, "The nodes speak different versions of the bus protocol")
         case .idempotencyKeyReused: (422, "The Idempotency-Key belongs to another request")
+        case .operationFailed: (424, "The operation has failed")
+        case .operationCancelled: (424, "The operation was cancelled")
         case .preconditionRequired: (428, "The change must name the revision it is based on")
         case .rateLimited: (429, "Too many requests")
         case .internalError: (500, "The node made a mistake")
@@ -141,7 +153,8 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
             .slotBusy, .slotUnassigned, .gone, .revisionCompacted, .preconditionFailed,
             .payloadTooLarge, .unsupportedMediaType, .blockedByGuard, .slotsOverlap,
             .bothHaveSeveralNodes, .peerJoiningElsewhere, .duplicateNode, .clusterFull,
-            .protocolVersion, .idempotencyKeyReused, .preconditionRequired, .internalError:
+            .protocolVersion, .idempotencyKeyReused, .preconditionRequired, .internalError,
+            .operationEnded, .unsupported, .operationFailed, .operationCancelled:
             false
         }
     }

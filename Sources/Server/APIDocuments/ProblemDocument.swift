@@ -29,16 +29,18 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
     /// Of the topology that the refusal is based on.
     public var revision: UInt64?
     /// Base URL of the leader's API.
-    public var leader: String?
+    public var leader_url: String?
     /// The faults of the request, place by place.
     public var errors: [FaultDocument]?
     /// The obstacles.
     public var blockers: [BlockerDocument]?
+    /// The operation that has failed or was cancelled, with status 424.
+    public var operation: OperationDocument?
 
     package init(
         type: String, title: String, status: Int, detail: String, instance: String, code: String,
-        retryable: Bool, retry_after_ms: Int64?, revision: UInt64?, leader: String?,
-        errors: [FaultDocument]?, blockers: [BlockerDocument]?
+        retryable: Bool, retry_after_ms: Int64?, revision: UInt64?, leader_url: String?,
+        errors: [FaultDocument]?, blockers: [BlockerDocument]?, operation: OperationDocument?
     ) {
         self.type = type
         self.title = title
@@ -49,9 +51,10 @@ public struct ProblemDocument: Codable, Hashable, Sendable {
         self.retryable = retryable
         self.retry_after_ms = retry_after_ms
         self.revision = revision
-        self.leader = leader
+        self.leader_url = leader_url
         self.errors = errors
         self.blockers = blockers
+        self.operation = operation
     }
 }
 

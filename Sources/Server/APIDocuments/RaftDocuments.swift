@@ -143,22 +143,22 @@ public struct AutopilotWaitDocument: Codable, Hashable, Sendable {
 /// Request: whether a node should vote.
 public struct VotingDocument: Codable, Hashable, Sendable {
     /// `auto`, `prefer` or `never`.
-    public var preference: String
+    public var voting: String
 
-    /// The body of `PUT /v1/raft/members/{id}/voting`.
-    public init(preference: String) {
-        self.preference = preference
+    /// The body of `PUT /v1/nodes/{id}/voting`.
+    public init(voting: String) {
+        self.voting = voting
     }
 }
 
 /// Request: who should lead. Without a target the leader chooses.
 public struct LeaderTransferDocument: Codable, Hashable, Sendable {
-    /// The node id of a voter.
-    public var target_id: String?
+    /// A voter: its id, a unique prefix of that, its address, or `self`.
+    public var target_node_id: String?
 
-    /// The body of `POST /v1/raft/leader_transfers`.
-    public init(target_id: String? = nil) {
-        self.target_id = target_id
+    /// The body of `POST /v1/raft/transfer_leadership`.
+    public init(target_node_id: String? = nil) {
+        self.target_node_id = target_node_id
     }
 }
 
@@ -172,5 +172,18 @@ public struct LeaderDocument: Codable, Hashable, Sendable {
     package init(leader_id: String, term: UInt64) {
         self.leader_id = leader_id
         self.term = term
+    }
+}
+
+/// A page of the Raft group.
+public struct RaftMemberListDocument: Codable, Hashable, Sendable {
+    /// Voters and learners, by `raft_id`.
+    public var members: [RaftMemberDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
+
+    package init(members: [RaftMemberDocument], next_page_token: String?) {
+        self.members = members
+        self.next_page_token = next_page_token
     }
 }

@@ -4,10 +4,13 @@ public struct SetAsideListDocument: Codable, Hashable, Sendable {
     public var node_id: String
     /// By id.
     public var items: [SetAsideDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
-    package init(node_id: String, items: [SetAsideDocument]) {
+    package init(node_id: String, items: [SetAsideDocument], next_page_token: String?) {
         self.node_id = node_id
         self.items = items
+        self.next_page_token = next_page_token
     }
 }
 

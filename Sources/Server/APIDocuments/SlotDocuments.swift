@@ -28,15 +28,18 @@ public struct SlotListDocument: Codable, Hashable, Sendable {
     public var slots_unassigned: Int
     /// Ascending. `?state=` leaves the others out.
     public var ranges: [SlotOwnerRangeDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
     package init(
         revision: UInt64, slots_assigned: Int, slots_unassigned: Int,
-        ranges: [SlotOwnerRangeDocument]
+        ranges: [SlotOwnerRangeDocument], next_page_token: String?
     ) {
         self.revision = revision
         self.slots_assigned = slots_assigned
         self.slots_unassigned = slots_unassigned
         self.ranges = ranges
+        self.next_page_token = next_page_token
     }
 }
 
@@ -111,21 +114,22 @@ public struct SlotKeyListDocument: Codable, Hashable, Sendable {
     public var slot: Int
     /// The node that answers, which serves the slot.
     public var node_id: String
-    /// All keys of the slot, also those beyond `?limit=`.
+    /// All keys of the slot, also those of other pages.
     public var key_count: Int
     /// In no order.
     public var keys: [SlotKeyDocument]
-    /// Whether these are all.
-    public var is_complete: Bool
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
     package init(
-        slot: Int, node_id: String, key_count: Int, keys: [SlotKeyDocument], is_complete: Bool
+        slot: Int, node_id: String, key_count: Int, keys: [SlotKeyDocument],
+        next_page_token: String?
     ) {
         self.slot = slot
         self.node_id = node_id
         self.key_count = key_count
         self.keys = keys
-        self.is_complete = is_complete
+        self.next_page_token = next_page_token
     }
 }
 
@@ -237,12 +241,15 @@ public struct LeftBehindDocument: Codable, Hashable, Sendable {
 public struct SlotStatisticsListDocument: Codable, Hashable, Sendable {
     /// The node that answers. All numbers are its own.
     public var node_id: String
-    /// In the ``SlotOrder`` of `?order_by=`, and at most `?limit=`.
+    /// In the ``SlotOrder`` of `?order_by=`.
     public var slots: [SlotStatisticsDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
-    package init(node_id: String, slots: [SlotStatisticsDocument]) {
+    package init(node_id: String, slots: [SlotStatisticsDocument], next_page_token: String?) {
         self.node_id = node_id
         self.slots = slots
+        self.next_page_token = next_page_token
     }
 }
 

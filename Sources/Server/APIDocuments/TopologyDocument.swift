@@ -113,9 +113,12 @@ public struct ShardListDocument: Codable, Hashable, Sendable {
     public var revision: UInt64
     /// Shards without slots too.
     public var shards: [ShardDocument]
+    /// The `page_token` of the next page; null on the last one.
+    @Nullable public var next_page_token: String?
 
-    package init(revision: UInt64, shards: [ShardDocument]) {
+    package init(revision: UInt64, shards: [ShardDocument], next_page_token: String?) {
         self.revision = revision
         self.shards = shards
+        self.next_page_token = next_page_token
     }
 }

@@ -53,9 +53,10 @@ extension Problem {
             }
         case .preconditionFailed, .otherPrimary: self.init(.preconditionFailed, detail)
         case .idempotencyKeyReused: self.init(.idempotencyKeyReused, detail)
-        case .conflictingJob(let id), .alreadyFormed(let id), .jobEnded(let id):
+        case .jobEnded: self.init(.operationEnded, detail)
+        case .conflictingJob(let id), .alreadyFormed(let id):
             self.init(.conflictingOperation, detail)
-            block(.conflictingJob, "operation:\(id)", error.description)
+            block(.conflictingOperation, "operation:\(id)", error.description)
         case .joinRefused(let refusal):
             let (code, subject) = Self.cause(of: refusal)
             self.init(ProblemCode(code), detail)
@@ -78,7 +79,7 @@ extension Problem {
         case .notReady:
             self.init(.notReady, detail)
             retryAfter = .seconds(1)
-        case .unsupported(let message): self.init(.invalidArgument, message)
+        case .unsupported(let message): self.init(.unsupported, message)
         case .internal(let message): self.init(.internalError, message)
         }
         isRetryable = error.isRetryable

@@ -137,10 +137,32 @@ import Testing
         #expect(shown.sorted() == expected.sorted())
     }
 
+    @Test func `pages show each lasting key once, while the table grows and shrinks`() {
+        let store = StoreHarness()
+        let lasting = (0..<300).map { "{t}k\($0)" }
+        for key in lasting { _ = store.send("SET", key, "v") }
+        var (shown, cursor) = ([String](), UInt64(0))
+        for turn in 0..<1_000 {
+            let page = store.keyspace.keys(in: slot, from: cursor, limit: 20, byteLimit: .max)
+            #expect(page.keys.count == 20 || page.next == 0)
+            shown += page.keys.map { String(decoding: $0, as: UTF8.self) }
+            cursor = page.next
+            guard cursor != 0 else { break }
+            for index in 0..<2_000 {
+                let key = "{t}passing\(index)"
+                _ = turn % 2 == 0 ? store.send("SET", key, "v") : store.send("DEL", key)
+            }
+        }
+        #expect(shown.filter { $0.hasPrefix("{t}k") }.sorted() == lasting.sorted())
+        // The cursor of a store with another seed begins again.
+        let foreign = store.keyspace.keys(in: slot, from: .max, limit: 5, byteLimit: .max)
+        #expect(foreign == store.keyspace.keys(in: slot, from: 0, limit: 5, byteLimit: .max))
+    }
+
     @Test func `a list of keys ends at its limit of bytes`() {
         let store = StoreHarness()
         for index in 10..<99 { _ = store.send("SET", "{t}\(index)", "v") }
-        #expect(store.keyspace.keys(in: slot, limit: 50, byteLimit: 12).count == 3)
+        #expect(store.keyspace.keys(in: slot, from: 0, limit: 50, byteLimit: 12).keys.count == 3)
     }
 
     @Test func `the keys of an emptied store are handed to whoever frees them`() async {

@@ -17,6 +17,18 @@ struct NodeClient: Sendable {
         try await Loopback.http(method, target, port: httpPort, body: body, fields: fields)
     }
 
+    /// The items of all pages of a list.
+    func all(_ name: String, of path: String) async throws -> [JSON] {
+        var (items, token) = ([JSON](), "")
+        for _ in 0..<100 {
+            let page = try await get("\(path)?page_size=1000&page_token=\(token)").json
+            items += page[name].list
+            guard let next = page["next_page_token"].string else { break }
+            token = next
+        }
+        return items
+    }
+
     /// What `redis-cli` prints.
     func redis(_ arguments: String...) async throws -> String {
         try await run(["redis-cli", "-p", "\(port)"] + arguments).line
@@ -29,8 +41,8 @@ struct NodeClient: Sendable {
 
     var id: String {
         get async throws {
-            let id = try await get("/v1/cluster").json["self_id"].string
-            guard let id else { throw Loopback.Failure(description: "no self_id") }
+            let id = try await get("/v1/cluster").json["node_id"].string
+            guard let id else { throw Loopback.Failure(description: "no node_id") }
             return id
         }
     }

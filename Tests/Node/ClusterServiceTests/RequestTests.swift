@@ -79,10 +79,15 @@ import Testing
         #expect(control.calls.isEmpty)
     }
 
-    @Test func `another kind of job is not cancelled as a migration`() async throws {
+    @Test func `another kind of job is not steered as a migration`() async throws {
         let target = try service.joinTarget(host: "h", respPort: 1, busPort: nil)
         let job = try await service.startJoin(target, createdBy: "test", idempotencyKey: nil)
-        #expect(try await service.controlMigration(job.id, .cancel) == false)
+        await #expect(
+            throws: ClusterError.unsupported(
+                "operation \(job.id) moves no slots, so this does not apply to it")
+        ) {
+            try await service.controlMigration(job.id, MigrationOptionsChange(isPaused: true))
+        }
         #expect(state.jobs[job.id]?.status == .running)
     }
 }

@@ -28,15 +28,16 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "NodeDescription": NodeDescriptionDocument.self,
     "FailoverPreview": FailoverPreviewDocument.self,
     "ClusterConfigChange": ClusterConfigChangeDocument.self,
-    "Replication": ReplicationDocument.self, "Failover": FailoverDocument.self,
-    "Migration": MigrationDocument.self, "MigrationRequest": MigrationRequestDocument.self,
-    "MigrationList": MigrationListDocument.self, "MigrationOptions": MigrationOptionsDocument.self,
+    "Replication": ReplicationDocument.self, "DrainRequest": DrainRequestDocument.self,
+    "PauseList": PauseListDocument.self, "MigrationRequest": MigrationRequestDocument.self,
+    "RaftMember": RaftMemberDocument.self, "MigrationOptions": MigrationOptionsDocument.self,
     "MigrationSlotList": MigrationSlotListDocument.self,
     "RebalanceRequest": RebalanceRequestDocument.self,
-    "Import": ImportDocument.self, "ImportRequest": ImportRequestDocument.self,
+    "RaftMemberList": RaftMemberListDocument.self, "ImportRequest": ImportRequestDocument.self,
     "SetAsideList": SetAsideListDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,
-    "FailoverList": FailoverListDocument.self, "FailoverRequest": FailoverRequestDocument.self,
+    "SlotAssignmentList": SlotAssignmentListDocument.self,
+    "FailoverRequest": FailoverRequestDocument.self,
 ]
 
 @Suite(.serialized) struct DocumentTests {

@@ -52,7 +52,8 @@ import Testing
 
     @Test(arguments: [
         (#"[]"#, "/assignments/0/slots"), (#"["5-1"]"#, "/assignments/0/slots/0"),
-        (#"["0","+1"]"#, "/assignments/0/slots/1"), (#"["16384"]"#, "/assignments/0/slots/0"),
+        (#"["0","+1"]"#, "/assignments/0/slots/1"), (#"[16384]"#, "/assignments/0/slots/0"),
+        (#"["16384"]"#, "/assignments/0/slots/0"),
         (#"[{"start":3,"end":2}]"#, "/assignments/0/slots/0"),
         (#"[{"start":3,"end":4,"step":1}]"#, "/assignments/0/slots/0/step"),
     ])
@@ -62,16 +63,6 @@ import Testing
         try expectProblem(
             try await reply(.put("/v1/slots/assignments", body)), 400, "invalid_argument",
             at: pointer)
-    }
-
-    @Test func `slots may still be called ranges in an assignment`() async throws {
-        let body = Exchanges.assignment(#"["16000"]"#)
-        let old = body.replacing("\"slots\"", with: "\"ranges\"")
-        #expect(try await reply(.put("/v1/slots/assignments", old)).status == 200)
-        let bad = old.replacing("16000", with: "x")
-        try expectProblem(
-            try await reply(.put("/v1/slots/assignments", bad)), 400, "invalid_argument",
-            at: "/assignments/0/ranges/0")
     }
 
     @Test(arguments: [
@@ -103,9 +94,9 @@ import Testing
         ("/v1/slots/16384", "slot"), ("/v1/slots/x", "slot"), ("/v1/slots/+1", "slot"),
         ("/v1/slots/007", "slot"), ("/v1/operations?page_size=%2B5", "page_size"),
         ("/v1/slots/-1/keys", "slot"),
-        ("/v1/slots/5061/keys?limit=0", "limit"), ("/v1/keyslot", "key"),
+        ("/v1/slots/5061/keys?page_size=0", "page_size"), ("/v1/keyslot", "key"),
         ("/v1/operations?page_token=x", "page_token"),
-        ("/v1/operations?page_size=501", "page_size"),
+        ("/v1/operations?page_size=1001", "page_size"),
         ("/v1/operations?kind=none", "kind"), ("/v1/slots?state=free", "state"),
         ("/v1/cluster?consistency=strong", "consistency"), ("/v1/cluster?verbose", "verbose"),
         ("/v1/topology?x=1", "x"), ("/readyz?exclude=luck", "exclude"),
@@ -361,7 +352,7 @@ import Testing
             let get = try await api.send(.get("/role/\(role)"))
             #expect(head.status == (role == "replica" ? 503 : 200))
             #expect(get.status == head.status)
-            #expect(try get.json()["holds"] == .bool(head.status == 200))
+            #expect(try get.json()["is_ok"] == .bool(head.status == 200))
             #expect(try get.json()["message"]?.string?.isEmpty == false)
         }
     }
@@ -373,10 +364,12 @@ import Testing
                 exchange.setUp(api.cluster)
                 for _ in 1...2 {
                     let reply = try await api.send(exchange.request)
-                    #expect(try reply.json()["is_acknowledged"] == .bool(true), "\(reply.text)")
+                    #expect(
+                        try reply.json()["failover"]?["is_acknowledged"] == .bool(true),
+                        "\(reply.text)")
                 }
                 let list = try await api.send(.get("/v1/failovers")).json()
-                #expect(list["failovers"]?[0]?["is_acknowledged"] == .bool(true))
+                #expect(list["operations"]?[0]?["failover"]?["is_acknowledged"] == .bool(true))
             }
         }
     }

@@ -24,8 +24,9 @@ import Testing
     @Test func `every operation, and every status that is its own, is called by some test`() throws
     {
         let called = Set(Exchanges.all.map { "\($0.operation) \($0.status)" })
-        // Replies that all operations share. `ProblemTests`, `EdgeTests` and `HostTests` test them.
-        let shared: Set<Int> = [400, 403, 413, 415, 429, 500, 503, 504]
+        // Replies that all operations share. `ProblemTests`, `EdgeTests`, `HostTests` and
+        // `StatusTests` test them.
+        let shared: Set<Int> = [400, 403, 413, 415, 422, 424, 429, 500, 503, 504]
         for operation in try Contract.load().operations {
             for status in try Contract.load().statuses(of: operation).subtracting(shared) {
                 let name = "\(operation.id) \(status)"

@@ -151,7 +151,7 @@ import Testing
             #expect(problem["status"]?.integer == Int64(reply.status), "\(Self.name(error))")
             #expect(problem["retryable"]?.bool == error.isRetryable, "\(Self.name(error))")
             #expect(problem["revision"]?.integer == 6)
-            #expect(problem["leader"]?.string == "http://127.0.0.1:8001")
+            #expect(problem["leader_url"]?.string == "http://127.0.0.1:8001")
             #expect((reply.fields["retry-after"] != nil) == (problem["retry_after_ms"] != nil))
             // Errors that no join gives are not documented for it.
             let foreign: Set<Int> = [404, 412]
@@ -193,6 +193,8 @@ import Testing
         (.joinRefused(.version(2)), 422, "protocol_version", ""),
         (.joining(target: cluster), 503, "node_joining", "1"),
         (.unreachable(address: "h:1"), 504, "node_unreachable", ""),
+        (.jobEnded(Exchanges.job), 409, "operation_ended", ""),
+        (.unsupported("x"), 422, "unsupported", ""),
         (.conflictingJob(Exchanges.job), 409, "conflicting_operation", ""),
     ])
     func `scripts find the status and the code they branch on`(

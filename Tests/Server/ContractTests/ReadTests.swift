@@ -36,7 +36,7 @@ import Testing
                 return true
             }
             let paths = try Self.consistentReads()
-            #expect(paths.contains("/v1/topology") && paths.count == 21, "\(paths)")
+            #expect(paths.contains("/v1/topology"), "\(paths)")
             for path in paths {
                 #expect(isReady(path), "\(path)")
                 #expect(isReady(path, "consistency=local"), "\(path)")
@@ -77,13 +77,13 @@ import Testing
             for name in ["failover", "node", "shard", "operation"] {
                 let id =
                     switch name {
-                    case "failover": "0"
-                    case "operation": "\(Exchanges.job)"
+                    case "failover", "operation": "\(Exchanges.job)"
                     default: Exchanges.unknown
                     }
                 let reply = try await api.send(.get("/v1/\(name)s/\(id)"))
                 #expect(reply.status == 404)
-                #expect(reply.text.contains("There is no \(name) \(id)"), "\(reply.text)")
+                let noun = name == "failover" ? "operation" : name
+                #expect(reply.text.contains("There is no \(noun) \(id)"), "\(reply.text)")
             }
         }
     }

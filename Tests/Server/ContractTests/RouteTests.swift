@@ -64,7 +64,8 @@ struct RouteTests {
         #expect(
             Set(unplanned.map(\.id)) == [
                 "transferLeadership", "cancelOperation", "withdrawJoin", "acknowledgeFailover",
-                "verifyShard", "updateMigration", "controlMigration", "cutOverImport",
+                "verifyShard", "updateOperation", "pauseOperation", "resumeOperation",
+                "cutOverOperation",
                 "removeSetAside",
             ])
     }

@@ -87,7 +87,7 @@ extension ClusterEngine {
         guard raft.configuration.voters.contains(RaftID(record.raftID)) else {
             return .failure(
                 .invalidArgument(
-                    pointer: "/target_id",
+                    pointer: "/target_node_id",
                     message: "node \(node) has no vote; promote it first, and wait"))
         }
         guard isAlive(node) else {

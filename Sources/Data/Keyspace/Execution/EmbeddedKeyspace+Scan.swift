@@ -159,6 +159,23 @@ extension StorePartition {
         return written
     }
 
+    /// See ``EmbeddedKeyspace/keys(in:from:limit:byteLimit:)``.
+    func keys(
+        in slot: HashSlot, from cursor: UInt64, limit: Int, byteLimit: Int
+    ) -> (keys: [[UInt8]], next: UInt64) {
+        // The order depends on the seed of the hashes, so a cursor names that seed.
+        let seed = UInt64(hash(of: UnsafeRawBufferPointer(start: nil, count: 0)))
+        let start = cursor >> 32 == seed ? UInt32(truncatingIfNeeded: cursor) : 0
+        var (keys, room) = ([[UInt8]](), byteLimit)
+        let next = contents.tables[layout.place(of: slot)].list(
+            from: start, until: { keys.count >= limit || room < 0 }
+        ) { entry in
+            keys.append(Array(entry.key))
+            room -= entry.key.count
+        }
+        return (keys, next == 0 ? 0 : seed << 32 | UInt64(next))
+    }
+
     /// Writes the keys that match; their number.
     mutating func writeKeys(
         matching pattern: UnsafeRawBufferPointer, by matcher: inout GlobMatcher, now: Int64,

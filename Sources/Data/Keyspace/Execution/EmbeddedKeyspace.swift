@@ -74,19 +74,23 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Up to `limit` keys of the slot, served or not, in no particular order. Clients of its
     /// partition wait meanwhile.
     public func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
-        keys(in: slot, limit: limit, byteLimit: .max)
+        withPartition(of: slot) { partition in
+            var keys: [[UInt8]] = []
+            partition.keys(in: slot, limit: limit) { keys.append(Array($0)) }
+            return keys
+        }
     }
 
-    /// The same, but the list ends with the key by which it exceeds `byteLimit`.
-    package func keys(in slot: HashSlot, limit: Int, byteLimit: Int) -> [[UInt8]] {
-        withPartition(of: slot) { partition in
-            var (keys, room) = ([[UInt8]](), byteLimit)
-            partition.keys(in: slot, limit: limit) { key in
-                guard room >= 0 else { return }
-                keys.append(Array(key))
-                room -= key.count
-            }
-            return keys
+    /// A page of the slot's keys. It ends after `limit` keys, or with the key by which it exceeds
+    /// `byteLimit`. A key that exists from the first page to the last is in exactly one.
+    ///
+    /// - Parameter cursor: 0, or `next` of the page before. One of another store counts as 0.
+    /// - Returns: `next` is 0 after the last page.
+    package func keys(
+        in slot: HashSlot, from cursor: UInt64, limit: Int, byteLimit: Int
+    ) -> (keys: [[UInt8]], next: UInt64) {
+        withPartition(of: slot) {
+            $0.keys(in: slot, from: cursor, limit: limit, byteLimit: byteLimit)
         }
     }
 

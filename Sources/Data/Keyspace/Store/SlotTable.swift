@@ -238,6 +238,28 @@ extension SlotTable {
         return ((cursor | ~unitMask).bitReversed &+ 1).bitReversed
     }
 
+    /// Calls `body` with the keys in the order of their reversed hashes, from `position` on, until
+    /// `isFull`. That is the order of ``scan(from:_:)``, and it holds in tables of every
+    /// size.
+    ///
+    /// - Returns: The position of the next key; 0 at the end.
+    func list(from position: UInt32, until isFull: () -> Bool, _ body: (Entry) -> Void) -> UInt32 {
+        var cursor = position.bitReversed
+        var last: UInt32?
+        repeat {
+            var entries: [(position: UInt32, entry: Entry)] = []
+            cursor = scan(from: cursor) { entries.append(($0.hash.bitReversed, $0)) }
+            entries.sort { $0.position < $1.position }
+            for (own, entry) in entries where own >= position {
+                // Keys with equal hashes have one position, so they stay together.
+                if let last, own != last, isFull() { return own }
+                body(entry)
+                last = own
+            }
+        } while cursor != 0
+        return 0
+    }
+
     /// Up to `limit` keys; called again after those were removed, it does not start all over.
     mutating func first(_ limit: Int, _ body: (Entry) -> Void) {
         guard count > 0, limit > 0 else { return }

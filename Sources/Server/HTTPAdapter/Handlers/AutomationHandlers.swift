@@ -9,6 +9,17 @@ import HTTPServer
 import HostSystem
 
 extension ControlHandlers {
+    func listPauses(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        _ = try request.listQuery("consistency")
+        let now = service.wallMilliseconds()
+        let pauses = reading.view.state.pauses.filter { $0.expiresAt > now }
+        let page = try request.page(of: pauses) { PageKey($0.id.name) }
+        return try reply(
+            PauseListDocument(
+                pauses: page.items.map { PauseDocument($0) }, next_page_token: page.nextToken),
+            from: reading)
+    }
+
     func getPause(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         _ = try request.query("consistency")
         let scope = try scope(request)

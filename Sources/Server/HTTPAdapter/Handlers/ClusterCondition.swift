@@ -35,7 +35,7 @@ struct ClusterCondition {
     }
 
     var document: ClusterConditionDocument {
-        ClusterConditionDocument(type: name.rawValue, holds: holds, message: message)
+        ClusterConditionDocument(type: name.rawValue, is_ok: holds, message: message)
     }
 
     static func all(

@@ -97,7 +97,7 @@ extension ClusterDocument {
         self.init(
             id: view.state.id.description, health: summary.health.rawValue,
             conditions: ClusterCondition.all(view, summary, at: now).map(\.document),
-            self_id: view.selfID.description, leader_id: view.leader?.id.description,
+            node_id: view.selfID.description, leader_id: view.leader?.id.description,
             term: view.raft.term.rawValue, revision: view.state.revision, is_stale: view.isStale,
             feature_level: view.state.featureLevel.number,
             durability: view.state.settings.durability.name,
@@ -109,7 +109,8 @@ extension ClusterDocument {
             slots_dead: summary.slotsDead, failure_tolerance: summary.failureTolerance,
             active_operations: view.state.jobs.filter { !$0.status.isEnded }.map { job in
                 ActiveOperationDocument(
-                    id: job.id.description, kind: job.kind.name.rawValue, phase: job.phase)
+                    id: job.id.description, kind: job.kindName.rawValue,
+                    phase: Job.name(ofPhase: job.phase))
             }, pauses: view.state.pauses.filter { $0.expiresAt > now }.map { PauseDocument($0) })
     }
 }

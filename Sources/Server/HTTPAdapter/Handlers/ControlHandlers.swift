@@ -30,7 +30,8 @@ struct ControlHandlers: Sendable {
         var router = Router()
         addReads(to: &router)
         addChanges(to: &router)
-        addImports(to: &router)
+        addOperationKinds(to: &router)
+        addOperations(to: &router)
         addSetAside(to: &router)
         addProbes(to: &router)
         return router
@@ -39,6 +40,7 @@ struct ControlHandlers: Sendable {
     private func addReads(to router: inout Router) {
         router.on(.get, "/v1/cluster", "getCluster", choosing: reading(getCluster))
         router.on(.get, "/v1/cluster/config", "getConfig", choosing: reading(getConfig))
+        router.on(.get, "/v1/cluster/pauses", "listPauses", choosing: reading(listPauses))
         router.on(.get, "/v1/cluster/pauses/{scope}", "getPause", choosing: reading(getPause))
         router.on(
             .get, "/v1/topology", "getTopology", prepared: preparedTopology,
@@ -51,30 +53,23 @@ struct ControlHandlers: Sendable {
             .get, "/v1/shards/{id}/replication", "getShardReplication",
             immediate: getShardReplication)
         router.on(
-            .get, "/v1/shards/{id}/failover_preview", "getSuccessors",
-            choosing: reading(getSuccessors))
-        router.on(.get, "/v1/failovers", "listFailovers", choosing: reading(listFailovers))
-        router.on(.get, "/v1/failovers/{id}", "getFailover", choosing: reading(getFailover))
-        router.on(.get, "/v1/migrations", "listMigrations", choosing: reading(listMigrations))
-        router.on(.get, "/v1/migrations/{id}", "getMigration", choosing: reading(getMigration))
+            .get, "/v1/shards/{id}/failover_preview", "getFailoverPreview",
+            choosing: reading(getFailoverPreview))
         router.on(
-            .get, "/v1/migrations/{id}/slots", "getMigrationSlots",
-            choosing: reading(getMigrationSlots))
-        router.on(.get, "/v1/imports/{id}", "getImport", choosing: reading(getImport))
+            .get, "/v1/slots/assignments", "listSlotAssignments",
+            choosing: reading(listSlotAssignments))
         router.on(.get, "/v1/slots", "listSlots", choosing: reading(listSlots))
         router.on(.get, "/v1/slots/stats", "listSlotStatistics", immediate: listSlotStatistics)
         router.on(.get, "/v1/slots/{slot}", "getSlot", choosing: reading(getSlot))
         router.on(.get, "/v1/slots/{slot}/keys", "listSlotKeys", immediate: listSlotKeys)
         router.on(.get, "/v1/keyslot", "getKeySlot", choosing: reading(getKeySlot))
         router.on(.get, "/v1/raft", "getRaft", immediate: getRaft)
+        router.on(.get, "/v1/raft/members", "listRaftMembers", immediate: listRaftMembers)
+        router.on(.get, "/v1/raft/members/{id}", "getRaftMember", immediate: getRaftMember)
         router.on(
-            .get, "/v1/raft/snapshots/latest", "getSnapshot", choosing: reading(getSnapshot))
+            .get, "/v1/raft/snapshot", "getSnapshot", choosing: reading(getSnapshot))
         router.on(.get, "/v1/gossip/members", "listGossipMembers", immediate: listGossipMembers)
         router.on(.get, "/v1/events", "watchEvents", immediate: watchEvents)
-        router.on(.get, "/v1/operations", "listOperations", choosing: reading(listOperations))
-        router.on(
-            .get, "/v1/operations/{id}", "getOperation", deadline: Self.waitDeadline,
-            choosing: reading(getOperation))
     }
 
     private func addChanges(to router: inout Router) {
@@ -90,9 +85,6 @@ struct ControlHandlers: Sendable {
             deadline: Self.waitDeadline, deferred: addNode)
         router.on(.delete, "/v1/nodes/{id}", "removeNode", deferred: removeNode)
         router.on(
-            .post, "/v1/nodes/{id}/drain", "drainNode", deadline: Self.waitDeadline,
-            deferred: drainNode)
-        router.on(
             .patch, "/v1/nodes/{id}", "updateNode", body: Self.smallBody,
             deferred: updateNode)
         router.on(
@@ -101,28 +93,11 @@ struct ControlHandlers: Sendable {
         router.on(
             .delete, "/v1/cluster/pauses/{scope}", "resumeAutomation", deferred: resumeAutomation)
         router.on(
-            .post, "/v1/failovers/{id}/acknowledge", "acknowledgeFailover",
-            deferred: acknowledgeFailover)
-        router.on(
             .post, "/v1/shards/{id}/verify", "verifyShard", deadline: Self.waitDeadline,
             deferred: verifyShard)
         router.on(
             .put, "/v1/nodes/{id}/replication", "setReplication", body: Self.smallBody,
             deferred: setReplication)
-        router.on(
-            .post, "/v1/shards/{id}/failovers", "startFailover", body: Self.smallBody,
-            deadline: Self.waitDeadline, deferred: startFailover)
-        router.on(
-            .post, "/v1/migrations", "startMigration", body: .json(limit: Self.rangesLimit),
-            deadline: Self.waitDeadline, deferred: startMigration)
-        router.on(
-            .patch, "/v1/migrations/{id}", "updateMigration", body: Self.smallBody,
-            deferred: updateMigration)
-        router.on(
-            .post, "/v1/migrations/{id}/{action}", "controlMigration", deferred: controlMigration)
-        router.on(
-            .post, "/v1/rebalances", "startRebalance", body: .json(),
-            deadline: Self.waitDeadline, deferred: startRebalance)
         router.on(.delete, "/v1/cluster/join", "withdrawJoin", deferred: withdrawJoin)
         router.on(
             .get, "/v1/cluster/feature_level", "getFeatureLevel", deferred: getFeatureLevel)
@@ -133,12 +108,10 @@ struct ControlHandlers: Sendable {
             .patch, "/v1/cluster/config", "updateConfig", body: Self.smallBody,
             deferred: updateConfig)
         router.on(
-            .post, "/v1/operations/{id}/cancel", "cancelOperation", deferred: cancelOperation)
-        router.on(
-            .put, "/v1/raft/members/{id}/voting", "setVoting", body: Self.smallBody,
+            .put, "/v1/nodes/{id}/voting", "setVoting", body: Self.smallBody,
             deferred: setVoting)
         router.on(
-            .post, "/v1/raft/leader_transfers", "transferLeadership",
+            .post, "/v1/raft/transfer_leadership", "transferLeadership",
             body: Self.smallBody, deferred: transferLeadership)
         router.on(
             .put, "/v1/slots/assignments", "assignSlots", body: .json(limit: Self.rangesLimit),
@@ -151,13 +124,58 @@ struct ControlHandlers: Sendable {
         router.on(.delete, "/v1/set_aside/{id}", "removeSetAside", deferred: removeSetAside)
     }
 
-    private func addImports(to router: inout Router) {
+    /// An operation is made and read in the collection of its kind.
+    private func addOperationKinds(to router: inout Router) {
         router.on(
-            .post, "/v1/cluster/import", "startImport", body: Self.smallBody,
-            deadline: Self.waitDeadline, deferred: startImport)
+            .post, "/v1/failovers", "startFailover", body: Self.smallBody,
+            deadline: Self.waitDeadline, deferred: startFailover)
+        router.on(.get, "/v1/failovers", "listFailovers", choosing: reading(listFailovers))
         router.on(
-            .post, "/v1/imports/{id}/cutover", "cutOverImport", deadline: Self.waitDeadline,
-            deferred: cutOverImport)
+            .get, "/v1/failovers/{id}", "getFailover", deadline: Self.waitDeadline,
+            choosing: reading(getFailover))
+        router.on(
+            .post, "/v1/failovers/{id}/acknowledge", "acknowledgeFailover",
+            deferred: acknowledgeFailover)
+        router.on(
+            .post, "/v1/migrations", "startMigration", body: .json(limit: Self.rangesLimit),
+            deadline: Self.waitDeadline, deferred: startMigration)
+        router.on(.get, "/v1/migrations", "listMigrations", choosing: reading(listMigrations))
+        router.on(
+            .get, "/v1/migrations/{id}", "getMigration", deadline: Self.waitDeadline,
+            choosing: reading(getMigration))
+        router.on(
+            .post, "/v1/rebalances", "startRebalance", body: .json(limit: Self.rangesLimit),
+            deadline: Self.waitDeadline, deferred: startRebalance)
+        router.on(
+            .post, "/v1/drains", "startDrain", body: Self.smallBody, deadline: Self.waitDeadline,
+            deferred: startDrain)
+        router.on(
+            .post, "/v1/imports", "startImport", body: Self.smallBody, deadline: Self.waitDeadline,
+            deferred: startImport)
+        router.on(.get, "/v1/imports", "listImports", choosing: reading(listImports))
+        router.on(
+            .get, "/v1/imports/{id}", "getImport", deadline: Self.waitDeadline,
+            choosing: reading(getImport))
+    }
+
+    private func addOperations(to router: inout Router) {
+        router.on(.get, "/v1/operations", "listOperations", choosing: reading(listOperations))
+        router.on(
+            .get, "/v1/operations/{id}", "getOperation", deadline: Self.waitDeadline,
+            choosing: reading(getOperation))
+        router.on(
+            .get, "/v1/operations/{id}/slots", "listOperationSlots",
+            choosing: reading(listOperationSlots))
+        router.on(
+            .patch, "/v1/operations/{id}", "updateOperation", body: Self.smallBody,
+            deferred: updateOperation)
+        router.on(.post, "/v1/operations/{id}/pause", "pauseOperation", deferred: pauseOperation)
+        router.on(.post, "/v1/operations/{id}/resume", "resumeOperation", deferred: resumeOperation)
+        router.on(
+            .post, "/v1/operations/{id}/cutover", "cutOverOperation", deadline: Self.waitDeadline,
+            deferred: cutOverOperation)
+        router.on(
+            .post, "/v1/operations/{id}/cancel", "cancelOperation", deferred: cancelOperation)
     }
 
     private func addProbes(to router: inout Router) {
@@ -315,13 +333,6 @@ extension ControlHandlers {
         in request: HTTPRequest, of subject: Precondition.Subject
     ) throws(Problem) -> Precondition? {
         try IfMatch(request)?.condition(of: subject, in: service.view.state.id)
-    }
-
-    /// A node or shard id out of the path.
-    func identifier<Subject>(
-        _ type: HexIdentifier<Subject>.Type, in request: HTTPRequest
-    ) throws(Problem) -> HexIdentifier<Subject> {
-        try request.parameter("id").identifier(at: "id")
     }
 
     /// The id of an operation out of the path.

@@ -25,7 +25,7 @@ struct EntityTag: Hashable, Sendable, CustomStringConvertible {
     static func digest(of cluster: ClusterID) -> UInt32 { digest(cluster.description.utf8) }
 
     /// FNV-1a. No attacker gains anything from a collision, and 32 bits distinguish two bodies.
-    private static func digest(_ bytes: some Sequence<UInt8>) -> UInt32 {
+    static func digest(_ bytes: some Sequence<UInt8>) -> UInt32 {
         bytes.reduce(2_166_136_261) { ($0 ^ UInt32($1)) &* 16_777_619 }
     }
 

@@ -187,7 +187,9 @@ private struct EventDetail {
         case .jobChanged(let id, let old, let new):
             self.init(.operationChanged, "operation:\(id)", old?.name.rawValue, new.name.rawValue)
         case .jobProgressed(let id, let old, let new):
-            self.init(.operationProgressed, "operation:\(id)", old, new)
+            self.init(
+                .operationProgressed, "operation:\(id)", Job.name(ofPhase: old),
+                Job.name(ofPhase: new))
         }
     }
 

@@ -10,52 +10,27 @@ import HostSystem
 
 extension ControlHandlers {
     func listFailovers(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        _ = try request.query("consistency")
-        let state = reading.view.state
-        let failovers =
-            state.failovers.map { FailoverDocument($0, state.failoverEstimates[$0.id]) }
-            + state.skippedFailovers.map { FailoverDocument($0) }
-        return try reply(
-            FailoverListDocument(failovers: failovers.sorted { $0.id > $1.id }), from: reading)
+        try list(.failover, request, reading)
     }
 
-    func getFailover(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        _ = try request.query("consistency")
-        return try failover(try failoverID(request), reading)
+    func getFailover(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
+        try read(.failover, request, reading)
     }
 
     func acknowledgeFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let id = try failoverID(request)
+        let id = try jobID(in: request)
         guard try await result(of: await service.acknowledgeFailover(id)) else {
-            throw noFailover(id)
+            throw missing("There is no record of failover \(id); the latest decisions are kept.")
         }
-        return try failover(id, localReading)
+        return try operation(job(nil, in: request, localReading))
     }
 
-    private func failoverID(_ request: HTTPRequest) throws(Problem) -> Revision {
-        guard let id = UInt64(request.parameter("id")) else {
-            throw Problem(parameter: "id", "must be a number")
-        }
-        return id
-    }
-
-    private func failover(_ id: Revision, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        let state = reading.view.state
-        let document =
-            state.failovers[id].map { FailoverDocument($0, state.failoverEstimates[id]) }
-            ?? state.skippedFailovers[id].map { FailoverDocument($0) }
-        guard let document else { throw noFailover(id) }
-        return try reply(document, from: reading)
-    }
-
-    private func noFailover(_ id: Revision) -> Problem {
-        missing("There is no failover \(id); the latest ones are kept.")
-    }
-
-    func getSuccessors(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+    func getFailoverPreview(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
         _ = try request.query("consistency")
-        let id = try identifier(ShardID.self, in: request)
+        let id = try shardID(in: request, from: reading)
         let state = reading.view.state
         guard let shard = state.shards[id] else { throw problem(.unknownShard(id)) }
         let preview = FailoverPreview(shard, in: reading.view)
@@ -63,7 +38,7 @@ extension ControlHandlers {
         return try reply(
             FailoverPreviewDocument(
                 shard_id: id.description, primary_id: shard.primary.description,
-                successor_id: preview.successor?.description, skip_reason: reason?.name,
+                target_node_id: preview.successor?.description, skip_reason: reason?.name,
                 candidates: preview.candidates.map { candidate in
                     let node = state.nodes[candidate.node]
                     return PreviewedCandidateDocument(
@@ -73,50 +48,65 @@ extension ControlHandlers {
     }
 
     func startFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let shard = try identifier(ShardID.self, in: request)
-        let order = try request.json(FailoverRequestDocument.self).order(of: shard)
+        let body = try request.json(FailoverRequestDocument.self)
+        let order = FailoverOrder(
+            shard: try shardID(body.shard_id, at: "/shard_id"),
+            successor: try nodeID(ifGiven: body.target_node_id, at: "/target_node_id"),
+            mode: try body.mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful)
         return try await submit(.failover(order), by: request)
     }
 }
 
 extension FailoverRequestDocument {
-    fileprivate func order(of shard: ShardID) throws(Problem) -> FailoverOrder {
-        let mode = try mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful
-        let successor: NodeID? = try successor_id?.identifier(at: "/successor_id")
-        return FailoverOrder(shard: shard, successor: successor, mode: mode)
+    init(_ order: FailoverOrder) {
+        self.init(
+            shard_id: order.shard.description, mode: order.mode.name,
+            target_node_id: order.successor?.description)
     }
 }
 
 extension FailoverDocument {
-    fileprivate init(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
+    /// Nil if the operation has decided nothing, or the log no longer has the record.
+    init?(of operation: JobID, in state: ClusterState) {
+        guard let revision = state.failoverRevision(of: operation) else { return nil }
+        if let record = state.failovers[revision] {
+            self.init(record, state.failoverEstimates[revision])
+        } else if let skipped = state.skippedFailovers[revision] {
+            self.init(skipped)
+        } else {
+            return nil
+        }
+    }
+
+    private init(_ record: FailoverRecord, _ estimate: FailoverEstimate?) {
         let account = record.account
+        let estimated = record.estimatedLostBytes(by: estimate)
+        let accuracy: LossAccuracy =
+            account.lostBytes != nil ? .exact : estimated != nil ? .estimate : .lowerBound
         self.init(
-            id: record.id, shard_id: record.shard.description, outcome: "succeeded",
-            skip_reason: nil,
+            shard_id: record.shard.description, skip_reason: nil,
             former_primary_id: record.formerPrimary.description,
             primary_id: record.primary.description, mode: account.mode.name,
             cause: record.cause.name, fence: account.fence.name,
-            operation_id: account.job?.description,
             candidates: account.candidates.map { FailoverCandidateDocument($0) },
             began_at: RFC3339.string(milliseconds: account.beganAt),
             detection_ms: estimate?.silenceMilliseconds, fencing_ms: account.fencingMilliseconds,
-            collecting_ms: account.collectingMilliseconds, lost_bytes: account.lostBytes,
-            known_lost_bytes: record.knownLostBytes,
-            estimated_lost_bytes: record.estimatedLostBytes(by: estimate),
+            collecting_ms: account.collectingMilliseconds,
+            lost_bytes: estimated ?? record.knownLostBytes,
             writes_kept_until: account.lostBytes == 0
                 ? nil : estimate?.keptUntil.map { RFC3339.string(milliseconds: $0) },
-            is_acknowledged: record.isAcknowledged)
+            is_acknowledged: record.isAcknowledged, lost_bytes_accuracy: accuracy.rawValue)
     }
 
-    fileprivate init(_ skipped: SkippedFailover) {
+    private init(_ skipped: SkippedFailover) {
         self.init(
-            id: skipped.id, shard_id: skipped.shard.description, outcome: "skipped",
-            skip_reason: skipped.reason.name, former_primary_id: skipped.primary.description,
-            primary_id: nil, mode: FailoverAccount.Mode.forced.name,
-            cause: skipped.cause.name, fence: nil, operation_id: nil,
+            shard_id: skipped.shard.description, skip_reason: skipped.reason.name,
+            former_primary_id: skipped.primary.description, primary_id: nil,
+            mode: FailoverAccount.Mode.forced.name, cause: skipped.cause.name, fence: nil,
             candidates: skipped.candidates.map { FailoverCandidateDocument($0) },
             began_at: RFC3339.string(milliseconds: skipped.at), fencing_ms: 0, collecting_ms: 0,
-            lost_bytes: nil, known_lost_bytes: 0, is_acknowledged: skipped.isAcknowledged)
+            lost_bytes: 0, is_acknowledged: skipped.isAcknowledged,
+            lost_bytes_accuracy: LossAccuracy.lowerBound.rawValue)
     }
 }
 

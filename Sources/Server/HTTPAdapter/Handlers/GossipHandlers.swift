@@ -10,18 +10,18 @@ import HTTPServer
 
 extension ControlHandlers {
     func listGossipMembers(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        _ = try request.query()
-        let reading = localReading
-        return try reply(GossipTableDocument(reading.view, now: service.now()), from: reading)
-    }
-}
-
-extension GossipTableDocument {
-    fileprivate init(_ view: ClusterView, now: Instant) {
-        self.init(
+        let query = try request.listQuery("health")
+        let health = try query.text("health")?.choice(\MemberHealth.name, at: "health")
+        let (reading, now) = (localReading, service.now())
+        let view = reading.view
+        let members = view.members.filter { health.admits($0.health) }
+        let page = try request.page(of: members) { PageKey($0.id.description) }
+        let document = GossipTableDocument(
             node_id: view.selfID.description, boot_epoch: view.boot.epoch,
             local_health_score: view.localHealthScore,
-            members: view.members.map { GossipMemberDocument($0, now: now) })
+            members: page.items.map { GossipMemberDocument($0, now: now) },
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
     }
 }
 

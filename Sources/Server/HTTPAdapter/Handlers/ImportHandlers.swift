@@ -13,29 +13,24 @@ extension ControlHandlers {
         try await submit(.keyImport(request.json(ImportRequestDocument.self).checked), by: request)
     }
 
-    /// JSON, or a few lines for people who ask for `text/plain`.
-    func getImport(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        _ = try request.query("consistency")
-        let id = try jobID(in: request)
-        guard let job = reading.view.state.jobs[id] else {
-            throw problem(.unknownJob(id.description))
-        }
-        guard case .keyImport(let order) = job.kind else {
-            throw missing("Operation \(id) imports no keys; see /v1/operations/\(id).")
-        }
-        let document = ImportDocument(
-            job, order, service.imports.progress(of: id), in: reading.view)
-        return try reply(document, or: document.picture, to: request, from: reading)
+    func listImports(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        try list(.keyImport, request, reading)
     }
 
-    func cutOverImport(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let wait = try wait(try request.query("wait"))
-        let id = try jobID(in: request).description
-        return try accepted(await result(of: await service.cutOver(id, waiting: wait)))
+    func getImport(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
+        try read(.keyImport, request, reading)
     }
 }
 
 extension ImportRequestDocument {
+    init(_ order: ImportOrder) {
+        self.init(merge: order.merges, partial: order.isPartial)
+        switch order.source {
+        case .server: source = order.source.description
+        case .file(let name): file = name
+        }
+    }
+
     fileprivate var checked: ImportRequest {
         get throws(Problem) {
             ImportRequest(
@@ -101,6 +96,25 @@ extension BlockerDocument {
     }
 }
 
+extension ImportOrder.Source {
+    var subject: String {
+        if case .file = self { "file:\(self)" } else { "address:\(self)" }
+    }
+}
+
+extension OperationDocument {
+    /// - Parameter progress: Nil if the node that runs the import has not reported any.
+    mutating func add(
+        _ progress: ImportProgress?, of job: Job, _ order: ImportOrder, in view: ClusterView
+    ) {
+        self.`import` = ImportDocument(job, order, progress, in: view)
+        guard !job.status.isEnded, let trouble = progress?.trouble else { return }
+        blockers.append(
+            BlockerDocument(
+                code: BlockerCode.importStalled.rawValue, subject: subject, message: trouble))
+    }
+}
+
 extension ImportDocument {
     fileprivate init(
         _ job: Job, _ order: ImportOrder, _ progress: ImportProgress?, in view: ClusterView
@@ -108,16 +122,13 @@ extension ImportDocument {
         let committed = view.state.migrations[job.id]?.movedKeyCount ?? 0
         let isRunning = !job.status.isEnded
         self.init(
-            id: job.id.description, state: job.status.name.rawValue, phase: job.phase,
-            source: "\(order.source)", node_id: order.node.description,
-            node_url: view.state.nodes[order.node]?.baseURL,
-            keys: isRunning ? progress?.keyCount ?? committed : committed,
-            trouble: (isRunning ? progress?.trouble : nil) ?? view.trouble(of: job))
+            node_id: order.node.description, node_url: view.state.nodes[order.node]?.baseURL,
+            keys_copied: isRunning ? progress?.keyCount ?? committed : committed)
         guard let progress else { return }
         let elapsed = Double(max(1, progress.copyTime.wholeMilliseconds))
         let isCopying = isRunning && progress.phase == .copying
         keys_total = progress.totalKeyCount
-        bytes = progress.byteCount
+        bytes_copied = progress.byteCount
         keys_behind = progress.waitingKeyCount
         left_out = progress.leftOut.map(\.description)
         keys_per_second = Int(Double(progress.copiedKeyCount) * 1_000 / elapsed)
@@ -127,21 +138,5 @@ extension ImportDocument {
         let share = isCopying ? min(1, Double(progress.copiedKeyCount) / Double(total)) : 1
         percent = (share * 1_000).rounded() / 10
         if isCopying { eta_ms = Int64(min(elapsed * (1 - share) / share, 1e15)) }
-    }
-
-    /// For `watch curl -H "Accept: text/plain"`.
-    fileprivate var picture: String {
-        var lines = ["import \(id) from \(source): \(state), \(phase)"]
-        if let percent { lines.append(ProgressBar.text(percent)) }
-        lines.append(
-            "\(keys) keys" + (keys_per_second.map { ", \($0) keys/s" } ?? "")
-                + (keys_behind.map { ", \($0) behind the source" } ?? ""))
-        if let eta_ms { lines.append("about \((eta_ms + 999) / 1_000) s left") }
-        if let trouble { lines.append("trouble: \(trouble)") }
-        lines += (left_out ?? []).map { "left out: \($0)" }
-        if state == OperationState.running.rawValue, phase == "following" {
-            lines.append("POST /v1/imports/\(id)/cutover takes the last changes and ends it")
-        }
-        return lines.map { $0 + "\n" }.joined()
     }
 }

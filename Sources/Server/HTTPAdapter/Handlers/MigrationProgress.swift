@@ -15,15 +15,14 @@ extension MigrationDocument {
             }
             if let index { moves[index].progress = MoveProgressDocument(status, observedAt: time) }
         }
-        if phase == "queued", moves.contains(where: \.isUnderWay) { phase = "moving" }
-        guard options.cutover == CutOver.automatic.rawValue, !paused else { return }
+        guard options.cutover == CutOver.automatic.rawValue, !is_paused else { return }
         // A source makes one move after the other. All sources work at the same time.
         var times: [String: Double] = [:]
         for move in moves where !move.remaining_slots.isEmpty {
             guard let progress = move.progress else { return eta_ms = nil }
             let rate = moves.first {
                 $0.source_shard_id == move.source_shard_id
-                    && $0.progress?.phase == MovePhase.copying.rawValue
+                    && $0.progress?.state == MoveState.copying.rawValue
             }?.progress?.bytes_per_second
             // Without a rate, the estimate from the log stays.
             guard let rate, rate > 0 else { return }
@@ -36,7 +35,7 @@ extension MigrationDocument {
 
 extension MoveProgressDocument {
     fileprivate init(_ status: MoveStatus, observedAt time: Int64) {
-        let phase: MovePhase =
+        let phase: MoveState =
             switch status.phase {
             case .waiting: .waiting
             case .copying: .copying
@@ -45,7 +44,7 @@ extension MoveProgressDocument {
             case .handingOver: .handing_over
             }
         self.init(
-            phase: phase.rawValue, bytes_copied: Int64(clamping: status.copiedBytes),
+            state: phase.rawValue, bytes_copied: Int64(clamping: status.copiedBytes),
             bytes_per_second: status.bytesPerSecond.map { Int64(clamping: $0) },
             bytes_left: Int64(clamping: status.remainingBytes),
             backlog_bytes: Int64(clamping: status.backlogBytes),
@@ -57,14 +56,10 @@ extension MoveProgressDocument {
 }
 
 extension SlotMoveDocument {
-    fileprivate var isUnderWay: Bool {
-        progress.map { $0.phase != MovePhase.waiting.rawValue } ?? false
-    }
-
     /// One line for people; nil without an answer of the source.
     var picture: String? {
         guard let progress else { return nil }
-        let phase = String(progress.phase.map { $0 == "_" ? " " : $0 })
+        let phase = String(progress.state.map { $0 == "_" ? " " : $0 })
         let rate = progress.bytes_per_second.map { ", \(megabytes($0))/s" } ?? ""
         let rest = progress.bytes_left > 0 ? ", \(megabytes(progress.bytes_left)) left" : ""
         return "\(source_shard_id.prefix(8)) to \(target_shard_id.prefix(8)): \(phase), "
@@ -76,11 +71,12 @@ extension SlotMoveDocument {
     }
 }
 
-extension MigrationSlotListDocument {
-    init(of job: JobID, _ plan: MigrationPlan, in state: ClusterState) {
-        let paused = state.pausedSlots.filter { $0.job == job }
+extension MigrationSlotsDocument {
+    /// The slots of the job, in no order. None, unless it moves slots.
+    static func all(of job: Job, in state: ClusterState) -> [MigrationSlotsDocument] {
+        let paused = state.pausedSlots.filter { $0.job == job.id }
             .reduce(SlotSet()) { $0.union($1.move.slots) }
-        let ranges = plan.moves.flatMap { move in
+        return (job.kind.plan?.moves ?? []).flatMap { move in
             let rest = state.remaining(of: move)
             let parts: [(MigrationSlotsDocument.State, SlotSet)] = [
                 (.at_source, rest.subtracting(paused)), (.handing_over, rest.intersection(paused)),
@@ -96,6 +92,5 @@ extension MigrationSlotListDocument {
                 }
             }
         }
-        self.init(ranges: ranges.sorted { $0.start < $1.start })
     }
 }

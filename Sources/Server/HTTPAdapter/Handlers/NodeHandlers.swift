@@ -10,12 +10,27 @@ import RaftConsensus
 
 extension ControlHandlers {
     func listNodes(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        _ = try request.query("consistency")
-        return try reply(NodeListDocument(reading.view), from: reading)
+        let query = try request.listQuery("consistency", "role", "health", "zone", "shard_id")
+        let role = try query.choice("role", of: RoleFilter.self)?.rawValue
+        let health = try query.text("health")?.choice(\MemberHealth.name, at: "health")
+        let zone = try query.text("zone")
+        let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
+        let view = reading.view
+        let nodes = view.state.nodes.filter {
+            role.admits((view.state.role(of: $0.id) ?? .replica).rawValue) && zone.admits($0.zone)
+                && health.admits(view.health(of: $0.id)) && shard.admits($0.shard)
+        }
+        let page = try request.page(of: nodes) { PageKey($0.id.description) }
+        let ownership = SlotOwnership(view.state.slots)
+        let document = NodeListDocument(
+            revision: view.state.revision,
+            nodes: page.items.map { NodeDocument($0, view, ownership) },
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
     }
 
     func getNode(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        let id = try identifier(NodeID.self, in: request)
+        let id = try nodeID(in: request, from: reading)
         _ = try request.query("consistency")
         return try node(id, reading)
     }
@@ -27,7 +42,7 @@ extension ControlHandlers {
 
     func removeNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
-        let id = try identifier(NodeID.self, in: request)
+        let id = try nodeID(in: request)
         return try await perform(.removeNode(id), by: request, isDryRun: isDryRun) {
             HTTPResponse(status: 204, headers: $0.headers)
         }
@@ -35,16 +50,16 @@ extension ControlHandlers {
 
     func setReplication(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
-        let id = try identifier(NodeID.self, in: request)
-        let primary: NodeID = try request.json(ReplicationDocument.self).primary_id
-            .identifier(at: "/primary_id")
+        let id = try nodeID(in: request)
+        let primary = try nodeID(
+            request.json(ReplicationDocument.self).primary_id, at: "/primary_id")
         return try await perform(.replicate(id, primary: primary), by: request, isDryRun: isDryRun)
         { reading throws(Problem) in try node(id, reading) }
     }
 
     func updateNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
-        let id = try identifier(NodeID.self, in: request)
+        let id = try nodeID(in: request)
         let document = try request.json(NodeDescriptionDocument.self)
         let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
         let change = ChangeRequest.describeNode(
@@ -54,7 +69,7 @@ extension ControlHandlers {
         }
     }
 
-    private func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {
+    func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {
         guard let node = reading.view.state.nodes[id] else { throw problem(.unknownNode(id)) }
         let ownership = SlotOwnership(reading.view.state.slots)
         return try reply(
@@ -67,6 +82,8 @@ extension ControlHandlers {
         return HTTPResponse(status: 204, headers: localReading.headers)
     }
 }
+
+private enum RoleFilter: String, CaseIterable { case primary, replica }
 
 extension NodeAdditionDocument {
     fileprivate func target(_ service: ClusterService) throws(Problem) -> JoinTarget {
@@ -115,15 +132,6 @@ extension NodeTargetDocument {
     }
 }
 
-extension NodeListDocument {
-    fileprivate init(_ view: ClusterView) {
-        let ownership = SlotOwnership(view.state.slots)
-        self.init(
-            revision: view.state.revision,
-            nodes: view.state.nodes.map { NodeDocument($0, view, ownership) })
-    }
-}
-
 extension NodeDocument {
     fileprivate init(_ node: ClusterNode, _ view: ClusterView, _ ownership: SlotOwnership) {
         let isPrimary = view.state.shards[node.shard]?.primary == node.id
@@ -138,7 +146,8 @@ extension NodeDocument {
             raft_role: RaftMembership(of: node, view).rawValue,
             is_leader: view.raft.leader?.rawValue == node.raftID, is_self: node.id == view.selfID,
             zone: node.zone, promotion_rule: node.promotion.name,
-            boot_epoch: boot == .none ? nil : boot.epoch, revision: node.revision)
+            boot_epoch: boot == .none ? nil : boot.epoch, revision: node.revision,
+            voting: node.voting.name)
     }
 }
 

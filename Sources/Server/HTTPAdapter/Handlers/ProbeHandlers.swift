@@ -86,7 +86,7 @@ extension HealthReportDocument {
             status: status.rawValue,
             checks: checks.map {
                 HealthCheckDocument(
-                    name: $0.name, ok: $0.ok, advisory: $0.advisory, message: $0.message)
+                    name: $0.name, is_ok: $0.ok, is_advisory: $0.advisory, message: $0.message)
             })
     }
 }

@@ -11,26 +11,47 @@ import RaftConsensus
 extension ControlHandlers {
     func getRaft(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        return try raft(localReading)
+        let reading = localReading
+        return try reply(RaftDocument(reading.view, now: service.now()), from: reading)
+    }
+
+    func listRaftMembers(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        let role = try request.listQuery("role").choice("role", of: RaftMembership.self)?.rawValue
+        let reading = localReading
+        let members = members(in: reading.view).filter { role.admits($0.role) }
+        let page = try request.page(of: members) { PageKey($0.raft_id) }
+        return try reply(
+            RaftMemberListDocument(members: page.items, next_page_token: page.nextToken),
+            from: reading)
+    }
+
+    func getRaftMember(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let (id, reading) = (try nodeID(in: request).description, localReading)
+        guard let member = members(in: reading.view).first(where: { $0.node_id == id }) else {
+            throw missing("Node \(id) is neither a voter nor a learner.")
+        }
+        return try reply(member, from: reading)
+    }
+
+    private func members(in view: ClusterView) -> [RaftMemberDocument] {
+        view.raft.members.map { RaftMemberDocument($0, view, now: service.now()) }
     }
 
     func setVoting(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let isDryRun = try request.query("dry_run").flag("dry_run")
-        let id = try identifier(NodeID.self, in: request)
-        let wanted = try request.json(VotingDocument.self).preference
-            .choice(\VotingPreference.name, at: "/preference")
-        return try await perform(
-            .setVoting(id, wanted), by: request, isDryRun: isDryRun, done: raft)
-    }
-
-    private func raft(_ reading: Reading) throws(Problem) -> HTTPResponse {
-        try reply(RaftDocument(reading.view, now: service.now()), from: reading)
+        let id = try nodeID(in: request)
+        let wanted = try request.json(VotingDocument.self).voting
+            .choice(\VotingPreference.name, at: "/voting")
+        return try await perform(.setVoting(id, wanted), by: request, isDryRun: isDryRun) {
+            reading throws(Problem) in try node(id, reading)
+        }
     }
 
     func transferLeadership(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let target: NodeID? = try request.json(LeaderTransferDocument.self).target_id?
-            .identifier(at: "/target_id")
+        let body = try request.json(LeaderTransferDocument.self)
+        let target = try nodeID(ifGiven: body.target_node_id, at: "/target_node_id")
         let (leader, term) = try await result(of: await service.transferLeadership(to: target))
         return try reply(
             LeaderDocument(leader_id: leader.description, term: term.rawValue), from: localReading)

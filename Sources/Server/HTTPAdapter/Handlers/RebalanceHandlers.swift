@@ -10,23 +10,32 @@ import HTTPServer
 extension ControlHandlers {
     func startRebalance(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let order = try request.json(RebalanceRequestDocument.self)
-        let goal = try order.goal()
+        let goal = try order.goal(shard: { text, place throws(Problem) in
+            try shardID(text, at: place)
+        })
         return try await submit(migration(to: goal, order.options, in: request), by: request)
     }
 }
 
 extension RebalanceRequestDocument {
-    fileprivate func goal() throws(Problem) -> MigrationRequest.Goal {
+    /// Finds the shard that a text at a place of the request names.
+    fileprivate typealias Lookup = (String, String) throws(Problem) -> ShardID
+
+    fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationRequest.Goal {
         if let plan { return try reviewed(plan) }
         guard based_on_revision == nil else {
             throw Problem(fault: "goes with plan", at: "/based_on_revision")
         }
-        let weights = try checkedWeights()
+        let weights = try checkedWeights(shard)
+        var excluded: Set<ShardID> = []
+        for (position, text) in (excluded_shard_ids ?? []).enumerated() {
+            excluded.insert(try shard(text, "/excluded_shard_ids/\(position)"))
+        }
         let strategy = try strategy?.choice(\RebalanceStrategy.rawValue, at: "/strategy") ?? .slots
         let tolerance = try threshold_percent?.limited(to: 0...100, at: "/threshold_percent")
         return .balance(
             weights: weights, measure: strategy.measure,
-            excluded: Set(excluded_shard_ids?.map(\.id) ?? []),
+            excluded: excluded,
             tolerance: tolerance ?? (strategy == .slots ? 0 : 5))
     }
 
@@ -39,11 +48,12 @@ extension RebalanceRequestDocument {
         return .reviewed(try steps.slotsByTarget, basedOn: revision)
     }
 
-    private func checkedWeights() throws(Problem) -> [ShardID: Int] {
+    private func checkedWeights(_ shard: Lookup) throws(Problem) -> [ShardID: Int] {
         var result: [ShardID: Int] = [:]
         for (position, item) in (weights ?? []).enumerated() {
             let weight = try item.weight.limited(to: 0...1_000, at: "/weights/\(position)/weight")
-            guard result.updateValue(weight, forKey: item.shard_id.id) == nil else {
+            let id = try shard(item.shard_id, "/weights/\(position)/shard_id")
+            guard result.updateValue(weight, forKey: id) == nil else {
                 throw Problem(fault: "names a shard twice", at: "/weights/\(position)/shard_id")
             }
         }

@@ -10,7 +10,7 @@ import HTTPServer
 extension ControlHandlers {
     func getShardReplication(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let (id, reading) = (try identifier(ShardID.self, in: request), localReading)
+        let (id, reading) = (try shardID(in: request), localReading)
         switch try value(of: service.replication(of: id, in: reading.view)) {
         case .here((let shard, let status)):
             return try reply(ShardReplicationDocument(shard, status), from: reading)
@@ -20,7 +20,7 @@ extension ControlHandlers {
 
     func verifyShard(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        let (id, reading) = (try identifier(ShardID.self, in: request), localReading)
+        let (id, reading) = (try shardID(in: request), localReading)
         switch try await result(of: await service.compareReplicas(of: id, in: reading.view)) {
         case .here((let shard, let comparison)):
             return try reply(ShardComparisonDocument(shard, comparison), from: reading)

@@ -23,7 +23,7 @@ extension ControlHandlers {
 
     private static func role(_ role: String, _ verdict: RoleVerdict) -> HTTPResponse {
         document(
-            RoleDocument(role: role, holds: verdict.holds, message: verdict.reason),
+            RoleDocument(role: role, is_ok: verdict.holds, message: verdict.reason),
             status: verdict.holds ? 200 : 503)
     }
 }

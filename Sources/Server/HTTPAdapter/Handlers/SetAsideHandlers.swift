@@ -9,15 +9,20 @@ import HTTPServer
 
 extension ControlHandlers {
     func listSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        _ = try request.query()
+        let reason = try request.listQuery("reason").text("reason")
         let found = try await result(of: await service.persistence?.listSetAside() ?? [])
         let reading = localReading
-        let items = found.map {
+        let page = try request.page(of: found.filter { reason.admits($0.reason) }) {
+            PageKey($0.id)
+        }
+        let items = page.items.map {
             SetAsideDocument(
                 id: $0.id, reason: $0.reason, files: $0.files, size_bytes: $0.byteCount)
         }
         return try reply(
-            SetAsideListDocument(node_id: reading.view.selfID.description, items: items),
+            SetAsideListDocument(
+                node_id: reading.view.selfID.description, items: items,
+                next_page_token: page.nextToken),
             from: reading)
     }
 

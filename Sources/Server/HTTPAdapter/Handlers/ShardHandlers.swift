@@ -9,27 +9,31 @@ import HTTPServer
 
 extension ControlHandlers {
     func listShards(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        _ = try request.query("consistency")
-        return try reply(ShardListDocument(reading.view), from: reading)
+        let query = try request.listQuery("consistency", "health", "node_id")
+        let health = try query.text("health")?.choice(\MemberHealth.name, at: "health")
+        let node = try nodeID(ifGiven: query.text("node_id"), at: "node_id", from: reading)
+        let view = reading.view
+        let shards = view.state.shards.filter { shard in
+            health.admits(view.service(of: shard))
+                && node.map { view.state.nodes[$0]?.shard == shard.id } ?? true
+        }
+        let page = try request.page(of: shards) { PageKey($0.id.description) }
+        let ownership = SlotOwnership(view.state.slots)
+        let document = ShardListDocument(
+            revision: view.state.revision,
+            shards: page.items.map { ShardDocument($0, view, ownership) },
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
     }
 
     func getShard(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        let id = try identifier(ShardID.self, in: request)
+        let id = try shardID(in: request, from: reading)
         _ = try request.query("consistency")
         guard let shard = reading.view.state.shards[id] else { throw problem(.unknownShard(id)) }
         let ownership = SlotOwnership(reading.view.state.slots)
         return try reply(
             ShardDocument(shard, reading.view, ownership), from: reading,
             taggedBy: shard.revision)
-    }
-}
-
-extension ShardListDocument {
-    fileprivate init(_ view: ClusterView) {
-        let ownership = SlotOwnership(view.state.slots)
-        self.init(
-            revision: view.state.revision,
-            shards: view.state.shards.map { ShardDocument($0, view, ownership) })
     }
 }
 

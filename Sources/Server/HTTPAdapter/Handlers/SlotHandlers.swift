@@ -9,9 +9,34 @@ import HTTPServer
 
 extension ControlHandlers {
     func listSlots(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
-        let query = try request.query("consistency", "state")
-        let state = try query.choice("state", of: SlotStateName.self)
-        return try reply(SlotListDocument(reading.view.state, in: state), from: reading)
+        let query = try request.listQuery("consistency", "state", "shard_id")
+        let wanted = try query.choice("state", of: SlotStateName.self)?.rawValue
+        let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
+        let (state, owner) = (reading.view.state, shard?.description)
+        let ranges = (SlotListDocument.assigned(state) + SlotListDocument.unassigned(state))
+            .filter { wanted.admits($0.state) && owner.admits($0.shard_id ?? "") }
+        let page = try request.page(of: ranges) { PageKey(UInt64($0.start)) }
+        let document = SlotListDocument(
+            revision: state.revision, slots_assigned: state.slots.assignedCount,
+            slots_unassigned: HashSlot.count - state.slots.assignedCount, ranges: page.items,
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
+    }
+
+    func listSlotAssignments(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        let query = try request.listQuery("consistency", "shard_id")
+        let wanted = try shardID(ifGiven: query.text("shard_id"), at: "shard_id", from: reading)
+        let ownership = SlotOwnership(reading.view.state.slots)
+        let shards = reading.view.state.shards.filter {
+            wanted.admits($0.id) && ownership.count(of: $0.id) > 0
+        }
+        let page = try request.page(of: shards) { PageKey($0.id.description) }
+        let document = SlotAssignmentListDocument(
+            assignments: page.items.map { AssignedShardDocument($0, ownership) },
+            next_page_token: page.nextToken)
+        return try reply(document, from: reading)
     }
 
     func getSlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -32,7 +57,7 @@ extension ControlHandlers {
 
     func assignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run")
-        let assignments = try request.json(SlotAssignmentsDocument.self).checked()
+        let assignments = try checked(request.json(SlotAssignmentsDocument.self).assignments)
         let isDryRun = try query.flag("dry_run")
         let condition = try condition(in: request, of: .topology)
         let outcome = try await result(
@@ -42,7 +67,7 @@ extension ControlHandlers {
 
     func unassignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = try request.query("dry_run", "slots", "shard_id")
-        let shard: ShardID? = try query.text("shard_id")?.identifier(at: "shard_id")
+        let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id")
         guard let slots = try query.slots("slots") ?? shard.map({ _ in SlotSet.all }) else {
             throw Problem(parameter: "slots", "is required, or shard_id for all slots of a shard")
         }
@@ -89,8 +114,10 @@ extension QueryParameters {
 
 // MARK: Requests
 
-extension SlotAssignmentsDocument {
-    fileprivate func checked() throws(Problem) -> [SlotAssignment] {
+extension ControlHandlers {
+    private func checked(_ assignments: [SlotAssignmentDocument]) throws(Problem)
+        -> [SlotAssignment]
+    {
         guard !assignments.isEmpty else {
             throw Problem(fault: "names at least one shard", at: "/assignments")
         }
@@ -99,11 +126,12 @@ extension SlotAssignmentsDocument {
             guard !assignment.slots.isEmpty else {
                 throw Problem(
                     fault: "names at least one range",
-                    at: "/assignments/\(position)/\(assignment.slotsKey.rawValue)")
+                    at: "/assignments/\(position)/slots")
             }
             result.append(
                 SlotAssignment(
-                    shard: assignment.shard_id.id,
+                    shard: try shardID(
+                        assignment.shard_id, at: "/assignments/\(position)/shard_id"),
                     slots: SlotSet(assignment.slots.map(\.range)),
                     expectedEpoch: assignment.expected_shard_epoch.map(
                         ShardEpoch.init(rawValue:))))
@@ -115,16 +143,7 @@ extension SlotAssignmentsDocument {
 // MARK: Replies
 
 extension SlotListDocument {
-    fileprivate init(_ state: ClusterState, in filter: SlotStateName?) {
-        let assigned = filter == .unassigned ? [] : Self.assigned(state)
-        let unassigned = filter == .assigned ? [] : Self.unassigned(state)
-        self.init(
-            revision: state.revision, slots_assigned: state.slots.assignedCount,
-            slots_unassigned: HashSlot.count - state.slots.assignedCount,
-            ranges: (assigned + unassigned).sorted { $0.start < $1.start })
-    }
-
-    private static func assigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
+    fileprivate static func assigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
         state.slots.runs.map { run in
             SlotOwnerRangeDocument(
                 start: run.range.start.index, end: run.range.end.index,
@@ -133,7 +152,7 @@ extension SlotListDocument {
         }
     }
 
-    private static func unassigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
+    fileprivate static func unassigned(_ state: ClusterState) -> [SlotOwnerRangeDocument] {
         var free = state.slots.unassigned
         var ranges: [SlotOwnerRangeDocument] = []
         for entry in state.quarantine {
@@ -187,12 +206,18 @@ extension AssignedSlotsDocument {
         self.init(
             revision: state.revision, slots_assigned: state.slots.assignedCount,
             slots_unassigned: HashSlot.count - state.slots.assignedCount,
-            assignments: report.shards.compactMap { state.shards[$0] }.map { shard in
-                AssignedShardDocument(
-                    shard_id: shard.id.description, shard_epoch: shard.epoch.rawValue,
-                    slots: ownership.ranges(of: shard.id))
+            assignments: report.shards.compactMap { state.shards[$0] }.map {
+                AssignedShardDocument($0, ownership)
             },
             left_behind: report.leftBehind.map(LeftBehindDocument.init))
+    }
+}
+
+extension AssignedShardDocument {
+    fileprivate init(_ shard: Shard, _ ownership: SlotOwnership) {
+        self.init(
+            shard_id: shard.id.description, shard_epoch: shard.epoch.rawValue,
+            slots: ownership.ranges(of: shard.id))
     }
 }
 

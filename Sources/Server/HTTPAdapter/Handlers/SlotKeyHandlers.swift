@@ -8,22 +8,19 @@ import HTTPServer
 import JSONCoding
 
 extension ControlHandlers {
-    /// Keys in a reply when nobody asks for more or fewer.
-    private static let keyLimit = 100
-    /// The store is locked while keys are copied, and keys can be long.
-    private static let keyLimitMax = 1_000
-
     func listSlotKeys(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let query = try request.query("limit")
-        let limit = try query.integer("limit", in: 1...Self.keyLimitMax) ?? Self.keyLimit
+        _ = try request.listQuery()
+        let (limit, cursor) = (try request.pageSize, try request.pageStart?.number ?? 0)
         let slot = try slot(in: request)
         let reading = localReading
-        switch try value(of: service.listKeys(of: slot, limit: limit, in: reading.view)) {
+        switch try value(
+            of: service.listKeys(of: slot, cursor: cursor, limit: limit, in: reading.view))
+        {
         case .here(let found):
             let document = SlotKeyListDocument(
                 slot: slot.index, node_id: reading.view.selfID.description, key_count: found.count,
                 keys: found.keys.map(SlotKeyDocument.init),
-                is_complete: found.keys.count >= found.count)
+                next_page_token: found.next == 0 ? nil : request.pageToken(PageKey(found.next)))
             return try reply(document, from: reading)
         case .elsewhere(let primary):
             throw Problem(
@@ -33,33 +30,34 @@ extension ControlHandlers {
         }
     }
 
-    /// Slots in a reply when nobody asks for more or fewer.
-    private static let statisticsLimit = 100
-
     func listSlotStatistics(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let query = try request.query("order_by", "limit")
+        let query = try request.listQuery("order_by")
         let order = try query.choice("order_by", of: SlotOrder.self) ?? .keyCount
-        let limit = try query.integer("limit", in: 1...HashSlot.count) ?? Self.statisticsLimit
         let reading = localReading
-        let list = service.slotStatistics(in: reading.view).inOrder(of: order)
+        let page = try request.page(of: service.slotStatistics(in: reading.view)) {
+            $0.key(in: order)
+        }
         let document = SlotStatisticsListDocument(
             node_id: reading.view.selfID.description,
-            slots: list.prefix(limit).map(SlotStatisticsDocument.init))
+            slots: page.items.map(SlotStatisticsDocument.init), next_page_token: page.nextToken)
         return try reply(document, from: reading)
     }
 }
 
-extension [SlotStatistics] {
-    fileprivate func inOrder(of order: SlotOrder) -> [SlotStatistics] {
-        switch order {
-        case .slot: self
-        case .keyCount: ordered(by: .keyCount)
-        case .keyCountAscending: ordered(by: .keyCount, ascending: true)
-        case .memoryBytes: ordered(by: .memoryBytes)
-        case .receivedBytes: ordered(by: .receivedBytes)
-        case .sentBytes: ordered(by: .sentBytes)
-        case .bytesPerSecond: ordered(by: .bytesPerSecond)
-        }
+extension SlotStatistics {
+    /// The largest come first, and the lower slot of two equal ones.
+    fileprivate func key(in order: SlotOrder) -> PageKey {
+        let rank: UInt64 =
+            switch order {
+            case .slot: 0
+            case .keyCount: ~load[.keyCount]
+            case .keyCountAscending: load[.keyCount]
+            case .memoryBytes: ~load[.memoryBytes]
+            case .receivedBytes: ~load[.receivedBytes]
+            case .sentBytes: ~load[.sentBytes]
+            case .bytesPerSecond: ~load[.bytesPerSecond]
+            }
+        return PageKey(rank, UInt64(slot.index))
     }
 }
 

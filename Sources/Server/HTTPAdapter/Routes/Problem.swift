@@ -21,6 +21,8 @@ package struct Problem: HTTPFailure, Hashable {
     package var leader: String?
     package var faults: [FaultDocument] = []
     package var blockers: [BlockerDocument] = []
+    /// The operation that has not succeeded, for 424.
+    package var operation: OperationDocument?
     /// Methods that the path has, for 405.
     package var allow: String?
 
@@ -82,8 +84,9 @@ extension ProblemDocument {
             instance: "urn:ember-cluster:request:" + requestID.description,
             code: problem.code.rawValue, retryable: problem.isRetryable,
             retry_after_ms: problem.retryAfter?.wholeMilliseconds, revision: problem.revision,
-            leader: problem.leader, errors: problem.faults.isEmpty ? nil : problem.faults,
-            blockers: problem.blockers.isEmpty ? nil : problem.blockers)
+            leader_url: problem.leader, errors: problem.faults.isEmpty ? nil : problem.faults,
+            blockers: problem.blockers.isEmpty ? nil : problem.blockers,
+            operation: problem.operation)
     }
 }
 

@@ -70,6 +70,10 @@ package struct QueryParameters: Sendable {
 extension HTTPRequest {
     /// The query, if it has no other parameters than `allowed` and none twice.
     package func query(_ allowed: String...) throws(Problem) -> QueryParameters {
+        try query(allowing: allowed)
+    }
+
+    func query(allowing allowed: [String]) throws(Problem) -> QueryParameters {
         var faults: [FaultDocument] = []
         var seen: Set<String> = []
         for item in queryItems {

@@ -17,8 +17,10 @@ package struct KeyspaceSlotKeys: SlotKeys {
 
     package func load(of slot: HashSlot) -> SlotLoad { keyspace.load(of: slot) }
 
-    package func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
-        keyspace.keys(in: slot, limit: limit, byteLimit: 1 << 20)
+    package func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (
+        keys: [[UInt8]], next: UInt64
+    ) {
+        keyspace.keys(in: slot, from: cursor, limit: limit, byteLimit: 1 << 20)
     }
 
     package var totalKeyCount: Int {

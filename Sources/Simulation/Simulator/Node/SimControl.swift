@@ -45,8 +45,10 @@ package struct SimKeys: SlotKeys, @unchecked Sendable {
 
     package func load(of slot: HashSlot) -> SlotLoad { process.keyspace.load(of: slot) }
 
-    package func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
-        process.keyspace.keys(in: slot, limit: limit)
+    package func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (
+        keys: [[UInt8]], next: UInt64
+    ) {
+        process.keyspace.keys(in: slot, from: cursor, limit: limit, byteLimit: .max)
     }
 
     package var totalKeyCount: Int {

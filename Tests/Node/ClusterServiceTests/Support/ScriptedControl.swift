@@ -120,7 +120,8 @@ struct StubKeys: SlotKeys {
     var totalKeyCount = 0
 
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
-    func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] { [] }
+    func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
+    { ([], 0) }
 }
 
 extension ClusterService {

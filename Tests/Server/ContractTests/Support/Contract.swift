@@ -55,6 +55,15 @@ struct Contract: Sendable {
         Set(resolved(schema(name))["enum"]?.strings ?? [])
     }
 
+    /// The parameters of the query and the header, with references resolved.
+    func parameters(of operation: Operation) -> [JSONValue] {
+        (operation.definition["parameters"]?.array ?? []).map(resolved)
+    }
+
+    func takes(_ name: String, _ operation: Operation) -> Bool {
+        parameters(of: operation).contains { $0["name"] == .string(name) }
+    }
+
     /// The documented reply of an operation; nil if the status is not documented.
     func response(_ operation: Operation, status: Int) -> JSONValue? {
         operation.definition["responses"]?[String(status)].map(resolved)

@@ -5,36 +5,31 @@ extension Exchanges {
     private static let importBody = #"{"source":"10.0.0.5:6379","password":"secret"}"#
 
     static let imports =
-        [
-            Exchange("startImport", 202, .post("/v1/cluster/import", importBody)) {
+        readsOfJob("Import", "/v1/imports", { run($0, "following") }) + [
+            Exchange("startImport", 202, .post("/v1/imports", importBody)) {
                 prepare($0)
                 $0.follow { $0.holdsJobs = true }
             },
             Exchange(
-                "startImport", 200, .post("/v1/cluster/import?wait=10s", #"{"file":"dump.rdb"}"#),
+                "startImport", 200, .post("/v1/imports?wait=10s", #"{"file":"dump.rdb"}"#),
                 setUp: prepare),
             Exchange(
-                "startImport", 200, .post("/v1/cluster/import?dry_run=true", importBody),
+                "startImport", 200, .post("/v1/imports?dry_run=true", importBody),
                 setUp: prepare),
-            Exchange("startImport", 409, .post("/v1/cluster/import", importBody)),
-            Exchange("startImport", 422, .post("/v1/cluster/import", importBody)) {
+            Exchange("startImport", 409, .post("/v1/imports", importBody)),
+            Exchange("startImport", 422, .post("/v1/imports", importBody)) {
                 prepare($0)
                 $0.follow { $0.refusal = .idempotencyKeyReused("k") }
             },
-            Exchange("getImport", 200, .get("/v1/imports/\(job)")) { run($0, "following") },
-            Exchange(
-                "getImport", 200, .get("/v1/imports/\(job)", ["Accept": "text/plain"]),
-                setUp: { run($0, "following") }),
-            Exchange("getImport", 404, .get("/v1/imports/\(job)")),
-            Exchange("cutOverImport", 202, .post("/v1/imports/\(job)/cutover", "")) {
+            Exchange("cutOverOperation", 202, .post("/v1/operations/\(job)/cutover", "")) {
                 run($0, "following")
             },
-            Exchange("cutOverImport", 200, .post("/v1/imports/\(job)/cutover?wait=10s", "")) {
+            Exchange("cutOverOperation", 200, .post("/v1/operations/\(job)/cutover?wait=10s", "")) {
                 run($0, "following")
                 $0.apply(.endJob(job, .succeeded, at: StubCluster.created))
             },
-            Exchange("cutOverImport", 404, .post("/v1/imports/\(job)/cutover", "")),
-            Exchange("cutOverImport", 409, .post("/v1/imports/\(job)/cutover", "")) {
+            Exchange("cutOverOperation", 404, .post("/v1/operations/\(job)/cutover", "")),
+            Exchange("cutOverOperation", 409, .post("/v1/operations/\(job)/cutover", "")) {
                 run($0, "following")
                 $0.apply(.endJob(job, .cancelled, at: StubCluster.created))
             },

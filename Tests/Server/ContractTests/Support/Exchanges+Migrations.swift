@@ -12,8 +12,8 @@ extension Exchanges {
             "startRebalance", "/v1/rebalances", "{\"excluded_shard_ids\":[\"\(shard)\"]}",
             missing: .post("/v1/rebalances", "{\"excluded_shard_ids\":[\"\(unknown)\"]}"))
         + moves(
-            "drainNode", "/v1/nodes/\(StubCluster.nodeIDs[0])/drain", "",
-            missing: .post("/v1/nodes/\(unknown)/drain", ""))
+            "startDrain", "/v1/drains", "{\"node_id\":\"\(node)\"}",
+            missing: .post("/v1/drains", "{\"node_id\":\"\(unknown)\"}"))
         + [
             Exchange(
                 "startMigration", 412,
@@ -28,35 +28,34 @@ extension Exchanges {
                 "startRebalance", 200,
                 .post("/v1/rebalances?dry_run=true", "{\"strategy\":\"memory\"}"), setUp: raiseLevel
             ),
-            Exchange("getMigration", 200, .get("/v1/migrations/\(job)"), setUp: migrate),
             Exchange(
-                "getMigration", 200, .get("/v1/migrations/\(job)", ["Accept": "text/plain"]),
+                "listOperationSlots", 200, .get("/v1/operations/\(job)/slots"), setUp: migrate),
+            Exchange("listOperationSlots", 404, .get("/v1/operations/\(job)/slots")),
+            Exchange(
+                "cutOverOperation", 202, .post("/v1/operations/\(job)/cutover", ""),
                 setUp: migrate),
-            Exchange("getMigration", 404, .get("/v1/migrations/\(job)")),
-            Exchange("getMigrationSlots", 200, .get("/v1/migrations/\(job)/slots"), setUp: migrate),
-            Exchange("getMigrationSlots", 404, .get("/v1/migrations/\(job)/slots")),
-            Exchange("listMigrations", 200, .get("/v1/migrations?state=running"), setUp: migrate),
-            Exchange(
-                "updateMigration", 200,
-                .patch("/v1/migrations/\(job)", "{\"bytes_per_second\":1000,\"priority\":9}"),
-                setUp: keepMigrating),
-            Exchange("updateMigration", 404, .patch("/v1/migrations/\(job)", "{}")),
-            Exchange("updateMigration", 409, .patch("/v1/migrations/\(job)", "{\"priority\":9}")) {
+        ]
+
+    static let steering =
+        readsOfJob("Migration", "/v1/migrations", migrate)
+        + steers("pauseOperation", .post("/v1/operations/\(job)/pause", ""))
+        + steers("resumeOperation", .post("/v1/operations/\(job)/resume", ""))
+        + steers(
+            "updateOperation",
+            .patch("/v1/operations/\(job)", #"{"bytes_per_second":1000,"priority":9}"#))
+
+    private static func steers(_ operation: String, _ request: Request) -> [Exchange] {
+        [
+            Exchange(operation, 200, request, setUp: migrate), Exchange(operation, 404, request),
+            Exchange(operation, 409, request) {
                 migrate($0)
                 $0.apply(.endJob(job, .cancelled, at: StubCluster.created))
             },
-            Exchange(
-                "controlMigration", 200, .post("/v1/migrations/\(job)/pause", ""),
-                setUp: keepMigrating),
-            Exchange(
-                "controlMigration", 200, .post("/v1/migrations/\(job)/cancel", ""),
-                setUp: keepMigrating),
-            Exchange("controlMigration", 404, .post("/v1/migrations/\(job)/pause", "")),
-            Exchange("controlMigration", 409, .post("/v1/migrations/\(job)/pause", "")) {
-                migrate($0)
-                $0.apply(.endJob(job, .cancelled, at: StubCluster.created))
+            Exchange(operation, 422, request) {
+                start(.join(JoinTarget(host: "h", respPort: 1, busPort: 2)), $0)
             },
         ]
+    }
 
     /// The replies that every operation has that moves slots.
     private static func moves(
@@ -83,9 +82,14 @@ extension Exchanges {
         cluster.apply(.raiseLevel(.second, seen: 6))
     }
 
-    @Sendable private static func keepMigrating(_ cluster: StubCluster) {
+    /// The job runs for ever.
+    static func start(_ kind: Job.Kind, _ cluster: StubCluster) {
         cluster.follow { $0.holdsJobs = true }
-        migrate(cluster)
+        cluster.apply(
+            .createJob(
+                Job(
+                    id: job, kind: kind, createdAt: StubCluster.created, createdBy: "rest:127.0.0.1"
+                )))
     }
 
     /// A migration is under way.
@@ -94,10 +98,32 @@ extension Exchanges {
         let move = SlotMove(
             SlotSet([StubCluster.range(0, 9)]), from: StubCluster.shardIDs[0],
             to: StubCluster.shardIDs[1])
-        cluster.apply(
-            .createJob(
-                Job(
-                    id: job, kind: .migration(MigrationPlan([move])),
-                    createdAt: StubCluster.created, createdBy: "rest:127.0.0.1")))
+        start(.migration(MigrationPlan([move])), cluster)
+    }
+}
+
+extension Exchanges {
+    /// A filter names a shard or a node that does not exist.
+    static let filters =
+        [
+            ("listNodes", "nodes"), ("listSlots", "slots"), ("listOperations", "operations"),
+            ("listSlotAssignments", "slots/assignments"), ("listFailovers", "failovers"),
+            ("listMigrations", "migrations"), ("listImports", "imports"),
+        ].map { Exchange($0.0, 404, .get("/v1/\($0.1)?shard_id=eeee")) }
+        + [Exchange("listShards", 404, .get("/v1/shards?node_id=eeee"))]
+
+    /// The replies to reads of the one operation that `setUp` has started.
+    static func readsOfJob(
+        _ name: String, _ path: String, _ setUp: @escaping @Sendable (StubCluster) -> Void
+    ) -> [Exchange] {
+        let (get, one) = ("get" + name, "\(path)/\(job)")
+        return [
+            Exchange("list\(name)s", 200, .get(path + "?state=running"), setUp: setUp),
+            Exchange(get, 200, .get(one), setUp: setUp),
+            Exchange(get, 200, .get(one, ["Accept": "text/plain"]), setUp: setUp),
+            Exchange(get, 202, .get(one + "?wait=10ms"), setUp: setUp),
+            Exchange(get, 304, .get(one, ["If-None-Match": "*"]), setUp: setUp),
+            Exchange(get, 404, .get(one)),
+        ]
     }
 }

@@ -36,6 +36,8 @@ enum Exchanges {
     static let otherShard = StubCluster.shardIDs[1].description
     static let unknown = String(repeating: "e", count: 40)
     static let job = JobID(high: 0x0199_A2C4_7D10_7C3E, low: 0x9B52_1F0C_6B0D_5E11)
+    /// Of the automatic failover that some exchanges record.
+    static let failover = JobID(high: UInt64(StubCluster.created) << 16 | 0x7000, low: 1 << 63 | 9)
     static let joinBody = #"{"address":"127.0.0.1:7005"}"#
     static let manifest =
         #"{"nodes":[{"address":"127.0.0.1:7001"},{"address":"127.0.0.1:7002","bus_port":17002}]}"#
@@ -57,7 +59,7 @@ enum Exchanges {
     }
 
     static let all =
-        reads + slots + nodes + operations + probes
+        [reads, slots, nodes, operations, probes, steering, filters].flatMap(\.self)
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + starts("restoreCluster", "/v1/cluster/restore", restore)
@@ -89,7 +91,7 @@ enum Exchanges {
     }
 
     /// The third entry after the initial ones.
-    private static func failOver(_ cluster: StubCluster) {
+    static func failOver(_ cluster: StubCluster) {
         replicate(cluster)
         let replica = StubCluster.nodeIDs[3]
         let process = NodeProcess(id: replica, boot: 2, place: .unknown)
@@ -108,47 +110,54 @@ enum Exchanges {
     }
 
     private static let failovers: [Exchange] = {
-        let path = "/v1/shards/\(shard)/failovers"
-        let successor = "{\"successor_id\":\"\(emptyNode)\",\"mode\":\"forced\"}"
-        return [
-            Exchange("startFailover", 202, .post(path, "{}")) {
+        let (path, order) = ("/v1/failovers", "{\"shard_id\":\"\(shard)\"}")
+        let running: @Sendable (StubCluster) -> Void = { cluster in
+            replicate(cluster)
+            start(.failover(FailoverOrder(shard: StubCluster.shardIDs[0], mode: .forced)), cluster)
+        }
+        let successor =
+            "{\"shard_id\":\"\(shard)\",\"target_node_id\":\"\(emptyNode)\",\"mode\":\"forced\"}"
+        return readsOfJob("Failover", path, running) + [
+            Exchange("startFailover", 202, .post(path, order)) {
                 replicate($0)
                 $0.follow { $0.holdsJobs = true }
             },
             Exchange("startFailover", 200, .post(path + "?wait=10s", successor)) { replicate($0) },
-            Exchange("startFailover", 200, .post(path + "?dry_run=true", "{}")) { replicate($0) },
-            Exchange("startFailover", 404, .post("/v1/shards/\(unknown)/failovers", "{}")) {
+            Exchange("startFailover", 200, .post(path + "?dry_run=true", order)) { replicate($0) },
+            Exchange("startFailover", 404, .post(path, "{\"shard_id\":\"\(unknown)\"}")) {
                 replicate($0)
             },
-            Exchange("startFailover", 409, .post(path, "{}")) {
+            Exchange("startFailover", 409, .post(path, order)) {
                 replicate($0)
                 $0.follow { $0.refusal = .conflictingJob(job) }
             },
-            Exchange("startFailover", 422, .post(path, "{}")) {
+            Exchange("startFailover", 422, .post(path, order)) {
                 replicate($0)
                 $0.follow { $0.refusal = .idempotencyKeyReused("k") }
             },
-            Exchange("startFailover", 422, .post(path, "{}")) { cluster in
+            Exchange("startFailover", 422, .post(path, order)) { cluster in
                 replicate(cluster)
                 cluster.publish { $0.losing(StubCluster.nodeIDs[3]) }
             },
             Exchange("listFailovers", 200, .get("/v1/failovers")) { failOver($0) },
-            Exchange("getFailover", 200, .get("/v1/failovers/9")) { failOver($0) },
-            Exchange("getFailover", 404, .get("/v1/failovers/8")) { failOver($0) },
-            Exchange("getFailover", 200, .get("/v1/failovers/9")) { skip($0) },
-            Exchange("acknowledgeFailover", 200, .post("/v1/failovers/9/acknowledge", "")) {
+            Exchange("getFailover", 200, .get("/v1/failovers/\(failover)")) { failOver($0) },
+            Exchange("getFailover", 404, .get("/v1/failovers/\(job)")) { failOver($0) },
+            Exchange("getFailover", 200, .get("/v1/failovers/\(failover)")) { skip($0) },
+            Exchange("acknowledgeFailover", 200, .post("/v1/failovers/\(failover)/acknowledge", ""))
+            {
                 failOver($0)
             },
-            Exchange("acknowledgeFailover", 200, .post("/v1/failovers/9/acknowledge", "")) {
+            Exchange("acknowledgeFailover", 200, .post("/v1/failovers/\(failover)/acknowledge", ""))
+            {
                 skip($0)
             },
-            Exchange("acknowledgeFailover", 404, .post("/v1/failovers/8/acknowledge", "")) {
+            Exchange("acknowledgeFailover", 404, .post("/v1/failovers/\(job)/acknowledge", "")) {
                 failOver($0)
             },
-            Exchange("getSuccessors", 200, .get("/v1/shards/\(shard)/failover_preview")) {
+            Exchange("getFailoverPreview", 200, .get("/v1/shards/\(shard)/failover_preview")) {
                 replicate($0)
             },
-            Exchange("getSuccessors", 404, .get("/v1/shards/\(unknown)/failover_preview")),
+            Exchange("getFailoverPreview", 404, .get("/v1/shards/\(unknown)/failover_preview")),
             Exchange("getReplicaRole", 200, .get("/role/replica?max_lag_ms=10")) { failOver($0) },
             Exchange("getReplicaRole", 503, .get("/role/replica?max_lag_ms=2")) { failOver($0) },
             Exchange("getPrimaryRole", 200, .get("/role/primary")),
@@ -161,7 +170,7 @@ enum Exchanges {
     }()
 
     /// The third entry after the initial ones, too.
-    private static func skip(_ cluster: StubCluster) {
+    static func skip(_ cluster: StubCluster) {
         replicate(cluster)
         cluster.apply(
             .automate(
@@ -191,6 +200,7 @@ enum Exchanges {
                             createdAt: StubCluster.created, expiresAt: StubCluster.created + 1))))
         }
         return [
+            Exchange("listPauses", 200, .get("/v1/cluster/pauses"), setUp: paused),
             Exchange("getPause", 200, .get(path), setUp: paused),
             Exchange("getPause", 304, .get(path, ["If-None-Match": "*"]), setUp: paused),
             Exchange("getPause", 404, .get(path), setUp: second),
@@ -237,8 +247,11 @@ enum Exchanges {
         Exchange("getRaft", 200, .get("/v1/raft")) { cluster in
             cluster.publish { $0.with { $0.leader = nil } }
         },
-        Exchange("getSnapshot", 200, .get("/v1/raft/snapshots/latest")),
-        Exchange("getSnapshot", 304, .get("/v1/raft/snapshots/latest", ["If-None-Match": "*"])),
+        Exchange("listRaftMembers", 200, .get("/v1/raft/members")),
+        Exchange("getRaftMember", 200, .get("/v1/raft/members/\(node)")),
+        Exchange("getRaftMember", 404, .get("/v1/raft/members/\(unknown)")),
+        Exchange("getSnapshot", 200, .get("/v1/raft/snapshot")),
+        Exchange("getSnapshot", 304, .get("/v1/raft/snapshot", ["If-None-Match": "*"])),
         Exchange("listGossipMembers", 200, .get("/v1/gossip/members")),
         Exchange("watchEvents", 200, .get("/v1/events?duration=20ms")),
         Exchange(
@@ -250,10 +263,11 @@ enum Exchanges {
     private static let slots: [Exchange] = [
         Exchange("listSlots", 200, .get("/v1/slots")),
         Exchange("listSlots", 200, .get("/v1/slots?state=unassigned")),
+        Exchange("listSlotAssignments", 200, .get("/v1/slots/assignments")),
         Exchange("getSlot", 200, .get("/v1/slots/5061")),
         Exchange("getSlot", 200, .get("/v1/slots/16383")),
-        Exchange("listSlotStatistics", 200, .get("/v1/slots/stats?limit=2")),
-        Exchange("listSlotKeys", 200, .get("/v1/slots/5061/keys?limit=2")),
+        Exchange("listSlotStatistics", 200, .get("/v1/slots/stats?page_size=2")),
+        Exchange("listSlotKeys", 200, .get("/v1/slots/5061/keys?page_size=2")),
         Exchange("listSlotKeys", 404, .get("/v1/slots/5461/keys")),
         Exchange("listSlotKeys", 409, .get("/v1/slots/16383/keys")),
         Exchange("getKeySlot", 200, .get("/v1/keyslot?key=bar")),
@@ -263,7 +277,9 @@ enum Exchanges {
             .put("/v1/slots/assignments", assignment(#"[{"start":16000,"end":16099}]"#))),
         Exchange(
             "assignSlots", 200,
-            .put("/v1/slots/assignments?dry_run=true", assignment(#"["16000-16099","16100"]"#))),
+            .put(
+                "/v1/slots/assignments?dry_run=true", assignment(#"["16000-16099","16100",16101]"#))
+        ),
         Exchange(
             "assignSlots", 404,
             .put("/v1/slots/assignments", assignment(#"["16000"]"#, shard: unknown))),
@@ -289,22 +305,22 @@ enum Exchanges {
     private static let nodes: [Exchange] = [
         Exchange(
             "setVoting", 200,
-            .put("/v1/raft/members/\(node)/voting", #"{"preference":"prefer"}"#)),
+            .put("/v1/nodes/\(node)/voting", #"{"voting":"prefer"}"#)),
         Exchange(
             "setVoting", 200,
-            .put("/v1/raft/members/\(node)/voting?dry_run=true", #"{"preference":"never"}"#)),
+            .put("/v1/nodes/\(node)/voting?dry_run=true", #"{"voting":"never"}"#)),
         Exchange(
             "setVoting", 404,
-            .put("/v1/raft/members/\(unknown)/voting", #"{"preference":"auto"}"#)),
+            .put("/v1/nodes/\(unknown)/voting", #"{"voting":"auto"}"#)),
         Exchange(
-            "setVoting", 422, .put("/v1/raft/members/\(node)/voting", #"{"preference":"never"}"#)
+            "setVoting", 422, .put("/v1/nodes/\(node)/voting", #"{"voting":"never"}"#)
         ) { cluster in
             for id in StubCluster.nodeIDs.dropFirst() { cluster.apply(.preferVoting(id, .never)) }
         },
         Exchange(
             "setVoting", 412,
             .put(
-                "/v1/raft/members/\(node)/voting", #"{"preference":"auto"}"#,
+                "/v1/nodes/\(node)/voting", #"{"voting":"auto"}"#,
                 ["If-Match": "\"3\""])),
         Exchange("setReplication", 200, .put("/v1/nodes/\(emptyNode)/replication", primary)) {
             $0.apply(.raiseLevel(.second, seen: 6))
@@ -327,14 +343,14 @@ enum Exchanges {
         Exchange("setReplication", 422, .put("/v1/nodes/\(servingNode)/replication", primary)) {
             $0.apply(.raiseLevel(.second, seen: 6))
         },
-        Exchange("transferLeadership", 200, .post("/v1/raft/leader_transfers", "{}")),
+        Exchange("transferLeadership", 200, .post("/v1/raft/transfer_leadership", "{}")),
         Exchange(
             "transferLeadership", 404,
-            .post("/v1/raft/leader_transfers", "{\"target_id\":\"\(unknown)\"}")
+            .post("/v1/raft/transfer_leadership", "{\"target_node_id\":\"\(unknown)\"}")
         ) {
             $0.follow { $0.refusal = .unknownNode(StubCluster.nodeIDs[3]) }
         },
-        Exchange("transferLeadership", 422, .post("/v1/raft/leader_transfers", "{}")) {
+        Exchange("transferLeadership", 422, .post("/v1/raft/transfer_leadership", "{}")) {
             $0.follow { $0.refusal = .blocked([]) }
         },
         Exchange("listNodes", 200, .get("/v1/nodes")),
@@ -357,7 +373,7 @@ enum Exchanges {
         Exchange("updateConfig", 200, .patch("/v1/cluster/config?dry_run=true", sync)) {
             $0.apply(.raiseLevel(.second, seen: 6))
         },
-        Exchange("updateConfig", 400, .patch("/v1/cluster/config", sync)),
+        Exchange("updateConfig", 422, .patch("/v1/cluster/config", sync)),
         Exchange(
             "updateConfig", 412,
             .patch("/v1/cluster/config", sync, ["If-Match": "\"3\""])
@@ -379,7 +395,7 @@ enum Exchanges {
         Exchange("listOperations", 200, .get("/v1/operations?kind=join")) {
             add(.succeeded, to: $0)
         },
-        Exchange("getOperation", 200, .get("/v1/operations/\(job)?wait=20ms")) {
+        Exchange("getOperation", 202, .get("/v1/operations/\(job)?wait=20ms")) {
             $0.follow { $0.holdsJobs = true }
             add(.running, to: $0)
         },

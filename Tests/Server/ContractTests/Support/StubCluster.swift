@@ -248,8 +248,10 @@ struct StubKeys: SlotKeys {
     func load(of slot: HashSlot) -> SlotLoad {
         SlotLoad(keyCount: slot == keySlot("bar") ? Self.bar.count : 0)
     }
-    func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] {
-        slot == keySlot("bar") ? Array(Self.bar.prefix(limit)) : []
+    func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
+    {
+        let rest = (slot == keySlot("bar") ? Self.bar : []).dropFirst(Int(clamping: cursor))
+        return (Array(rest.prefix(limit)), rest.count > limit ? cursor + UInt64(limit) : 0)
     }
     var totalKeyCount: Int { Self.bar.count }
 }

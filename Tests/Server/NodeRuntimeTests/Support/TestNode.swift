@@ -78,7 +78,8 @@ let quietLog = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 struct NoKeys: SlotKeys {
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
-    func keys(in slot: HashSlot, limit: Int) -> [[UInt8]] { [] }
+    func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
+    { ([], 0) }
     var totalKeyCount: Int { 0 }
 }
 

@@ -81,7 +81,7 @@ enum ClusterMetrics {
         for kind in OperationKind.allCases {
             for state in OperationState.allCases {
                 let count = view.state.jobs.count {
-                    $0.kind.name == kind && $0.status.name == state
+                    $0.kindName == kind && $0.status.name == state
                 }
                 page.sample(["kind": kind.rawValue, "state": state.rawValue], count)
             }

@@ -35,7 +35,7 @@ final class OperationMetrics: Sendable {
             "ember_operation_oldest_age_seconds", .gauge,
             "Age of the oldest operation of the kind that has not ended; 0 without one.")
         for kind in OperationKind.allCases {
-            let open = state.jobs.filter { !$0.status.isEnded && $0.kind.name == kind }
+            let open = state.jobs.filter { !$0.status.isEnded && $0.kindName == kind }
             let start = open.map(\.createdAt).min() ?? now
             page.sample(["kind": kind.rawValue], max(0, Double(now) - Double(start)) / 1e3)
         }
@@ -47,10 +47,10 @@ final class OperationMetrics: Sendable {
         return totals.withLock { totals in
             for job in ended where totals.seen?.contains(job.id) == false {
                 let time = UInt64(clamping: (job.endedAt ?? job.createdAt) &- job.createdAt)
-                var outcomes = totals.durations[job.kind.name] ?? [:]
+                var outcomes = totals.durations[job.kindName] ?? [:]
                 outcomes[job.status.name, default: DurationHistogram(Self.bounds)]
                     .add(milliseconds: time)
-                totals.durations[job.kind.name] = outcomes
+                totals.durations[job.kindName] = outcomes
             }
             totals.seen = Set(ended.map(\.id))
             return totals

@@ -1,0 +1,79 @@
+// What clients call operations: the jobs of the log, and the failovers that no job has ordered.
+
+package import EmberCluster
+
+extension ClusterState {
+    /// The jobs, and an ended job for each failover on record that has none. In no order.
+    package var operations: [Job] { Array(jobs) + failoversWithoutJob }
+
+    /// One of ``operations``.
+    package func operation(_ id: JobID) -> Job? {
+        jobs[id] ?? failoversWithoutJob.first { $0.id == id }
+    }
+
+    /// The key in ``failovers`` or ``skippedFailovers`` of what the operation has decided.
+    package func failoverRevision(of id: JobID) -> Revision? {
+        failovers.first { $0.operationID == id }?.id
+            ?? skippedFailovers.first { $0.operationID == id }?.id
+    }
+
+    private var failoversWithoutJob: [Job] {
+        failovers.filter { jobs[$0.operationID] == nil }.map(\.job) + skippedFailovers.map(\.job)
+    }
+}
+
+extension Job {
+    /// ``createdBy`` of what the cluster does by itself.
+    package static let automaticAuthor = "cluster"
+}
+
+extension JobID {
+    /// A UUIDv7 that every node derives alike from a record of the log.
+    fileprivate init(at milliseconds: Int64, revision: Revision) {
+        self.init(
+            high: UInt64(clamping: milliseconds) << 16 | 0x7000,
+            low: 1 << 63 | revision & (1 << 62 - 1))
+    }
+}
+
+extension FailoverRecord {
+    fileprivate var operationID: JobID { account.job ?? JobID(at: account.beganAt, revision: id) }
+
+    fileprivate var job: Job {
+        let time = account.fencingMilliseconds &+ account.collectingMilliseconds
+        return Job(
+            id: operationID, kind: .failover(FailoverOrder(shard: shard, mode: account.mode)),
+            status: .succeeded, phase: "done", createdAt: account.beganAt,
+            endedAt: account.beganAt &+ Int64(clamping: time),
+            // The log may have forgotten the job of a requested failover.
+            createdBy: account.job == nil ? Job.automaticAuthor : "unknown", revision: id)
+    }
+}
+
+extension SkippedFailover {
+    fileprivate var operationID: JobID { JobID(at: at, revision: id) }
+
+    fileprivate var job: Job {
+        Job(
+            id: operationID, kind: .failover(FailoverOrder(shard: shard, mode: .forced)),
+            status: .failed(error), phase: "skipped", createdAt: at, endedAt: at,
+            createdBy: Job.automaticAuthor, revision: id)
+    }
+
+    private var error: ClusterError {
+        switch reason {
+        case .turnedOff: .unsupported("automatic failovers are turned off")
+        case .paused: .unsupported("automatic failovers are paused")
+        case .blocked:
+            .unsupported(
+                "the shard has had too many failovers; wait a minute, or "
+                    + "POST /v1/failovers/\(operationID)/acknowledge")
+        case .noCandidate:
+            .blocked([
+                Blocker(
+                    code: .noCandidate, subject: "shard:\(shard)",
+                    message: "no replica can take over")
+            ])
+        }
+    }
+}

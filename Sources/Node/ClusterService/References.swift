@@ -1,0 +1,62 @@
+// How people name nodes and shards without typing 40 digits.
+
+package import ClusterEngine
+package import EmberCluster
+
+/// The first digits of an id, or all of them.
+package struct IdentifierPrefix: Hashable, Sendable {
+    /// Shorter prefixes are too easily those of another node. Git asks for as many.
+    package static let digitCountMin = 4
+
+    private let digits: String
+
+    /// Nil unless the text has 4 to 40 hexadecimal digits, of either case.
+    package init?(_ text: String) {
+        guard (Self.digitCountMin...NodeID.digitCount).contains(text.utf8.count),
+            text.allSatisfy({ $0.isASCII && $0.isHexDigit })
+        else { return nil }
+        digits = text.lowercased()
+    }
+
+    /// The ids that begin so. A whole id stands for itself, since a newer state may have it.
+    package func matches<Subject>(
+        among ids: @autoclosure () -> [HexIdentifier<Subject>]
+    ) -> [HexIdentifier<Subject>] {
+        if let id = HexIdentifier<Subject>(hex: digits) { return [id] }
+        return ids().filter { $0.description.hasPrefix(digits) }
+    }
+}
+
+/// A client's name for a member.
+package enum NodeReference: Hashable, Sendable {
+    /// `self`: the node that has the request.
+    case thisNode
+    case prefix(IdentifierPrefix)
+    /// `host:port` for Redis clients, as the node announces it.
+    case address(String)
+
+    /// Nil if the text has none of the forms.
+    package init?(_ text: String) {
+        if text == "self" {
+            self = .thisNode
+        } else if let prefix = IdentifierPrefix(text) {
+            self = .prefix(prefix)
+        } else if let colon = text.lastIndex(of: ":"), colon != text.startIndex,
+            text.utf8.count <= 300, UInt32(text[colon...].dropFirst()) != nil
+        {
+            self = .address(text.lowercased())
+        } else {
+            return nil
+        }
+    }
+
+    /// The members that the name fits.
+    package func matches(in view: ClusterView) -> [NodeID] {
+        switch self {
+        case .thisNode: [view.selfID]
+        case .prefix(let prefix): prefix.matches(among: view.state.nodes.map(\.id))
+        case .address(let address):
+            view.state.nodes.filter { $0.address.respAuthority.lowercased() == address }.map(\.id)
+        }
+    }
+}

@@ -1,0 +1,165 @@
+// A job as JSON. It is the same document under every path, in lists and in problems.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HostSystem
+import KeyImport
+
+extension ControlHandlers {
+    /// What this node knows of the job without asking others.
+    func document(of job: Job, in view: ClusterView) -> OperationDocument {
+        var document = OperationDocument(job, in: view)
+        switch job.kind {
+        case .bootstrap, .join: break
+        case .failover: document.failover = FailoverDocument(of: job.id, in: view.state)
+        case .migration(let plan):
+            document.migration = MigrationDocument(
+                job, plan, in: view, at: service.wallMilliseconds())
+        case .keyImport(let order):
+            document.add(service.imports.progress(of: job.id), of: job, order, in: view)
+        }
+        return document
+    }
+
+    /// The same, with the progress that the sources of a running migration report.
+    func liveDocument(of job: Job, in view: ClusterView) async -> OperationDocument {
+        var document = document(of: job, in: view)
+        if let plan = job.kind.plan, !job.status.isEnded {
+            let statuses = await service.moveStatuses(of: job.id, plan)
+            document.migration?.add(statuses, observedAt: service.wallMilliseconds())
+        }
+        return document
+    }
+}
+
+extension Job {
+    var kindName: OperationKind {
+        switch kind {
+        case .bootstrap(let manifest): manifest.layout.isEmpty ? .bootstrap : .restore
+        case .join: .join
+        case .failover: .failover
+        case .migration: .migration
+        case .keyImport: .keyImport
+        }
+    }
+
+    /// Its path in the collection of its kind, if there is one.
+    var location: String {
+        switch kindName {
+        case .bootstrap, .restore, .join: "/v1/operations/\(id)"
+        case .failover, .migration, .keyImport: "/v1/\(kindName.rawValue)s/\(id)"
+        }
+    }
+
+    /// A phase of the log as the API writes it: `cutting over` is `cutting_over`.
+    static func name(ofPhase phase: String) -> String {
+        String(phase.map { $0 == " " || $0 == "-" ? "_" : $0 })
+    }
+
+    fileprivate func subject(in state: ClusterState) -> String {
+        switch kind {
+        case .bootstrap: "cluster:\(state.id)"
+        case .join(let target): "address:\(target.respAuthority)"
+        case .failover(let order): "shard:\(order.shard)"
+        case .migration(let plan): plan.onlyTarget.map { "shard:\($0)" } ?? "cluster:\(state.id)"
+        case .keyImport(let order): order.source.subject
+        }
+    }
+
+    fileprivate var request: OperationRequestDocument? {
+        switch kind {
+        case .bootstrap(let manifest):
+            let body = ClusterManifestDocument(nodes: manifest.nodes.map(NodeTargetDocument.init))
+            return kindName == .restore ? .init(restore: body) : .init(bootstrap: body)
+        case .join(let target):
+            return .init(
+                join: NodeAdditionDocument(
+                    address: target.respAuthority, bus_port: Int(target.busPort),
+                    take_over_address: target.takesOverAddress))
+        case .failover(let order):
+            guard createdBy != Self.automaticAuthor else { return nil }
+            return .init(failover: FailoverRequestDocument(order))
+        case .migration(let plan):
+            guard let target = plan.onlyTarget else { return nil }
+            return .init(
+                migration: MigrationRequestDocument(
+                    slots: plan.slots.ranges.map { SlotRangeInput($0) },
+                    target_shard_id: target.description,
+                    options: MigrationOptionsDocument(plan.options)))
+        case .keyImport(let order): return .init(keyImport: ImportRequestDocument(order))
+        }
+    }
+}
+
+extension Job.Kind {
+    /// Nil unless the job moves slots.
+    var plan: MigrationPlan? {
+        if case .migration(let plan) = self { plan } else { nil }
+    }
+
+    /// Whether the shard gets another primary, or gives or gets slots.
+    func involves(_ shard: ShardID) -> Bool {
+        switch self {
+        case .failover(let order): order.shard == shard
+        case .migration(let plan): plan.moves.contains { $0.source == shard || $0.target == shard }
+        case .bootstrap, .join, .keyImport: false
+        }
+    }
+}
+
+extension MigrationPlan {
+    fileprivate var onlyTarget: ShardID? {
+        Set(moves.map(\.target)).count == 1 ? moves[0].target : nil
+    }
+}
+
+extension Job.Status {
+    var name: OperationState {
+        switch self {
+        case .running: .running
+        case .succeeded: .succeeded
+        case .failed: .failed
+        case .cancelled: .cancelled
+        }
+    }
+}
+
+extension OperationDocument {
+    fileprivate init(_ job: Job, in view: ClusterView) {
+        var problem: Problem?
+        if case .failed(let error) = job.status { problem = Problem(error) }
+        self.init(
+            id: job.id.description, kind: job.kindName.rawValue, state: job.status.name.rawValue,
+            phase: Job.name(ofPhase: job.phase), subject: job.subject(in: view.state),
+            request: job.request, created_by: job.createdBy,
+            created_at: RFC3339.string(milliseconds: job.createdAt),
+            ended_at: job.endedAt.map(RFC3339.string(milliseconds:)), revision: job.revision,
+            error: problem.map(OperationErrorDocument.init),
+            blockers: problem?.blockers ?? view.obstacles(of: job).map(BlockerDocument.init),
+            is_cancellable: !job.status.isEnded)
+    }
+}
+
+extension BlockerDocument {
+    /// Identifies the node by its address in the job. The message contains the address that was
+    /// tried.
+    fileprivate init(_ obstacle: JobObstacle) {
+        let problem = Problem(obstacle.reason)
+        let first = problem.blockers.first
+        self.init(
+            code: first?.code ?? BlockerCode.nodeUnreachable.rawValue,
+            subject: "address:\(obstacle.address)", message: first?.message ?? problem.detail)
+    }
+}
+
+extension OperationErrorDocument {
+    fileprivate init(_ problem: Problem) {
+        let summary = problem.code.summary
+        self.init(
+            type: "urn:ember-cluster:problem:" + problem.code.rawValue, title: summary.title,
+            status: summary.status, detail: problem.detail, code: problem.code.rawValue,
+            retryable: problem.isRetryable)
+    }
+}

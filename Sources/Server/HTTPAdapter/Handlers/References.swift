@@ -1,0 +1,77 @@
+// Nodes and shards as requests name them, in paths, queries and bodies.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+
+extension ControlHandlers {
+    /// The node with this id, prefix of an id or address; or this node, for `self`.
+    ///
+    /// - Parameters:
+    ///   - place: A JSON pointer, or the name of a parameter.
+    ///   - reading: By default the view at hand.
+    func nodeID(
+        _ text: String, at place: String, from reading: Reading? = nil
+    ) throws(Problem) -> NodeID {
+        guard let reference = NodeReference(text) else {
+            throw Problem(
+                fault: "must be the id of a node, at least 4 of its first digits, its address as "
+                    + "host:port, or self", at: place)
+        }
+        let matches = reference.matches(in: (reading ?? localReading).view)
+        return try only(matches, "node", named: text, at: place)
+    }
+
+    /// The shard with this id, or prefix of an id.
+    func shardID(
+        _ text: String, at place: String, from reading: Reading? = nil
+    ) throws(Problem) -> ShardID {
+        guard let prefix = IdentifierPrefix(text) else {
+            throw Problem(
+                fault: "must be the id of a shard, or at least 4 of its first digits", at: place)
+        }
+        let shards = (reading ?? localReading).view.state.shards
+        return try only(prefix.matches(among: shards.map(\.id)), "shard", named: text, at: place)
+    }
+
+    /// Nil for a field that was left out.
+    func nodeID(
+        ifGiven text: String?, at place: String, from reading: Reading? = nil
+    ) throws(Problem) -> NodeID? {
+        guard let text else { return nil }
+        return try nodeID(text, at: place, from: reading)
+    }
+
+    func shardID(
+        ifGiven text: String?, at place: String, from reading: Reading? = nil
+    ) throws(Problem) -> ShardID? {
+        guard let text else { return nil }
+        return try shardID(text, at: place, from: reading)
+    }
+
+    /// The node in the path.
+    func nodeID(in request: HTTPRequest, from reading: Reading? = nil) throws(Problem) -> NodeID {
+        try nodeID(request.parameter("id"), at: "id", from: reading)
+    }
+
+    /// The shard in the path.
+    func shardID(in request: HTTPRequest, from reading: Reading? = nil) throws(Problem) -> ShardID {
+        try shardID(request.parameter("id"), at: "id", from: reading)
+    }
+
+    private func only<Subject>(
+        _ matches: [HexIdentifier<Subject>], _ noun: String, named text: String, at place: String
+    ) throws(Problem) -> HexIdentifier<Subject> {
+        guard let id = matches.first else {
+            throw missing("There is no \(noun) \(text); see GET /v1/\(noun)s.")
+        }
+        guard matches.count == 1 else {
+            throw Problem(
+                fault: "fits \(matches.count) \(noun)s, such as \(id) and \(matches[1]); "
+                    + "give more of the id", at: place)
+        }
+        return id
+    }
+}

@@ -1,0 +1,101 @@
+// Every list comes in pages. A token holds the sort key of the last item, so items that come or go
+// between two requests cause no gap and no repeat, and any node can send the next page.
+
+import EmberCluster
+import HTTPServer
+
+/// The place of an item in its list. No two items of a list may have the same.
+struct PageKey: Comparable, Sendable {
+    fileprivate let bytes: [UInt8]
+
+    init(_ text: String) { bytes = Array(text.utf8) }
+
+    /// The first number counts most.
+    init(_ numbers: UInt64...) {
+        bytes = numbers.flatMap { withUnsafeBytes(of: $0.bigEndian) { Array($0) } }
+    }
+
+    fileprivate init(bytes: [UInt8]) { self.bytes = bytes }
+
+    /// The first of the numbers that it was made of.
+    var number: UInt64 { bytes.prefix(8).reduce(0) { $0 << 8 | UInt64($1) } }
+
+    static func < (left: PageKey, right: PageKey) -> Bool {
+        left.bytes.lexicographicallyPrecedes(right.bytes)
+    }
+}
+
+struct Page<Item> {
+    let items: [Item]
+    /// Nil on the last page.
+    let nextToken: String?
+}
+
+extension HTTPRequest {
+    private static let pageSizeDefault = 100
+    /// A page of so many operations is about a megabyte, as much as one reply should be.
+    private static let pageSizeLimit = 1_000
+
+    /// The query of a list, if it has no other parameters than these and those of pages.
+    func listQuery(_ allowed: String...) throws(Problem) -> QueryParameters {
+        try query(allowing: allowed + ["page_size", "page_token"])
+    }
+
+    /// The items that `page_size` and `page_token` ask for, in the order of their keys.
+    func page<Item>(
+        of items: some Sequence<Item>, descending: Bool = false, by key: (Item) -> PageKey
+    ) throws(Problem) -> Page<Item> {
+        let (size, start) = (try pageSize, try pageStart)
+        func precedes(_ first: PageKey, _ second: PageKey) -> Bool {
+            descending ? second < first : first < second
+        }
+        let rest = items.map { (key: key($0), item: $0) }
+            .filter { entry in start.map { precedes($0, entry.key) } ?? true }
+            .sorted { precedes($0.key, $1.key) }
+        return Page(
+            items: rest.prefix(size).map { $0.item },
+            nextToken: rest.count > size ? pageToken(rest[size - 1].key) : nil)
+    }
+
+    // A list that is too long to sort uses the three steps below by itself.
+
+    var pageSize: Int {
+        get throws(Problem) {
+            try QueryParameters(queryItems).integer("page_size", in: 1...Self.pageSizeLimit)
+                ?? Self.pageSizeDefault
+        }
+    }
+
+    /// The key in `page_token`; nil for the first page.
+    var pageStart: PageKey? {
+        get throws(Problem) {
+            guard let token = QueryParameters(queryItems).bytes("page_token"), !token.isEmpty else {
+                return nil
+            }
+            let digits = token.dropLast(8).compactMap { Hexadecimal.value($0) }
+            let key = PageKey(
+                bytes: stride(from: 1, to: digits.count, by: 2).map {
+                    digits[$0 - 1] << 4 | digits[$0]
+                })
+            guard token.elementsEqual(pageToken(key).utf8) else {
+                throw Problem(
+                    parameter: "page_token",
+                    "must be a next_page_token of this list, with the same path and order")
+            }
+            return key
+        }
+    }
+
+    /// The key in hexadecimal, and a digest that ties it to this list.
+    func pageToken(_ key: PageKey) -> String {
+        let order = QueryParameters(queryItems).bytes("order_by") ?? []
+        let digits = key.bytes.flatMap { [Hexadecimal.digit($0 >> 4), Hexadecimal.digit($0 & 15)] }
+        return String(decoding: digits, as: UTF8.self)
+            + EntityTag.digest(Array(path.utf8) + order + key.bytes).hexadecimal
+    }
+}
+
+extension Optional where Wrapped: Equatable {
+    /// Whether this filter of a list lets the value pass. One that was not given lets all pass.
+    func admits(_ value: Wrapped) -> Bool { self == nil || self == value }
+}

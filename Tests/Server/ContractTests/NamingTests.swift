@@ -1,0 +1,88 @@
+import Testing
+
+/// One word for one thing. The rules hold for the whole contract, so also for new operations.
+struct NamingTests {
+    private let contract: Contract
+
+    init() throws { contract = try Contract.load() }
+
+    private typealias Field = (name: String, schema: JSONValue)
+
+    /// The fields of the objects in the value, and in all that it refers to.
+    private func fields(in values: [JSONValue]) -> [Field] {
+        var (found, seen, open) = ([Field](), Set<String>(), values)
+        while let value = open.popLast() {
+            if let name = value["$ref"]?.string {
+                if seen.insert(name).inserted { open.append(contract.resolved(value)) }
+                continue
+            }
+            found += (value["properties"]?.object ?? [:]).map { ($0.key, $0.value) }
+            open += value.array ?? []
+            open += (value.object ?? [:]).filter { !$0.key.hasPrefix("example") }.values
+        }
+        return found
+    }
+
+    private var requestFields: [Field] {
+        fields(in: contract.operations.compactMap { $0.definition["requestBody"] })
+    }
+
+    private var replyFields: [Field] {
+        fields(in: contract.operations.compactMap { $0.definition["responses"] })
+    }
+
+    private var queryParameters: [Field] {
+        contract.operations.flatMap(contract.parameters).filter { $0["in"] == .string("query") }
+            .map { ($0["name"]?.string ?? "", $0["schema"] ?? .null) }
+    }
+
+    @Test func `names are in snake case, and none is a second word for the same thing`() {
+        let synonyms: Set = [
+            "limit", "cursor", "trouble", "last_error", "params", "target_id", "successor_id",
+            "self_id", "paused", "holds", "ok",
+        ]
+        let names = Set((requestFields + replyFields + queryParameters).map { $0.name })
+        #expect(names.contains("page_size") && names.contains("lost_bytes"))
+        #expect(names.intersection(synonyms) == [])
+        #expect(names.filter { $0.wholeMatch(of: /[a-z][a-z0-9]*(_[a-z0-9]+)*/) == nil } == [])
+        let codes = ["ProblemCode", "BlockerCode", "EventType"].flatMap(contract.enumeration)
+        #expect(names.union(codes).filter { $0.split(separator: "_").contains("job") } == [])
+    }
+
+    @Test func `a boolean of a reply reads as a claim, unless it is a setting`() {
+        let settings = Set(requestFields.map { $0.name } + ["retryable"])
+        let others = replyFields.filter { $0.schema["type"] == .string("boolean") }.map { $0.name }
+            .filter { !$0.hasPrefix("is_") && !$0.hasPrefix("has_") && !settings.contains($0) }
+        #expect(others == [])
+    }
+
+    @Test func `the end of a name says its type`() {
+        for (name, schema) in requestFields + replyFields {
+            let schema = contract.resolved(schema)
+            if name.hasSuffix("_at") {
+                #expect(schema["format"] == .string("date-time"), "\(name)")
+            }
+            if name.hasSuffix("_ms") || name.hasSuffix("_bytes") || name.hasSuffix("_count") {
+                #expect(schema["type"] == .string("integer"), "\(name)")
+            }
+        }
+    }
+
+    /// Generated clients send a default along, even where it does not go with the other fields.
+    @Test func `no field of a request has a default`() {
+        let names = requestFields.filter { contract.resolved($0.schema)["default"] != nil }
+        #expect(names.map { $0.name } == [])
+    }
+
+    @Test func `a request names nodes and shards by references`() {
+        let named = (requestFields + queryParameters).filter {
+            $0.name.contains(/(node|primary|shard)_ids?$/)
+        }
+        #expect(named.count > 5)
+        for (name, schema) in named {
+            let target = (schema["items"] ?? schema["allOf"]?[0] ?? schema)["$ref"]
+            let wanted = name.contains("shard") ? "ShardReference" : "NodeReference"
+            #expect(target == contract.schema(wanted)["$ref"], "\(name)")
+        }
+    }
+}

@@ -1,0 +1,95 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import RaftConsensus
+import Testing
+
+/// One status for one kind of outcome, and one document for an operation wherever it is read.
+@Suite(.serialized) struct StatusTests {
+    private let contract: Contract
+
+    init() throws { contract = try Contract.load() }
+
+    /// The request of each operation of the contract that leaves a job running.
+    private var running: [Exchange] { Exchanges.all.filter { $0.status == 202 } }
+
+    @Test func `what can be waited for documents all three outcomes`() {
+        for operation in contract.operations {
+            let statuses = contract.statuses(of: operation)
+            #expect(statuses.contains(202) == statuses.contains(424), "\(operation.id)")
+            if statuses.contains(202) { #expect(contract.takes("wait", operation)) }
+        }
+    }
+
+    @Test func `whoever waits for an operation that fails gets 424, with the operation`()
+        async throws
+    {
+        for exchange in running {
+            let operation = try #require(contract.operation(exchange.operation))
+            var request = exchange.request
+            request.target = request.target.prefix { $0 != "?" } + "?wait=10s"
+            try await RunningAPI.run { [request] api in
+                exchange.setUp(api.cluster)
+                let before = api.cluster.published.view.raft.applied
+                async let answer = api.send(request)
+                // A change must find the job running.
+                if request.method != "GET" {
+                    _ = await api.cluster.published.view(
+                        by: api.cluster.now().advanced(by: .seconds(10))
+                    ) { $0.raft.applied > before }
+                }
+                api.cluster.follow { ($0.holdsJobs, $0.jobError) = (false, .noLeader) }
+                let reply = try await answer
+                #expect(reply.status == 424, "\(exchange.operation): \(reply.text)")
+                #expect(contract.issues(reply, to: operation) == [])
+                let problem = try reply.json()
+                #expect(problem["code"]?.string == "operation_failed")
+                #expect(problem["retryable"] == .bool(false))
+                #expect(problem["operation"]?["error"]?["code"]?.string == "no_quorum")
+                let id = problem["operation"]?["id"]?.string ?? ""
+                let read = try await api.send(.get("/v1/operations/\(id)"))
+                #expect(read.status == 200)
+                #expect(try read.json() == problem["operation"])
+            }
+        }
+    }
+
+    @Test func `a cancelled operation is no success`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.start(.join(JoinTarget(host: "h", respPort: 1, busPort: 2)), api.cluster)
+            let path = "/v1/operations/\(Exchanges.job)"
+            #expect(try await api.send(.post(path + "/cancel", "")).status == 200)
+            let reply = try await api.send(.get(path + "?wait=1s"))
+            #expect(try reply.json()["code"]?.string == "operation_cancelled")
+        }
+    }
+
+    @Test func `an automatic failover is an operation, also when it was skipped`() async throws {
+        for (setUp, state) in [(Exchanges.failOver, "succeeded"), (Exchanges.skip, "failed")] {
+            try await RunningAPI.run { api in
+                setUp(api.cluster)
+                let listed = try await api.send(.get("/v1/failovers")).json()["operations"]?[0]
+                #expect(listed?["id"]?.string == "\(Exchanges.failover)")
+                #expect(listed?["state"]?.string == state)
+                #expect(listed?["request"] == .null)
+                let path = "/v1/operations/\(Exchanges.failover)"
+                #expect(try await api.send(.get(path)).json() == listed)
+                let refusal = try await api.send(.post(path + "/cancel", "")).json()
+                #expect(refusal["code"]?.string == "operation_ended")
+            }
+        }
+    }
+
+    @Test(arguments: ["", #","target_node_id":"2000""#])
+    func `a failover without its replica is refused by a guard`(rest: String) async throws {
+        try await RunningAPI.run { api in
+            api.cluster.apply(.raiseLevel(.second, seen: 6))
+            let body = #"{"shard_id":"efff"\#(rest)}"#
+            for (query, status) in [("", 422), ("?dry_run", 200)] {
+                let reply = try await api.send(.post("/v1/failovers" + query, body))
+                #expect(reply.status == status)
+                #expect(try reply.json()["blockers"]?[0]?["code"]?.string == "no_candidate")
+            }
+        }
+    }
+}
