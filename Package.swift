@@ -86,6 +86,7 @@ let platform: [Target] = [
     Layer.platform.cTarget("CCycles"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
     Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
+    Layer.platform.target("SecretHashing", ["EmberCluster", "CSodium"]),
     Layer.platform.target("HTTPServer", ["EmberCluster", "HostSystem", "CMicrohttpd"]),
     Layer.platform.target("JSONCoding", ["HostSystem", "CJansson", "CSodium"]),
 
@@ -167,7 +168,7 @@ let node: [Target] = [
         "ClusterService",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
-            "DataPath",
+            "DataPath", "SecretHashing",
         ]),
     Layer.node.target(
         "NodeDriver",
@@ -181,7 +182,7 @@ let node: [Target] = [
         "ClusterServiceTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "DataPath",
+            "ClusterService", "DataPath", "SecretHashing",
         ]),
 ]
 

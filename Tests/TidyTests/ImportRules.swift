@@ -42,6 +42,7 @@ enum ImportRules {
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
+            "SecretHashing",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization"],
@@ -77,6 +78,7 @@ enum ImportRules {
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "DataPath",
         ],
         "BusSecurity": ["EmberCluster", "CSodium"],
+        "SecretHashing": ["EmberCluster", "CSodium"],
         "ember-node": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",

@@ -51,6 +51,7 @@ extension ClusterEngine {
         case .reply(let id, .quiesced(let member)):
             memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
         case .reply(let id, .queried(let answer)): primaryAnswered(id, by: peer.node, with: answer)
+        case .reply(let id, .caughtUp): applyWatch.answered(id, by: peer.node)
         case .reply(_, .superseded(let later)):
             if local.boot.isOutdated(by: later) { superseded(by: later, at: now) }
         case .reply(let id, let reply): answered(id, with: reply, at: now)
@@ -82,6 +83,7 @@ extension ClusterEngine {
         case .resume(let shard): resumeAsked(shard, at: now)
         case .shareImport(let access): keep(access)
         case .findImport(let job): accessAsked(of: job, by: peer)
+        case .catchUp(let index): catchUpAsked(to: LogIndex(index), as: id, by: peer, at: now)
         case .query(let question):
             askOwnData(question, for: .peer(request: id, peer.address))
         }

@@ -17,7 +17,7 @@ extension ClusterEngine {
         queries.checkInvariants()
         outbox.checkInvariants(
             waiting: calls.servicedCalls.count + transfers.servicedCallers.count
-                + meetings.servicedCount + levels.callers.count + queries.count)
+                + meetings.servicedCount + levels.callers.count + queries.count + applyWatch.count)
         guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
         checkState()

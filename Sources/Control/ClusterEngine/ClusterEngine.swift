@@ -43,6 +43,7 @@ package struct ClusterEngine: Sendable {
     var meetings = MeetingBook()
     var transfers: LeadershipTransfers
     var queries = QueryBook()
+    var applyWatch = ApplyWatch()
 
     // MARK: Membership
 

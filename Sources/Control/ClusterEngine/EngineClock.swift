@@ -29,6 +29,9 @@ struct EngineClock: Sendable {
         wallClock.milliseconds + wallClock.at.duration(to: now).wholeMilliseconds
     }
 
+    /// Milliseconds since 1970 at the last tick.
+    var lastWallTime: Int64 { wallClock.milliseconds }
+
     // MARK: Inputs
 
     /// Every input that may lead to actions ends with this.

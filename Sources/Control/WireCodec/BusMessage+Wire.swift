@@ -102,6 +102,9 @@ extension BusRequest: WireCodable {
         case .resume(let shard): writer.kind(10, shard)
         case .shareImport(let access): writer.kind(20, access)
         case .findImport(let job): writer.kind(21, job)
+        case .catchUp(let index):
+            writer.uint8(28)
+            writer.varint(index)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
         case .query(.room): writer.uint8(13)
@@ -132,6 +135,7 @@ extension BusRequest: WireCodable {
             self = .query(.drain(try reader.value(), opening: try reader.counter("opening")))
         case 20: self = .shareImport(try reader.value())
         case 21: self = .findImport(try reader.value())
+        case 28: self = .catchUp(try reader.counter("index"))
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -171,6 +175,7 @@ extension BusReply: WireCodable {
             writer.uint8(15)
             writer.records(rooms)
         case .queried(.drain(let report)): writer.kind(16, report)
+        case .caughtUp: writer.uint8(28)
         }
     }
 
@@ -194,6 +199,7 @@ extension BusReply: WireCodable {
         // A primary speaks for its own shard only.
         case 15: self = .queried(.rooms(try reader.records("rooms", limit: 1)))
         case 16: self = .queried(.drain(try reader.value()))
+        case 28: self = .caughtUp
         case let kind: throw reader.error("reply kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -209,6 +215,7 @@ extension Introduction: WireCodable {
         writer.bool(canAdmit)
         writer.bool(isInviting)
         writer.list(others)
+        if credentials != 0 { writer.uint64(credentials) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -218,6 +225,9 @@ extension Introduction: WireCodable {
             slots: try reader.value(), sealedFor: try reader.optional("seal"),
             canAdmit: try reader.bool("can admit"), isInviting: try reader.bool("is inviting"),
             others: try reader.list("others", limit: Self.otherLimit))
+        guard reader.remaining >= 8 else { return }
+        credentials = try reader.uint64("credentials")
+        try reader.refuseDefaults("credentials", credentials == 0)
     }
 }
 

@@ -74,6 +74,9 @@ package enum BusRequest: Equatable, Sendable {
     case shareImport(ImportAccess)
     /// The sender has taken this import over. A member that has its access shares it.
     case findImport(JobID)
+    /// "Apply the log up to here, and say when your clients see it." It is sent once; without an
+    /// answer the receiver counts as lagging.
+    case catchUp(Revision)
 }
 
 /// The answer to the ``BusRequest`` with the same id. Any request may get ``refused(_:)``.
@@ -97,6 +100,7 @@ package enum BusReply: Equatable, Sendable {
     case withdrawn(nonce: UInt64)
     case quiesced(QuiescedMember)
     case queried(PrimaryAnswer)
+    case caughtUp
 }
 
 /// The facts about a cluster that another one needs to see whether, and which way, one joins the
@@ -116,6 +120,8 @@ package struct Introduction: Hashable, Sendable {
     package let isInviting: Bool
     /// Some other members, in case the sender stops.
     package let others: [NodeAddress]
+    /// ``ClusterState/credentialDigest``; 0 without users, and from older versions.
+    package var credentials: UInt64 = 0
 
     /// The number of members that may fail at the same time, plus one.
     package static let otherLimit = 3

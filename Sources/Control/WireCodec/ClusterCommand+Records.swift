@@ -19,6 +19,7 @@ import EmberCluster
 //   46 open slot     job
 //   47 close slot    slot closing
 //   50 steer import  job id, node, varint boot, import step
+//   51 to 55         users and tokens: `AccessCodecs.swift`
 //   56 requested     change origin, command
 //   57 audit         list of records, each an audit record
 
@@ -178,6 +179,8 @@ extension ClusterCommand {
             self = .steerImport(
                 try reader.value(), runner: try reader.value(),
                 Boot(rawValue: try reader.counter("boot")), try reader.value())
+        case 51...55 where reader.level >= FeatureLevel.fourth.number:
+            self = .changeAccess(try AccessChange(kind: kind, from: &reader))
         case 56 where reader.level >= FeatureLevel.fourth.number:
             self = .requested(
                 try reader.value(), try reader.change(except: [13, 56], "not bare"))

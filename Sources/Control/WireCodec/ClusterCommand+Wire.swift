@@ -61,6 +61,7 @@ extension ClusterCommand: WireCodable {
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
             .openSlot, .closeSlot, .steerImport:
             encodeRecord(into: &writer)
+        case .changeAccess(let change): change.encode(into: &writer)
         case .requested, .audit: encodeRecord(into: &writer)
         case .guarded(let condition, let change):
             writer.uint8(31)
@@ -200,7 +201,8 @@ extension ProposalStamp: WireCodable {
     }
 }
 
-// Precondition := cluster, revisions, then 0 for the topology, 1 node, 2 shard or 3 job.
+// Precondition := cluster, revisions, then 0 for the topology, 1 node, 2 shard, 3 job, 4 user or
+// 5 token.
 extension Precondition: WireCodable {
     package func encode(into writer: inout WireWriter) {
         writer.value(cluster)
@@ -211,6 +213,12 @@ extension Precondition: WireCodable {
         case .node(let id): writer.kind(1, id)
         case .shard(let id): writer.kind(2, id)
         case .job(let id): writer.kind(3, id)
+        case .user(let name):
+            writer.uint8(4)
+            writer.text(name)
+        case .token(let name):
+            writer.uint8(5)
+            writer.text(name)
         }
     }
 
@@ -225,6 +233,8 @@ extension Precondition: WireCodable {
         case 1: subject = .node(try reader.value())
         case 2: subject = .shard(try reader.value())
         case 3: subject = .job(try reader.value())
+        case 4: subject = .user(try reader.text("user", limit: User.nameByteLimit))
+        case 5: subject = .token(try reader.text("token", limit: User.nameByteLimit))
         case let kind: throw reader.error("subject", .unknownKind(UInt64(kind)))
         }
         self.init(cluster: cluster, subject: subject, revisions: revisions)

@@ -63,6 +63,16 @@ extension ClusterError: WireCodable {
             writer.uint8(23)
             writer.text(bus)
             writer.uint8(failure.rawValue)
+        case .forbidden(let role):
+            writer.uint8(24)
+            writer.uint8(role.rawValue)
+        case .unknownUser(let name):
+            writer.uint8(25)
+            writer.text(name)
+        case .tokenExists(let name):
+            writer.uint8(26)
+            writer.text(name)
+        case .unauthenticated: writer.uint8(27)
         }
     }
 
@@ -100,6 +110,10 @@ extension ClusterError: WireCodable {
         case 23:
             let bus = try reader.text("address", limit: textByteLimit)
             self = .notReached(bus: bus, try reader.choice("failure"))
+        case 24: self = .forbidden(needs: try reader.choice("role"))
+        case 25: self = .unknownUser(try reader.text("user", limit: textByteLimit))
+        case 26: self = .tokenExists(try reader.text("token", limit: textByteLimit))
+        case 27: self = .unauthenticated
         case let kind: throw reader.error("error kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -149,6 +163,7 @@ extension JoinRefusal: WireCodable {
         case .removed: writer.uint8(9)
         case .withdrawn: writer.uint8(10)
         case .leaderless: writer.uint8(11)
+        case .discardsUsers: writer.uint8(13)
         case .apart(let here, let there):
             writer.uint8(12)
             writer.value(here)
@@ -179,6 +194,7 @@ extension JoinRefusal: WireCodable {
         case 11: self = .leaderless
         case 12 where reader.level >= FeatureLevel.second.number:
             self = .apart(here: try reader.value(), there: try reader.value())
+        case 13: self = .discardsUsers
         case let kind: throw reader.error("refusal", .unknownKind(UInt64(kind)))
         }
     }

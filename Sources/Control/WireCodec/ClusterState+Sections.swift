@@ -23,6 +23,7 @@ import EmberCluster
 //   13 outages    list; missing when there are none
 //   14 estimates  list, for failovers; missing when there are none
 //   15 open slots list; missing when there are none
+//   16 access     varint revision, list of users, list of tokens; missing before the first change
 //   17 audit      list of changes, list of refusals; missing when there are none
 //   18 receipts   list; missing when there are none
 
@@ -42,6 +43,7 @@ private enum Section {
     static let outages: UInt8 = 13
     static let estimates: UInt8 = 14
     static let openSlots: UInt8 = 15
+    static let access: UInt8 = 16
     static let audit: UInt8 = 17
     static let receipts: UInt8 = 18
 }
@@ -67,7 +69,7 @@ extension ClusterState {
         let hasAudit = !auditedChanges.isEmpty || !auditedRefusals.isEmpty
         let count = [
             hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
-            !openSlots.isEmpty, hasAudit, !receipts.isEmpty,
+            !openSlots.isEmpty, accessRevision > 0, hasAudit, !receipts.isEmpty,
         ].count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
@@ -86,6 +88,13 @@ extension ClusterState {
         if !outages.isEmpty { writer.section(Section.outages) { $0.records(outages) } }
         if hasEstimates { writer.section(Section.estimates) { $0.records(failoverEstimates) } }
         if !openSlots.isEmpty { writer.section(Section.openSlots) { $0.records(openSlots) } }
+        if accessRevision > 0 {
+            writer.section(Section.access) { writer in
+                writer.varint(accessRevision)
+                writer.records(users)
+                writer.records(tokens)
+            }
+        }
         if hasAudit {
             writer.section(Section.audit) { writer in
                 writer.records(auditedChanges)
@@ -254,6 +263,8 @@ extension WireReader {
                     "estimates", limit: ClusterState.failoverLimit)
             case Section.openSlots:
                 state.openSlots = try tableSection("open slots", limit: HashSlot.count)
+            case Section.access:
+                try record("access") { (reader) throws(WireError) in try reader.access(of: &state) }
             case Section.audit:
                 try record("audit") { (reader) throws(WireError) in try reader.audit(of: &state) }
             case Section.receipts:

@@ -7,6 +7,15 @@ public enum AccessRole: UInt8, CaseIterable, Comparable, Sendable {
     /// Also manages users and tokens, and reaches the keys.
     case admin
 
+    /// Its name in the REST API.
+    public var name: String {
+        switch self {
+        case .viewer: "viewer"
+        case .operator: "operator"
+        case .admin: "admin"
+        }
+    }
+
     public static func < (left: AccessRole, right: AccessRole) -> Bool {
         left.rawValue < right.rawValue
     }

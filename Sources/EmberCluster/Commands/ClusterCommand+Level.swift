@@ -10,6 +10,7 @@ extension ClusterCommand {
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:
             .second
         case .openSlot, .closeSlot, .steerImport: .third
+        case .changeAccess: .fourth
         case .createJob(let job): job.kind.level
         case .admitNode(let admission):
             admission.level > FeatureLevel.first.number ? .second : .first

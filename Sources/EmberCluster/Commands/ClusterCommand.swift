@@ -93,6 +93,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case openSlot(Job)
     /// Closes both ends of an open slot, and ends its job.
     case closeSlot(SlotClosing)
+    /// Changes users or tokens.
+    case changeAccess(AccessChange)
 }
 
 /// A node that asks to be taken in, with the slots it brings along.

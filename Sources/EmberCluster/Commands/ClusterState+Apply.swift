@@ -81,6 +81,7 @@ extension ClusterState {
             return steerImport(id, runner: runner, boot, step, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
+        case .changeAccess(let change): return changeAccess(change, index)
         }
     }
 
@@ -385,7 +386,7 @@ extension ClusterCommand {
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
             .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
-            .countKeys, .openSlot, .closeSlot, .steerImport:
+            .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:
             false
         case .audit: false
         case .once, .guarded, .requested: action.isAllowedWhileSealed

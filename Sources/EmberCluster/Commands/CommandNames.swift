@@ -44,6 +44,11 @@ extension ClusterCommand {
         case .steerImport: "steer_import"
         case .openSlot: "open_slot"
         case .closeSlot: "close_slot"
+        case .changeAccess(.putUsers): "put_user"
+        case .changeAccess(.removeUsers): "remove_user"
+        case .changeAccess(.addToken): "add_token"
+        case .changeAccess(.removeToken): "remove_token"
+        case .changeAccess(.restore): "restore_users"
         }
     }
 }

@@ -12,12 +12,16 @@ public struct Precondition: Hashable, Sendable {
         case shard(ShardID)
         /// One job's record: ``Job/revision``.
         case job(JobID)
+        /// One user's record: ``User/revision``. It is 0 for a user that is not in the log.
+        case user(String)
+        /// One token's record: ``Token/revision``. It is 0 for a token that does not exist.
+        case token(String)
 
         /// Whether ``ClusterState/revision`` moves with each change of the subject.
         package var isInTopology: Bool {
             switch self {
             case .topology, .node, .shard: true
-            case .job: false
+            case .job, .user, .token: false
             }
         }
 
@@ -25,7 +29,7 @@ public struct Precondition: Hashable, Sendable {
         package var level: FeatureLevel {
             switch self {
             case .topology, .node: .first
-            case .shard, .job: .fourth
+            case .shard, .job, .user, .token: .fourth
             }
         }
     }
@@ -72,6 +76,8 @@ extension ClusterState {
         case .job(let id):
             guard let job = jobs[id] else { throw .unknownJob(id.description) }
             return job.revision
+        case .user(let name): return users[name]?.revision ?? 0
+        case .token(let name): return tokens[name]?.revision ?? 0
         }
     }
 }

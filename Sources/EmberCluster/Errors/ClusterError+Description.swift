@@ -33,6 +33,11 @@ extension ClusterError: CustomStringConvertible {
         case .overloaded: "more changes are under way than the log takes"
         case .notReady(let reason): "not ready: \(reason)"
         case .unsupported(let message): message
+        case .unauthenticated: "the credentials have been revoked, or have expired"
+        case .forbidden(let role): "this needs the role \(role.name)"
+        case .unknownUser(let name): "there is no user '\(name)'"
+        case .tokenExists(let name):
+            "there is another token with the name '\(name)'; delete it, or choose another name"
         case .internal(let message): "internal error: \(message)"
         }
     }

@@ -52,6 +52,14 @@ public enum ClusterError: Error, Hashable, Sendable {
     case notReady(String)
     /// A command that this version refuses, with what to do instead.
     case unsupported(String)
+    /// The caller's credentials have been revoked, or have expired.
+    case unauthenticated
+    /// The caller lacks this role.
+    case forbidden(needs: AccessRole)
+    /// No user has this name.
+    case unknownUser(String)
+    /// A token with this name exists, with another user, role or expiry.
+    case tokenExists(String)
     /// Our own mistake; the message is for the log and the bug report.
     case `internal`(String)
 
@@ -69,7 +77,8 @@ public enum ClusterError: Error, Hashable, Sendable {
             true
         case .invalidArgument, .unknownNode, .unknownShard, .unknownJob, .slotBusy,
             .slotUnassigned, .blocked, .preconditionFailed, .idempotencyKeyReused,
-            .conflictingJob, .alreadyFormed, .jobEnded, .notJoining, .unsupported, .internal:
+            .conflictingJob, .alreadyFormed, .jobEnded, .notJoining, .unsupported, .internal,
+            .unauthenticated, .forbidden, .unknownUser, .tokenExists:
             false
         }
     }
@@ -95,6 +104,10 @@ public struct Blocker: Hashable, Sendable {
         case noCandidate = "no_candidate"
         /// Keys do not fit into the memory that a node may use.
         case noMemory = "no_memory"
+        /// The bus of the node has no secret, which users need.
+        case noClusterSecret = "no_cluster_secret"
+        /// The cluster has as many users, or tokens, as it takes.
+        case limitReached = "limit_reached"
     }
 
     /// For programs; it does not change between releases.

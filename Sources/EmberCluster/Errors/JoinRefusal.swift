@@ -25,6 +25,9 @@ public enum JoinRefusal: Hashable, Sendable {
     case full(limit: Int)
     /// The cluster has this feature level, and the binary of the joining node does not know it.
     case version(UInt8)
+    /// The joining node has users of its own, and the other cluster has not the same ones. Only
+    /// from the fourth feature level on.
+    case discardsUsers
 }
 
 extension JoinRefusal {
@@ -89,6 +92,9 @@ extension JoinRefusal: CustomStringConvertible {
         case .addressTaken(let id, let address):
             "\(address) is the address of member \(id); remove that one first, or say "
                 + "take_over_address"
+        case .discardsUsers:
+            "the joining node has users or passwords of its own, which it would lose; delete "
+                + "them there, or let the other nodes join this one"
         case .removed: "the node was removed again before the join had ended"
         case .withdrawn: "the joining node, or its operator, has taken the join back"
         case .leaderless: "the cluster that is to take the node in has no leader now"

@@ -56,6 +56,12 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
+    /// By name. `default` is missing until the log says something about it.
+    public package(set) var users: OrderedTable<User> = OrderedTable()
+    /// By name, expired ones included.
+    public package(set) var tokens: OrderedTable<Token> = OrderedTable()
+    /// Index of the last entry that changed ``users`` or ``tokens``; 0 before the first.
+    public package(set) var accessRevision: Revision = 0
     /// The latest changes that clients have made; see ``auditedChangeLimit``.
     public package(set) var auditedChanges: OrderedTable<AuditRecord> = OrderedTable()
     /// The latest refusals of access; see ``auditedRefusalLimit``.

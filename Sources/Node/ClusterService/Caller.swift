@@ -9,6 +9,8 @@ package struct Caller: Sendable {
     package var action: String
     /// Why, in the client's own words.
     package var reason: String?
+    /// How the client has proved its name; nil where that cannot be revoked.
+    package private(set) var login: Login?
 
     package init(principal: Principal, address: String, action: String, reason: String? = nil) {
         self.principal = principal
@@ -17,6 +19,10 @@ package struct Caller: Sendable {
         self.reason = reason
     }
 
+    package init(_ login: Login, address: String, action: String, reason: String? = nil) {
+        self.init(principal: login.principal, address: address, action: action, reason: reason)
+        self.login = login
+    }
     /// Whether no client has asked.
     var isNode: Bool { address.isEmpty }
 

@@ -45,8 +45,24 @@ extension ChangeSummary {
         case .configure(let change): self.init(name, of: whole, change.summary)
         case .raiseLevel(let level, _):
             self.init("raise_feature_level", of: whole, "\(level.number)")
+        case .changeAccess(.putUsers(let users)) where !users.isEmpty:
+            self.init(name, of: "user:\(users[0].name)", users[0].summary)
+        case .changeAccess(.removeUsers(let names)):
+            self.init(name, of: "user:\(names.joined(separator: " "))")
+        case .changeAccess(.addToken(let token)):
+            let fields = list(("user", token.user), ("role", token.role.name))
+            self.init(name, of: "token:\(token.name)", fields)
+        case .changeAccess(.removeToken(let token, _)): self.init(name, of: "token:\(token)")
         default: self.init(name, of: whole)
         }
+    }
+}
+
+extension User {
+    fileprivate var summary: String {
+        list(
+            ("role", role?.name ?? "none"), ("is_enabled", isEnabled),
+            ("needs_password", !needsNoPassword), ("passwords", passwordHashes.count))
     }
 }
 

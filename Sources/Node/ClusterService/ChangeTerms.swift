@@ -65,6 +65,7 @@ extension ClusterService {
     package func change<Value: Sendable, Failure: Error>(
         on terms: ChangeTerms, _ useCase: (ClusterService) async -> Result<Value, Failure>
     ) async throws(ClusterError) -> RequestOutcome<Result<Value, Failure>> {
+        try authorize(.operator)
         let context = try await context(for: terms)
         if let reading = context.dryRun, context.receipt != nil {
             return .planned(ChangePlan(revision: reading.view.state.revision), on: reading)
@@ -155,6 +156,7 @@ extension ClusterService {
             throw endDryRun(with: try Self.plan(command, as: step, in: view))
         }
         let state = await stableView().state
+        try authorize(command.requiredRole)
         let open = context?.isOpen == true ? context : nil
         guard !caller.isNode || open != nil else { return try await propose(command, in: state.id) }
         let summary = summary ?? ChangeSummary(command, in: state.id)

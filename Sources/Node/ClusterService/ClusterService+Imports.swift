@@ -29,6 +29,7 @@ extension ClusterService {
     func startImport(
         _ request: ImportRequest, createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
+        try authorize(.admin)
         let order = order(for: request)
         let state = try await stableState()
         if let earlier = state.job(repeating: order, idempotencyKey) {
@@ -55,6 +56,7 @@ extension ClusterService {
     func planImport(
         _ request: ImportRequest, idempotencyKey: String?
     ) async throws(ClusterError) -> ChangePlan {
+        try authorize(.admin)
         let order = order(for: request)
         var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
         if let slot = view.state.slots.unassigned.ranges.first?.start {
@@ -83,6 +85,7 @@ extension ClusterService {
     package func cutOver(
         _ text: String, waiting timeout: Duration
     ) async throws(ClusterError) -> Job {
+        try authorize(.admin)
         _ = try await planningView()
         let job = try job(text)
         guard case .keyImport = job.kind else {

@@ -12,6 +12,7 @@ extension ClusterService {
     package func meet(
         host: String, respPort: Int, busPort: Int? = nil
     ) async throws(ClusterError) -> NodeID {
+        try authorize(.operator)
         let target = try joinTarget(host: host, respPort: respPort, busPort: busPort)
         let before = view.state
         guard case .met(let node) = try await control.call(.meet(target, .meet)) else {
@@ -63,6 +64,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/notJoining`` when this node is not joining another cluster.
     package func withdrawJoin() async throws(ClusterError) {
+        try authorize(.operator)
         let summary = ChangeSummary("withdraw_join", of: "node:\(view.selfID)")
         if dryRunView != nil, view.state.seal == nil { throw .notJoining }
         try endDryRun(before: summary)

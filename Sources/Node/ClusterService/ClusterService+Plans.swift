@@ -213,13 +213,13 @@ extension ClusterError {
     fileprivate var isInTheWay: Bool {
         switch self {
         case .slotBusy, .slotUnassigned, .slotQuarantined, .blocked, .conflictingJob,
-            .alreadyFormed, .joinRefused, .joining:
+            .alreadyFormed, .joinRefused, .joining, .tokenExists:
             true
         case .otherPrimary: false
         case .invalidArgument, .unknownNode, .unknownShard, .unknownJob, .preconditionFailed,
             .idempotencyKeyReused, .jobEnded, .notJoining, .notReached, .unreachable, .noLeader,
             .outcomeUnknown, .overloaded,
-            .notReady, .unsupported, .internal:
+            .notReady, .unsupported, .internal, .unauthenticated, .forbidden, .unknownUser:
             false
         }
     }

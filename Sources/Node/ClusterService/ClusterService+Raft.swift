@@ -21,6 +21,7 @@ extension ClusterService {
     package func transferLeadership(
         to node: NodeID?
     ) async throws(ClusterError) -> (leader: NodeID, term: Term) {
+        try authorize(.operator)
         guard
             case .leads(let leader, let term) = try await control.call(
                 .transferLeadership(to: node))

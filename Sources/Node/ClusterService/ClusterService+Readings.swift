@@ -40,6 +40,7 @@ extension ClusterService {
     /// The state for a dry run. Without a quorum it is the local one; but not with a condition,
     /// because a node that lags could accept an old revision.
     func dryRunReading(expecting condition: Precondition?) async throws(ClusterError) -> Reading {
+        try authorize(.operator)
         guard let condition else { return await dryRunReading() }
         let reading = try await linearizableReading()
         if let refusal = reading.view.state.refusal(of: condition) { throw refusal }

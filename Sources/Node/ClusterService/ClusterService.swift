@@ -102,6 +102,7 @@ package struct ClusterService: Sendable {
     ///   catch up in time.
     package func planningView() async throws(ClusterError) -> ClusterView {
         let known = await stableView()
+        try authorize(.operator)
         guard known.remembered == nil else { throw .noLeader }
         do throws(ClusterError) {
             return try await linearizableView()

@@ -28,12 +28,15 @@ package final class PublishedState: Sendable {
     private let coverageRule = Atomic<Bool>(false)
     /// The changes from view to view.
     package let events = EventJournal()
+    /// Who may log in.
+    package let access = AccessGate()
     /// The routing, the lease and the released offsets.
     package let serving: ServingState
 
     package init(view: ClusterView) {
         state = Mutex(State(view: view))
         serving = ServingState(view: view)
+        access.follow(view)
     }
 
     // MARK: Reading
@@ -106,6 +109,7 @@ package final class PublishedState: Sendable {
     package func publish(_ view: ClusterView, at now: Instant) {
         // The routing comes first: a client that sees a new slot in a view may use it at once.
         serving.follow(view, after: self.view)
+        access.follow(view)
         state.withLock { state in
             state.view = view
             if requiresFullCoverage { serving.isHeldBack = !view.isServingEverything }

@@ -17,6 +17,14 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case noCandidate = "no_candidate"
     /// The keys do not fit below `--max-memory` of their target.
     case noMemory = "no_memory"
+    /// Users need a bus that is protected by `--cluster-secret-file`.
+    case noClusterSecret = "no_cluster_secret"
+    /// The cluster has as many users, or tokens, as it takes.
+    case limitReached = "limit_reached"
+    /// Another token has the name.
+    case nameTaken = "name_taken"
+    /// The joining node has users of its own, which it would lose.
+    case discardsUsers = "discards_users"
     /// Another shard owns the slot.
     case slotBusy = "slot_busy"
     /// No shard owns the slot.

@@ -16,6 +16,8 @@ extension BlockerCode {
         case .primaryUnreachable: self = .primaryUnreachable
         case .noCandidate: self = .noCandidate
         case .noMemory: self = .noMemory
+        case .noClusterSecret: self = .noClusterSecret
+        case .limitReached: self = .limitReached
         }
     }
 }
@@ -80,6 +82,12 @@ extension Problem {
             self.init(.notReady, detail)
             retryAfter = .seconds(1)
         case .unsupported(let message): self.init(.unsupported, message)
+        case .unauthenticated: self.init(.unauthenticated, detail)
+        case .forbidden: self.init(.forbidden, detail)
+        case .unknownUser: self.init(.notFound, detail)
+        case .tokenExists(let name):
+            self.init(.blockedByGuard, detail)
+            block(.nameTaken, "token:\(name)", error.description)
         case .internal(let message): self.init(.internalError, message)
         }
         isRetryable = error.isRetryable
@@ -106,6 +114,7 @@ extension Problem {
         case .removed: (.nodeRemoved, "cluster:-")
         case .withdrawn: (.joinWithdrawn, "cluster:-")
         case .leaderless: (.noQuorum, "cluster:-")
+        case .discardsUsers: (.discardsUsers, "cluster:-")
         }
     }
 

@@ -46,6 +46,9 @@ package enum RESPErrorTable {
         case .overloaded: "TRYAGAIN Too many changes are under way; try again"
         case .notReady(let reason): "TRYAGAIN The node is not ready: \(reason)"
         case .unsupported(let message): "ERR \(message)"
+        case .unauthenticated: "NOAUTH Authentication required."
+        case .forbidden(let role): "NOPERM this command needs a user with the role \(role.name)"
+        case .unknownUser, .tokenExists: "ERR \(error)"
         case .internal(let message): "ERR Internal error: \(message)"
         }
     }
@@ -57,7 +60,8 @@ package enum RESPErrorTable {
             return "ERR CLUSTER RESET can't be called with master nodes containing keys"
         case .primaryUnreachable:
             return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE"
-        case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory:
+        case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory,
+            .noClusterSecret, .limitReached:
             return "ERR \(blockers.map(\.message).joined(separator: "; "))"
         }
     }
@@ -85,7 +89,7 @@ package enum RESPErrorTable {
         case .addressTaken(let id, let address):
             "\(address) is the address of member \(id); CLUSTER FORGET that one first, or join "
                 + "with take_over_address by POST /v1/nodes"
-        case .apart: "The join is refused: \(refusal)"
+        case .apart, .discardsUsers: "The join is refused: \(refusal)"
         case .removed: "The node was removed again before it was in"
         case .withdrawn: "The joining node, or its operator, has taken the join back"
         case .leaderless:

@@ -28,6 +28,8 @@ struct Node: Service {
         let descriptors = divideDescriptors()
         guard let directory = try await claimDirectory() else { return }
         let runtime = try NodeRuntime.open(directory, log: log)
+        runtime.published.access.configure(
+            hasClusterSecret: settings.protection?.phase == .required)
         runtime.published.requireFullCoverage(settings.requiresFullCoverage)
         runtime.published.serving.allowsReadsWhenDown = settings.allowsReadsWhenDown
         let keyspace = makeKeyspace()

@@ -15,11 +15,12 @@ import WireSpecimens
             Set(values.map { $0.wireBytes[0] }).sorted()
         }
         #expect(
-            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47) + [50, 57])
+            kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47)
+                + Array(50...55) + [57])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
-        #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21])
-        #expect(kinds(draw.replies().map(\.1)) == Array(0...16))
-        #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...12))
+        #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21, 28])
+        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [28])
+        #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...13))
         #expect(kinds(draw.outcomes()) == Array(0...3))
     }
 
@@ -69,7 +70,7 @@ import WireSpecimens
 
     @Test func `a kind that nobody wrote is refused`() {
         #expect(throws: WireError.self) { try ClusterCommand(wireBytes: [16]) }
-        #expect(throws: WireError.self) { try ClusterError(wireBytes: [24]) }
+        #expect(throws: WireError.self) { try ClusterError(wireBytes: [200]) }
         #expect(throws: WireError.self) { try BusMessage(wireBytes: [8]) }
         #expect(throws: WireError.self) { try ApplyOutcome(wireBytes: [4]) }
         #expect(throws: WireError.self) { try Job.Status(wireBytes: [4]) }

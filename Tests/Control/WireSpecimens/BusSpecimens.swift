@@ -11,11 +11,13 @@ extension Draw {
     }
 
     package mutating func introduction() -> Introduction {
-        Introduction(
+        var introduction = Introduction(
             identity: identity(), intent: [.meet, .invite, .confirm][int(0...2)],
             nodeCount: UInt32.random(in: .min ... .max, using: &generator), slots: fewSlots(),
             sealedFor: optional { $0.clusterID() }, canAdmit: bool(), isInviting: bool(),
             others: list(0...Introduction.otherLimit) { $0.address() })
+        introduction.credentials = bool() ? generator.next() : 0
+        return introduction
     }
 
     package mutating func requests() -> [(String, BusRequest)] {
@@ -33,6 +35,7 @@ extension Draw {
             ("settle", .quiesce(quiesceRequest())), ("resume", .resume(shardID())),
             ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),
             ("drain", .query(.drain(slot(), opening: counter()))),
+            ("catch up", .catchUp(counter())),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }
 
@@ -125,6 +128,7 @@ extension Draw {
                         }))
             ),
             ("topology state", topologyReply(.state(chunk()))),
+            ("caught up", .caughtUp),
             ("refused", .refused(error())),
         ] + outcomes().map { ("proposed", .proposed($0, at: counter())) }
     }

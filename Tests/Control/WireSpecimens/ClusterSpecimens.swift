@@ -81,6 +81,7 @@ extension Draw {
             .version(UInt8.random(in: .min ... .max, using: &generator)),
             .memberElsewhere(node(), address: text()), .addressTaken(by: node(), address: text()),
             .removed, .withdrawn, .leaderless, .apart(here: outline(), there: outline()),
+            .discardsUsers,
         ]
     }
 
@@ -97,6 +98,7 @@ extension Draw {
             .internal(text()), .alreadyFormed(jobID()), .jobEnded(jobID()), .notJoining,
             .otherPrimary(node()),
             .notReached(bus: text(), ReachFailure.allCases.randomElement(using: &generator)!),
+            .forbidden(needs: role()), .unknownUser(text()), .tokenExists(text()), .unauthenticated,
         ] + refusals().map { .joinRefused($0) }
     }
 
@@ -106,7 +108,7 @@ extension Draw {
 extension ClusterError {
     /// The place of the case. A new one does not compile here until it has a row, and then fails
     /// the test that counts specimens until it has one of those too.
-    package static let caseCount = 25
+    package static let caseCount = 29
 
     package var caseNumber: Int {
         switch self {
@@ -134,7 +136,11 @@ extension ClusterError {
         case .jobEnded: 21
         case .notJoining: 22
         case .notReached: 23
-        case .otherPrimary: 24
+        case .forbidden: 24
+        case .unknownUser: 25
+        case .tokenExists: 26
+        case .unauthenticated: 27
+        case .otherPrimary: 28
         }
     }
 }
@@ -218,7 +224,7 @@ extension Draw {
     }
 
     package mutating func commands() -> [ClusterCommand] {
-        let changes = changes()
+        let changes = changes() + accessChanges()
         let guarded = ClusterCommand.guarded(
             condition(), changes.randomElement(using: &generator)!)
         return changes + [
@@ -481,6 +487,7 @@ extension Draw {
         }
         if !isFirst, bool() { state.failoverEstimates = OrderedTable([estimate()]) }
         if !isFirst, bool() { state.openSlots = OrderedTable([openSlot()]) }
+        if !isFirst, bool() { addAccess(to: &state) }
         if !isFirst, bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.receipts = OrderedTable([receipt()]) }

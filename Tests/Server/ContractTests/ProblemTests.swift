@@ -20,7 +20,7 @@ import Testing
             .duplicateNode(node), .full(limit: 3), .version(2),
             .memberElsewhere(node, address: "h:1"), .addressTaken(by: node, address: "h:1"),
             .removed, .withdrawn, .leaderless, .apart(here: outline(1), there: outline(3)),
-            .apart(here: outline(9), there: outline(3)),
+            .apart(here: outline(9), there: outline(3)), .discardsUsers,
         ]
         return [
             .invalidArgument(pointer: "/nodes/0", message: "m"),
@@ -37,6 +37,7 @@ import Testing
             .notReady("it starts"), .unsupported("no"), .internal("a fault"),
             .alreadyFormed(Exchanges.job), .jobEnded(Exchanges.job), .notJoining,
             .notReached(bus: "h:1", .refused),
+            .unauthenticated, .forbidden(needs: .admin), .unknownUser("u"), .tokenExists("t"),
             .otherPrimary(StubCluster.nodeIDs[0]),
         ] + refusals.map(ClusterError.joinRefused)
     }()
@@ -74,6 +75,10 @@ import Testing
         case .jobEnded: "jobEnded"
         case .notJoining: "notJoining"
         case .notReached: "notReached"
+        case .unauthenticated: "unauthenticated"
+        case .forbidden: "forbidden"
+        case .unknownUser: "unknownUser"
+        case .tokenExists: "tokenExists"
         case .otherPrimary: "otherPrimary"
         }
     }

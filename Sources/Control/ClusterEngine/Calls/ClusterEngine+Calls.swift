@@ -20,6 +20,7 @@ extension ClusterEngine {
         case .findImport(let job): findImport(job, for: caller)
         case .query(let question, let shards):
             query(question, of: shards, for: caller, at: now)
+        case .awaitApplied(let index): awaitApplied(index, for: caller, at: now)
         }
     }
 
@@ -59,7 +60,7 @@ extension ClusterEngine {
     }
 
     var hasRoomForCalls: Bool {
-        calls.count + meetings.count + transfers.count + queries.count
+        calls.count + meetings.count + transfers.count + queries.count + applyWatch.count
             < settings.pendingCallLimit
     }
 
@@ -77,6 +78,7 @@ extension ClusterEngine {
         for step in calls.readySteps(applied: applied) { carryOut(step, at: now) }
         for id in transfers.takeWoken() { attemptTransfer(id, at: now) }
         for meeting in meetings { checkMeeting(meeting) }
+        advanceApplyWatch(at: now)
     }
 
     /// Repeats what went unanswered, and gives up what has waited long enough.
@@ -185,7 +187,7 @@ extension ClusterEngine {
             meetingRefused(id, error)
         case .introduced(let introduction): introduced(introduction, answering: id, at: now)
         case .joined, .leased, .standing, .topology, .superseded, .clone, .withdrawn, .quiesced,
-            .queried:
+            .queried, .caughtUp:
             break
         }
     }
@@ -221,7 +223,7 @@ extension ClusterEngine {
         case (_, .success(.applied(let outcome, let revision))): .proposed(outcome, at: revision)
         case (_, .success(.readable(let revision))): .readIndex(revision)
         case (_, .success(.met)), (_, .success(.leads)), (_, .success(.levels)),
-            (_, .success(.primaries)), (_, .success(.importAccess)):
+            (_, .success(.primaries)), (_, .success(.importAccess)), (_, .success(.lagging)):
             preconditionFailure("\(result) is no answer to a change or a read")
         }
     }

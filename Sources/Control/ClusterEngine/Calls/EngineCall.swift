@@ -33,6 +33,8 @@ package enum EngineCall: Equatable, Sendable {
     case findImport(JobID)
     /// Ask the primaries of these shards, or of all that have slots.
     case query(PrimaryQuestion, of: Set<ShardID>? = nil)
+    /// Wait until every member has applied the entry, for two seconds at most.
+    case awaitApplied(Revision)
 }
 
 /// The result of an ``EngineCall``.
@@ -50,4 +52,6 @@ package enum EngineAnswer: Equatable, Sendable {
     case importAccess(ImportAccess?)
     /// All that primaries have answered in time.
     case primaries(PrimaryAnswer)
+    /// The members that have not confirmed the entry, ascending.
+    case lagging([NodeID])
 }

@@ -44,7 +44,7 @@ extension ClusterState {
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys, .openSlot, .closeSlot,
-            .steerImport:
+            .steerImport, .changeAccess:
             return nil
         }
     }

@@ -38,6 +38,7 @@ extension ClusterEngine {
     package mutating func adopted(_ stored: StoredIdentity, at now: Instant) {
         endSurvey(mayRaise: false, at: now)
         endQueries(lateAt: .distantFuture)
+        endApplyWaits(at: .distantFuture)
         levels = LevelWatch(recorded: stored.level)
         let new = stored.identity
         outbox.log(new.isFounder ? .removed(from: local.cluster) : .joined(new.cluster))
@@ -59,6 +60,7 @@ extension ClusterEngine {
         snapshots = SnapshotShelf()
         addresses = AddressBook()
         follower = LogFollower()
+        applyWatch = ApplyWatch()
         guide = LeaderGuide()
         readmission = Readmission()
         splitBrain = SplitBrainGuard(isForced: false)

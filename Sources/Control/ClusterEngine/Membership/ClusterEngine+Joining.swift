@@ -41,12 +41,14 @@ extension ClusterEngine {
     // MARK: 1) Introductions
 
     func introduction(_ intent: JoinIntent, at now: Instant) -> Introduction {
-        return Introduction(
+        var introduction = Introduction(
             identity: peerIdentity, intent: intent, nodeCount: UInt32(state.nodes.count),
             slots: SlotSet(state.slots.runs.map(\.range)), sealedFor: state.seal?.target,
             canAdmit: state.seal == nil && !isLost(at: now),
             isInviting: meetings.isInviting || state.jobs.contains { !$0.status.isEnded },
             others: someOthers)
+        introduction.credentials = state.credentialDigest
+        return introduction
     }
 
     /// Other members of this cluster; voters first, because they know most.

@@ -58,6 +58,9 @@ extension ClusterEngine {
         case .refused(.sealed(let target)):
             // It will be a member of that cluster in moments, and can be met there.
             meetings.update(id) { $0.lastRefusal = .joinRefused(.sealed(target: target)) }
+        case .refused(.discardsUsers) where state.featureLevel < .fourth:
+            // Older members could not read this refusal in a job.
+            endMeeting(id, .failure(.unsupported(JoinRefusal.discardsUsers.description)))
         case .refused(let refusal):
             let refusal = refusal.readable(at: state.featureLevel)
             endMeeting(id, .failure(.joinRefused(refusal)))

@@ -15,6 +15,8 @@ extension ClusterEngine {
             raft: raftView, gossip: gossip.counters, localHealthScore: gossip.healthScore,
             remembered: recovery.remembered)
         view.condition = condition
+        view.wallMilliseconds = clock.lastWallTime
+        applyWatch.viewWasMade(at: applied)
         return view
     }
 

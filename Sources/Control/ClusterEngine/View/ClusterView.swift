@@ -21,6 +21,8 @@ package struct ClusterView: Sendable {
     package let localHealthScore: Int
     /// Problems that this node has found in itself.
     package var condition = OwnCondition()
+    /// Milliseconds since 1970, at most some hundred before the view was made.
+    package var wallMilliseconds: Int64 = 0
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
     package let remembered: ClusterState?

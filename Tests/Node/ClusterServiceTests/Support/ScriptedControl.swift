@@ -54,6 +54,7 @@ final class ScriptedControl: ControlPlane {
         switch call {
         case .propose(let command): return decide(command)
         case .readIndex: return .readable(state.withLock { $0.draft.applied })
+        case .awaitApplied: return .lagging([])
         case .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport,
             .query:
             throw .unsupported("the script knows no other node")

@@ -70,6 +70,7 @@ final class StubCluster: ControlPlane {
         case .withdrawJoin:
             return .applied(.changed, revision: state.withLock { $0.view.raft.applied.rawValue })
         case .shareImport, .findImport: return .importAccess(nil)
+        case .awaitApplied: return .lagging([Self.nodeIDs[3]])
         case .surveyLevels:
             return .levels(
                 LevelSurvey(

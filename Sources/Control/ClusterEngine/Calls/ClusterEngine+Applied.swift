@@ -1,0 +1,56 @@
+// A change of users or tokens must hold on every node when its caller gets the answer. So the
+// caller's node asks each member to catch up, and names those that do not confirm it in time.
+
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    mutating func awaitApplied(_ index: Revision, for caller: CallID, at now: Instant) {
+        guard state.featureLevel >= .fourth else {
+            return outbox.answer(caller, .failure(.needs(.fourth)))
+        }
+        guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
+        var wait = ApplyWatch.Wait(
+            id: local.nextRequestID(), caller: caller,
+            deadline: now.advanced(by: ApplyWatch.timeout), awaited: [], absent: [])
+        for node in state.nodes where node.id != local.id {
+            outbox.ask(.catchUp(index), as: wait.id, to: node.address)
+            if gossip.health(of: node.id)?.isPresent == false {
+                wait.absent.insert(node.id)
+            } else {
+                wait.awaited.insert(node.id)
+            }
+        }
+        applyWatch.add(wait)
+    }
+
+    mutating func catchUpAsked(
+        to index: LogIndex, as id: UInt64, by peer: PeerIdentity, at now: Instant
+    ) {
+        applyWatch.add(
+            ApplyWatch.Request(
+                id: id, address: peer.address, index: index,
+                deadline: now.advanced(by: ApplyWatch.timeout)))
+        want(index, from: peer.address, isUrgent: true, at: now)
+    }
+
+    /// Clients are checked against the view, and messages leave before the view of their turn. So
+    /// a request is confirmed one turn after its entry was applied.
+    mutating func advanceApplyWatch(at now: Instant) {
+        endApplyWaits(at: now)
+        for request in applyWatch.takeSatisfied(at: now) {
+            outbox.send(.reply(id: request.id, .caughtUp), to: request.address)
+        }
+        guard applyWatch.needsView(of: applied) else { return }
+        outbox.invalidateView()
+        clock.wake(at: now)
+    }
+
+    mutating func endApplyWaits(at now: Instant) {
+        for wait in applyWatch.takeEnded(at: now) {
+            outbox.answer(wait.caller, .success(.lagging(wait.awaited.union(wait.absent).sorted())))
+        }
+    }
+}

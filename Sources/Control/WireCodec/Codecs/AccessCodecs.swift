@@ -1,0 +1,164 @@
+package import EmberCluster
+
+// SecretHash  4 u64
+// User        name, optional role u8, is enabled, needs no password, list of hashes, list of
+//             rules, varint revision
+// Token       name, user, role u8, hash, created at, created by, optional expires at, varint
+//             revision
+//
+// The records of entries. Lists of users and tokens are lists of records.
+//   51 put users     list of users
+//   52 remove users  list of names
+//   53 add token     token
+//   54 remove token  name, varint revision
+//   55 restore       list of users, list of tokens
+
+extension SecretHash: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        for position in words.indices { writer.uint64(words[position]) }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        var words = SIMD4<UInt64>()
+        for position in words.indices { words[position] = try reader.uint64("hash") }
+        self.init(words: words)
+    }
+}
+
+extension User: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(name)
+        writer.bool(role != nil)
+        if let role { writer.uint8(role.rawValue) }
+        writer.bool(isEnabled)
+        writer.bool(needsNoPassword)
+        writer.list(passwordHashes)
+        writer.varint(UInt64(rules.count))
+        for rule in rules { writer.text(rule) }
+        writer.varint(revision)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(name: try reader.accessName())
+        if try reader.bool("role") { role = try reader.choice("role") as AccessRole }
+        isEnabled = try reader.bool("is enabled")
+        needsNoPassword = try reader.bool("needs no password")
+        passwordHashes = try reader.list("passwords", limit: Self.passwordLimit)
+        for _ in 0..<(try reader.count("rules", limit: Self.ruleByteLimit)) {
+            rules.append(try reader.text("rule", limit: Self.ruleByteLimit))
+        }
+        revision = try reader.counter("revision")
+    }
+}
+
+extension Token: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(name)
+        writer.text(user)
+        writer.uint8(role.rawValue)
+        writer.value(hash)
+        writer.signedVarint(createdAt)
+        writer.text(createdBy)
+        writer.bool(expiresAt != nil)
+        if let expiresAt { writer.signedVarint(expiresAt) }
+        writer.varint(revision)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            name: try reader.accessName(), user: try reader.accessName(),
+            role: try reader.choice("role"), hash: try reader.value(),
+            createdAt: try reader.signedVarint("created at"), createdBy: try reader.accessName(),
+            expiresAt: try reader.bool("expires at") ? try reader.signedVarint("expires at") : nil)
+        revision = try reader.counter("revision")
+    }
+}
+
+extension AccessChange {
+    /// Writes the kind of the entry, and its record.
+    func encode(into writer: inout WireWriter) {
+        switch self {
+        case .putUsers(let users):
+            writer.uint8(51)
+            writer.record { $0.records(users) }
+        case .removeUsers(let names):
+            writer.uint8(52)
+            writer.record { writer in
+                writer.varint(UInt64(names.count))
+                for name in names { writer.text(name) }
+            }
+        case .addToken(let token):
+            writer.uint8(53)
+            writer.record { $0.value(token) }
+        case .removeToken(let name, let revision):
+            writer.uint8(54)
+            writer.record { writer in
+                writer.text(name)
+                writer.varint(revision)
+            }
+        case .restore(let users, let tokens):
+            writer.uint8(55)
+            writer.record { writer in
+                writer.records(users)
+                writer.records(tokens)
+            }
+        }
+    }
+
+    init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        switch kind {
+        case 51: self = .putUsers(try reader.records("users", limit: User.countLimit))
+        case 52:
+            var names: [String] = []
+            for _ in 0..<(try reader.count("users", limit: User.countLimit)) {
+                names.append(try reader.accessName())
+            }
+            self = .removeUsers(names)
+        case 53: self = .addToken(try reader.value())
+        case 54:
+            self = .removeToken(try reader.accessName(), revision: try reader.counter("revision"))
+        case 55:
+            self = .restore(
+                try reader.records("users", limit: User.countLimit),
+                try reader.records("tokens", limit: Token.countLimit))
+        default: throw reader.error("command kind", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension WireReader {
+    /// The name of a user or a token.
+    fileprivate mutating func accessName() throws(WireError) -> String {
+        let start = offset
+        let name = try text("name", limit: User.nameByteLimit)
+        guard User.isWellFormed(name: name) else {
+            throw error("name", .malformed("not printable ASCII"), at: start)
+        }
+        return name
+    }
+
+    /// The section of a snapshot.
+    mutating func access(of state: inout ClusterState) throws(WireError) {
+        state.accessRevision = try counter("access revision")
+        guard state.accessRevision > 0 else {
+            throw error("access revision", .malformed("0 is never written"))
+        }
+        let users: [User] = try table("users", limit: User.countLimit)
+        let tokens: [Token] = try table("tokens", limit: Token.countLimit)
+        (state.users, state.tokens) = (OrderedTable(users), OrderedTable(tokens))
+    }
+}
+
+extension ClusterState {
+    /// Equal for two clusters that have the same users and tokens; 0 for one without credentials.
+    package var credentialDigest: UInt64 {
+        guard hasCredentials else { return 0 }
+        var writer = WireWriter()
+        for var user in users {
+            user.revision = 0
+            writer.value(user)
+        }
+        for token in tokens { writer.value(token.hash) }
+        return Self.hash(writer.bytes) | 1
+    }
+}

@@ -1,0 +1,109 @@
+/// An entry of the log about users and tokens. It does not move the revision of the topology.
+public enum AccessChange: Hashable, Sendable {
+    /// Adds or replaces users, all or none. The ``User/revision`` of each is the one that the
+    /// proposer saw, and the entry is refused if the user has changed since.
+    case putUsers([User])
+    /// Removes those of the users that exist, with their tokens.
+    case removeUsers([String])
+    /// Adds a token. The same request with another secret changes nothing.
+    case addToken(Token)
+    /// Removes the token, if it still has this revision.
+    case removeToken(String, revision: Revision)
+    /// Takes over the users and tokens of a backup. They replace those of the same name.
+    case restore([User], [Token])
+}
+
+extension ClusterError {
+    /// In the words of Redis.
+    package static let defaultUserStays = ClusterError.invalidArgument(
+        pointer: "name", message: "The 'default' user cannot be removed")
+}
+
+extension ClusterState {
+    /// Whether the log has anything that somebody could log in with. A join would discard it.
+    package var hasCredentials: Bool {
+        !tokens.isEmpty
+            || users.contains { $0.name != User.defaultName || !$0.passwordHashes.isEmpty }
+    }
+
+    mutating func changeAccess(_ change: AccessChange, _ index: Revision) -> ApplyOutcome {
+        var next = self
+        do throws(ClusterError) {
+            switch change {
+            case .putUsers(let users): for user in users { try next.put(user, index) }
+            case .removeUsers(let names): try next.removeUsers(Set(names))
+            case .addToken(let token): try next.add(token, index)
+            case .removeToken(let name, let revision): try next.removeToken(name, revision)
+            case .restore(let users, let tokens): try next.restore(users, tokens, index)
+            }
+        } catch {
+            return .refused(error)
+        }
+        guard next.users != users || next.tokens != tokens else { return .unchanged }
+        (users, tokens, accessRevision) = (next.users, next.tokens, index)
+        return .changed
+    }
+
+    private mutating func put(_ user: User, _ index: Revision) throws(ClusterError) {
+        if let refusal = user.refusal { throw refusal }
+        let known = users[user.name]
+        var new = user
+        new.revision = known?.revision ?? 0
+        // Tools send the same change to every node at once.
+        if new == known { return }
+        guard user.revision == new.revision else {
+            throw .preconditionFailed(expected: user.revision, actual: new.revision)
+        }
+        guard known != nil || users.count < User.countLimit else {
+            throw Self.full(User.countLimit, "users")
+        }
+        new.revision = index
+        users[new.name] = new
+    }
+
+    private mutating func removeUsers(_ names: Set<String>) throws(ClusterError) {
+        guard !names.contains(User.defaultName) else { throw .defaultUserStays }
+        users.removeAll { names.contains($0.name) }
+        tokens.removeAll { names.contains($0.user) }
+    }
+
+    private mutating func add(_ token: Token, _ index: Revision) throws(ClusterError) {
+        guard users[token.user] != nil else { throw .unknownUser(token.user) }
+        if let known = tokens[token.name] {
+            guard known.user == token.user, known.role == token.role,
+                known.expiresAt == token.expiresAt
+            else { throw .tokenExists(token.name) }
+            return
+        }
+        guard tokens.count < Token.countLimit else { throw Self.full(Token.countLimit, "tokens") }
+        var new = token
+        new.revision = index
+        tokens[new.name] = new
+    }
+
+    private mutating func removeToken(_ name: String, _ revision: Revision) throws(ClusterError) {
+        guard let known = tokens[name] else { return }
+        guard known.revision == revision else {
+            throw .preconditionFailed(expected: revision, actual: known.revision)
+        }
+        tokens[name] = nil
+    }
+
+    private mutating func restore(
+        _ kept: [User], _ keptTokens: [Token], _ index: Revision
+    ) throws(ClusterError) {
+        for var user in kept {
+            user.revision = users[user.name]?.revision ?? 0
+            try put(user, index)
+        }
+        for token in keptTokens {
+            if tokens[token.name]?.hash != token.hash { tokens[token.name] = nil }
+            try add(token, index)
+        }
+    }
+
+    private static func full(_ limit: Int, _ things: String) -> ClusterError {
+        let message = "the cluster has \(limit) \(things), as many as it takes; delete some"
+        return .blocked([Blocker(code: .limitReached, subject: "cluster:-", message: message)])
+    }
+}

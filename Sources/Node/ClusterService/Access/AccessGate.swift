@@ -1,0 +1,114 @@
+import ClusterEngine
+package import EmberCluster
+import RaftConsensus
+import Synchronization
+
+/// Publishes the ``AccessTable`` of this node, which follows from the log and from the node's
+/// bootstrap token (DESIGN D16). Any thread may use it.
+package final class AccessGate: Sendable {
+    /// The users and tokens of the log.
+    private struct Decisions: Equatable {
+        let cluster: ClusterID
+        let revision: Revision
+        let users: OrderedTable<User>
+        let tokens: OrderedTable<Token>
+    }
+
+    private struct State {
+        /// Nil until this process has known its cluster.
+        var decisions: Decisions?
+        /// Nil without a token file.
+        var bootstrapTokens: [SecretHash]?
+        var hasClusterSecret = false
+        /// A node that is removed from a closed cluster must not become open by that.
+        var wasClosed = false
+        /// Milliseconds since 1970, of the latest view.
+        var time: Int64 = 0
+        var nextExpiry = Int64.max
+        var table = AccessTable(
+            users: OrderedTable(), tokens: [], bootstrapTokens: [], isOpen: true, isKnown: true)
+        var observers: [@Sendable () -> Void] = []
+    }
+
+    private let state = Mutex(State())
+    private let changes = Atomic<UInt64>(1)
+    let failures = Mutex(FailureLimiter())
+
+    package var table: AccessTable { state.withLock { $0.table } }
+
+    /// Increases with every new ``table``; never 0. Read it before the table.
+    package var generation: UInt64 { changes.load(ordering: .acquiring) }
+
+    /// Whether the bus of this node refuses peers without the secret.
+    var hasClusterSecret: Bool { state.withLock { $0.hasClusterSecret } }
+
+    /// Calls `observer` after each change of the table, on the thread that made it. It must not
+    /// block.
+    package func onChange(_ observer: @escaping @Sendable () -> Void) {
+        state.withLock { $0.observers.append(observer) }
+    }
+
+    /// To be called before any port is open. Only a cluster with a secret can have users.
+    package func configure(hasClusterSecret: Bool) {
+        update { state in
+            state.hasClusterSecret = hasClusterSecret
+            return true
+        }
+    }
+
+    /// - Parameter hashes: Nil if the node has no token file. With one, even an empty one, the user
+    ///   `default` is off unless the log says otherwise.
+    package func setBootstrapTokens(_ hashes: [SecretHash]?) {
+        update { state in
+            defer { state.bootstrapTokens = hashes }
+            return state.bootstrapTokens != hashes
+        }
+    }
+
+    func follow(_ view: ClusterView) {
+        update { state in
+            let before = state.decisions
+            state.time = view.wallMilliseconds
+            state.decisions = Self.decisions(in: view, after: before)
+            return state.decisions != before || state.nextExpiry <= state.time
+        }
+    }
+
+    /// A node replays its log after a restart or a join. What was revoked must not hold again
+    /// meanwhile, so it keeps what it knew, or what its disk says.
+    private static func decisions(in view: ClusterView, after known: Decisions?) -> Decisions? {
+        let state = view.remembered ?? view.state
+        // The Raft id of a member is the index of its admission.
+        let isAdmitted =
+            view.remembered != nil || view.raft.applied.rawValue >= view.raft.selfID.rawValue
+        guard state.nodes[view.selfID] != nil, isAdmitted else { return known }
+        if let known, known.cluster == state.id, known.revision > state.accessRevision,
+            !view.condition.knowsPast
+        {
+            return known
+        }
+        return Decisions(
+            cluster: state.id, revision: state.accessRevision, users: state.users,
+            tokens: state.tokens)
+    }
+
+    /// - Parameter change: Returns whether the table must be made again.
+    private func update(_ change: (inout State) -> Bool) {
+        let observers: [@Sendable () -> Void] = state.withLock { state in
+            guard change(&state) else { return [] }
+            let (users, time) = (state.decisions?.users ?? OrderedTable(), state.time)
+            let tokens = state.decisions?.tokens.filter { !$0.isExpired(at: time) } ?? []
+            if let user = users[User.defaultName] {
+                state.wasClosed = !user.isEnabled || !user.needsNoPassword || user.role != .admin
+            }
+            state.nextExpiry = tokens.compactMap(\.expiresAt).min() ?? .max
+            state.table = AccessTable(
+                users: users, tokens: tokens, bootstrapTokens: state.bootstrapTokens ?? [],
+                isOpen: state.bootstrapTokens == nil && !state.wasClosed,
+                isKnown: state.decisions != nil || !state.hasClusterSecret)
+            changes.wrappingAdd(1, ordering: .releasing)
+            return state.observers
+        }
+        for observer in observers { observer() }
+    }
+}

@@ -1,0 +1,104 @@
+package import EmberCluster
+
+/// A client whose credentials were accepted. ``AccessTable/renewed(_:)`` says whether they still
+/// hold.
+package struct Login: Hashable, Sendable {
+    package enum Credential: Hashable, Sendable {
+        /// The user needs no password.
+        case none
+        case password(SecretHash)
+        /// A token of the log, or the bootstrap token.
+        case token(SecretHash)
+        case certificate
+    }
+
+    package let principal: Principal
+    package let credential: Credential
+
+    package init(principal: Principal, credential: Credential) {
+        self.principal = principal
+        self.credential = credential
+    }
+}
+
+/// Who may log in at this node at one moment. It is immutable; ``AccessGate`` has the latest one.
+package final class AccessTable: Sendable {
+    /// False while this node cannot know whether its cluster has users. Only the bootstrap token is
+    /// accepted then.
+    package let isKnown: Bool
+    /// The login of a client without credentials; nil if such a client is refused.
+    package let anonymous: Login?
+    private let byName: OrderedTable<User>
+    /// The time of a lookup depends only on the hash, which says nothing about a valid token.
+    private let tokens: [SecretHash: Token]
+    private let bootstrapTokens: [SecretHash]
+
+    /// - Parameters:
+    ///   - tokens: Those that have not expired.
+    ///   - isOpen: Whether the user `default` is on, unless `users` has it.
+    init(
+        users: OrderedTable<User>, tokens: [Token], bootstrapTokens: [SecretHash], isOpen: Bool,
+        isKnown: Bool
+    ) {
+        var users = users
+        var fallback = User.unrestricted(User.defaultName, isEnabled: isOpen && isKnown)
+        fallback.needsNoPassword = true
+        let user = users[User.defaultName] ?? fallback
+        users[user.name] = user
+        byName = users
+        anonymous = Self.login(user, by: .none)
+        self.tokens = Dictionary(tokens.map { ($0.hash, $0) }) { first, _ in first }
+        self.bootstrapTokens = bootstrapTokens
+        self.isKnown = isKnown
+    }
+
+    /// In the order of names. `default` is always among them.
+    package var users: [User] { byName.elements }
+
+    /// Also knows the user of the bootstrap token, so that every login has rules.
+    package func user(named name: String) -> User? {
+        guard name == User.bootstrapName else { return byName[name] }
+        return bootstrapTokens.isEmpty ? nil : .unrestricted(name, isEnabled: true)
+    }
+
+    /// Nil for the bootstrap token, and for one that has expired.
+    package func token(withHash hash: SecretHash) -> Token? { tokens[hash] }
+
+    /// - Parameter name: The name in a client certificate that has been verified.
+    package func login(certificateName name: String) -> Login? {
+        byName[name].flatMap { Self.login($0, by: .certificate) }
+    }
+
+    /// The login with the role that it has now; nil if it has been revoked.
+    package func renewed(_ login: Login) -> Login? {
+        if case .token(let hash) = login.credential { return self.login(token: hash) }
+        return byName[login.principal.name].flatMap { Self.login($0, by: login.credential) }
+    }
+
+    func login(token hash: SecretHash) -> Login? {
+        if let token = tokens[hash], let user = byName[token.user], user.isEnabled {
+            let role = user.role.map { min($0, token.role) }
+            return Login(
+                principal: Principal(name: user.name, role: role), credential: .token(hash))
+        }
+        guard bootstrapTokens.contains(hash) else { return nil }
+        return Login(
+            principal: Principal(name: User.bootstrapName, role: .admin), credential: .token(hash))
+    }
+
+    func login(user name: String, password hash: SecretHash) -> Login? {
+        byName[name].flatMap { Self.login($0, by: $0.needsNoPassword ? .none : .password(hash)) }
+    }
+
+    private static func login(_ user: User, by credential: Login.Credential) -> Login? {
+        let isAccepted =
+            switch credential {
+            case .none: user.needsNoPassword
+            case .password(let hash): user.needsNoPassword || user.passwordHashes.contains(hash)
+            case .certificate: true
+            case .token: false
+            }
+        guard user.isEnabled, isAccepted else { return nil }
+        return Login(principal: Principal(name: user.name, role: user.role), credential: credential)
+    }
+}

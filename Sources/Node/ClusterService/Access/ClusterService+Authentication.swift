@@ -1,0 +1,96 @@
+// Who a client is, and whether it may do what it asks for. Both ports use these functions.
+
+package import EmberCluster
+import SecretHashing
+import Synchronization
+
+/// The verdict on a client's credentials.
+package enum Authentication: Hashable, Sendable {
+    case accepted(Login)
+    /// It does not say whether the user exists.
+    case refused
+    /// The host has failed too often.
+    case throttled(retryAfter: Duration)
+}
+
+extension ClusterService {
+    /// Checks a bearer token. A valid one is never throttled, because nobody can guess one.
+    ///
+    /// - Parameter host: The client's address, without its port.
+    package func authenticate(
+        token: some Collection<UInt8>, from host: @autoclosure () -> String
+    ) -> Authentication {
+        if let login = login(token: SecretHash(hashing: token)) { return .accepted(login) }
+        return attempt(by: FailureLimiter.Source(host: host(), user: "")) { nil }
+    }
+
+    /// Checks a password. A token of the user counts as one, and so does the bootstrap token for
+    /// the user `bootstrap`. While the host is throttled, the right password is refused too.
+    ///
+    /// - Parameter host: The client's address, without its port.
+    package func authenticate(
+        user: String, password: some Collection<UInt8>, from host: String
+    ) -> Authentication {
+        let hash = SecretHash(hashing: password)
+        if let login = login(token: hash), login.principal.name == user { return .accepted(login) }
+        let name = String(decoding: user.utf8.prefix(User.nameByteLimit), as: UTF8.self)
+        let table = published.access.table
+        return attempt(by: FailureLimiter.Source(host: host, user: name)) {
+            table.login(user: user, password: hash)
+        }
+    }
+
+    /// The one check of roles. A login that was revoked while its request waited fails here.
+    ///
+    /// - Throws: ``ClusterError/unauthenticated``, ``ClusterError/forbidden(needs:)``.
+    package func authorize(_ role: AccessRole) throws(ClusterError) {
+        var granted = caller.principal.role
+        if let login = caller.login {
+            guard let renewed = published.access.table.renewed(login) else {
+                recordRefusal(of: caller, because: "the credentials have been revoked")
+                throw .unauthenticated
+            }
+            granted = renewed.principal.role
+        }
+        guard let granted, granted >= role else {
+            recordRefusal(of: caller, because: "needs the role \(role.name)")
+            throw .forbidden(needs: role)
+        }
+    }
+
+    /// The table drops an expired token only with the next view.
+    private func login(token hash: SecretHash) -> Login? {
+        let table = published.access.table
+        if let expiry = table.token(withHash: hash)?.expiresAt, expiry <= wallMilliseconds() {
+            return nil
+        }
+        return table.login(token: hash)
+    }
+
+    /// One lock covers check and count, so that parallel connections get no further guesses.
+    private func attempt(by source: FailureLimiter.Source, _ check: () -> Login?) -> Authentication
+    {
+        let now = now()
+        return published.access.failures.withLock { failures in
+            if let delay = failures.delay(of: source, at: now) {
+                return .throttled(retryAfter: delay)
+            }
+            if let login = check() { return .accepted(login) }
+            failures.failed(source, at: now)
+            return .refused
+        }
+    }
+}
+
+extension ClusterCommand {
+    /// The role of a client that may ask for this entry.
+    var requiredRole: AccessRole {
+        switch action {
+        case .changeAccess, .steerImport: return .admin
+        case .createJob(let job):
+            if case .keyImport = job.kind { return .admin }
+            return .operator
+        default: return .operator
+        }
+    }
+}

@@ -1,0 +1,104 @@
+// Changes of users and tokens. Each returns when all members have applied it, or names the others.
+
+import ClusterEngine
+package import EmberCluster
+
+/// The result of a change of users or tokens.
+package struct AccessOutcome: Hashable, Sendable {
+    /// Users or tokens that were made or deleted.
+    package let count: Int
+    /// The members that have not confirmed the change. They apply it when they hear of it.
+    package let pending: [NodeID]
+}
+
+extension ClusterService {
+    /// Each conflict means that another change of the user has succeeded.
+    private static let attemptLimit = 32
+
+    /// Reads the user, lets `change` modify it, and commits the result. A user that does not exist
+    /// begins as ``User/init(name:)``. If nothing differs, nothing is committed.
+    ///
+    /// - Parameter change: Runs again if somebody else has changed the user meanwhile.
+    /// - Throws: ``ClusterError/blocked(_:)`` without a cluster secret.
+    @discardableResult
+    package func changeUser(
+        named name: String, _ change: (inout User) throws(ClusterError) -> Void
+    ) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        if receipt != nil { return await outcome(count: 0) }
+        for _ in 0..<Self.attemptLimit {
+            let state = try await stableState()
+            let known = user(named: name, in: state)
+            var user = known ?? User(name: name)
+            try change(&user)
+            if let refusal = user.refusal { throw refusal }
+            if user == known { return await outcome(count: 0) }
+            try requireClusterSecret()
+            do throws(ClusterError) {
+                try await commit(.changeAccess(.putUsers(withDefault([user], in: state))))
+                return await outcome(count: known == nil ? 1 : 0)
+            } catch {
+                // The condition may be the client's own.
+                guard case .preconditionFailed = error, context?.condition == nil else {
+                    throw error
+                }
+            }
+        }
+        throw .overloaded
+    }
+
+    /// Deletes those of the users that exist, with their tokens.
+    ///
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for the user `default`.
+    @discardableResult
+    package func deleteUsers(_ names: [String]) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        guard !names.contains(User.defaultName) else { throw .defaultUserStays }
+        let state = try await stableState()
+        let known = Set(names).filter { state.users[$0] != nil }.sorted()
+        if !known.isEmpty { try await commit(.changeAccess(.removeUsers(known))) }
+        return await outcome(count: known.count)
+    }
+
+    /// The user in the log. `default` exists before it is there, as this node has it.
+    package func user(named name: String, in state: ClusterState) -> User? {
+        guard state.users[name] == nil, name == User.defaultName else { return state.users[name] }
+        return published.access.table.user(named: name)
+    }
+
+    // MARK: Steps
+
+    /// If only this node's token file keeps `default` off, the log takes that over with its first
+    /// user. So the cluster stays closed without the file.
+    private func withDefault(_ users: [User], in state: ClusterState) -> [User] {
+        guard let fallback = user(named: User.defaultName, in: state), fallback.revision == 0,
+            !fallback.isEnabled, !users.contains(where: { $0.name == fallback.name })
+        else { return users }
+        return users + [fallback]
+    }
+
+    /// A bus peer can read all keys and write to the log, so users would protect nothing.
+    private func requireClusterSecret() throws(ClusterError) {
+        guard !published.access.hasClusterSecret else { return }
+        let message =
+            "users need a protected bus; start every node with --cluster-secret-file, in the "
+            + "phase 'required'"
+        throw .blocked([
+            Blocker(code: .noClusterSecret, subject: "node:\(view.selfID)", message: message)
+        ])
+    }
+
+    /// Waits for the other members. A repeated request does so too, and shows who still lags.
+    private func outcome(count: Int) async -> AccessOutcome {
+        let view = view
+        let revision = view.state.accessRevision
+        guard revision > 0, context?.dryRun == nil else {
+            return AccessOutcome(count: count, pending: [])
+        }
+        guard case .lagging(let nodes)? = try? await control.call(.awaitApplied(revision)) else {
+            let others = view.state.nodes.map(\.id).filter { $0 != view.selfID }
+            return AccessOutcome(count: count, pending: others)
+        }
+        return AccessOutcome(count: count, pending: nodes)
+    }
+}

@@ -1,0 +1,35 @@
+import EmberCluster
+
+/// Limits how fast one host can guess the password of one user: ten failures, then one a second.
+/// It is the generic cell rate algorithm, so a record is one instant.
+struct FailureLimiter {
+    struct Source: Hashable {
+        let host: String
+        /// Empty for bearer tokens.
+        let user: String
+    }
+
+    private static let burst = 10
+    private static let interval = Duration.seconds(1)
+    /// About 2 MiB of records.
+    private static let sourceLimit = 8_192
+
+    /// When all failures of the source are forgotten.
+    private var debts: [Source: Instant] = [:]
+
+    /// How long the source must wait before its next attempt; nil if it need not.
+    func delay(of source: Source, at now: Instant) -> Duration? {
+        guard let end = debts[source] else { return nil }
+        let delay = now.duration(to: end) - Self.interval * (Self.burst - 1)
+        return delay > .zero ? delay : nil
+    }
+
+    mutating func failed(_ source: Source, at now: Instant) {
+        if debts.count >= Self.sourceLimit, debts[source] == nil {
+            // Keep the half that has failed most.
+            let kept = debts.sorted { $0.value > $1.value }.prefix(Self.sourceLimit / 2)
+            debts = Dictionary(uniqueKeysWithValues: kept.map { ($0.key, $0.value) })
+        }
+        debts[source] = max(debts[source] ?? now, now).advanced(by: Self.interval)
+    }
+}
