@@ -80,6 +80,7 @@ let platform: [Target] = [
     Layer.platform.systemLibrary("CJansson", pkgConfig: "jansson", package: "libjansson-dev"),
     Layer.platform.systemLibrary("CSodium", pkgConfig: "libsodium"),
     Layer.platform.systemLibrary("CIsal", pkgConfig: "libisal"),
+    Layer.platform.systemLibrary("CGnuTLS", pkgConfig: "gnutls", package: "libgnutls28-dev"),
     // The process that reports the death of its node. It cannot run Swift.
     Layer.platform.cTarget("CWitness", ["CSodium", "CIsal"]),
     // The processor's cycle counter, which Swift cannot read.
@@ -87,12 +88,17 @@ let platform: [Target] = [
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
     Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
     Layer.platform.target("SecretHashing", ["EmberCluster", "CSodium"]),
-    Layer.platform.target("HTTPServer", ["EmberCluster", "HostSystem", "CMicrohttpd"]),
+    Layer.platform.target("TransportSecurity", ["EmberCluster", "HostSystem", "CGnuTLS", nioCore]),
+    Layer.platform.target(
+        "HTTPServer", ["EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd"]),
     Layer.platform.target("JSONCoding", ["HostSystem", "CJansson", "CSodium"]),
 
     Layer.platform.tests("HostSystemTests", ["EmberCluster", "HostSystem", nioCore, nioPosix]),
     Layer.platform.tests("BusSecurityTests", ["BusSecurity"]),
-    Layer.platform.tests("HTTPServerTests", ["HostSystem", "HTTPServer", "HTTPAdapter"]),
+    Layer.platform.tests("TransportSecurityTests", ["TransportSecurity", "TestCertificates"]),
+    Layer.platform.tests(
+        "HTTPServerTests",
+        ["HostSystem", "HTTPServer", "HTTPAdapter", "TransportSecurity", "TestCertificates"]),
     Layer.platform.tests(
         "JSONCodingTests", ["EmberCluster", "HostSystem", "APIDocuments", "JSONCoding"]),
 ]
@@ -202,7 +208,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
-            logging, "CCycles",
+            logging, "CCycles", "TransportSecurity",
         ]),
     Layer.server.target(
         "NodeRuntime",
@@ -210,7 +216,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "DurableLog",
             "ClusterEngine", "ClusterService", "NodeDriver", "Keyspace", "ShardReplication",
             "SlotMigration", "KeyStorage", "KeyImport", "BusSecurity", "HostSystem", nioCore,
-            nioPosix, nioConcurrency, logging, "DataPath",
+            nioPosix, nioConcurrency, logging, "DataPath", "TransportSecurity",
         ]),
     // The `malloc` of the C library is slower than mimalloc, and keeps the memory of deleted keys.
     Layer.server.executable(
@@ -218,7 +224,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
-            "HostSystem", logging, lifecycle, signals, "DataPath",
+            "HostSystem", logging, lifecycle, signals, "DataPath", "TransportSecurity",
         ], linking: ["mimalloc"]),
 
     Layer.server.tests(
@@ -228,7 +234,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter", "RedisTools",
-            nioCore, nioPosix, logging,
+            nioCore, nioPosix, logging, "TransportSecurity", "TestCertificates",
         ]),
     Layer.server.tests(
         "NodeRuntimeTests",
@@ -250,6 +256,7 @@ let server: [Target] = [
         [
             "ember-node", "EmberCluster", "ClusterEngine", "GossipProtocol", "BusSecurity",
             "NodeRuntime", "HostSystem", "APIDocuments", "HTTPAdapter", "RESPAdapter", logging,
+            "ClusterService", "TransportSecurity", "TestCertificates",
         ]),
 ]
 
@@ -276,8 +283,13 @@ let simulation: [Target] = [
 let tools: [Target] = [
     // A real `redis-server` for the tests that compare with it.
     .target(name: "RedisTools", path: "Tests/RedisTools", swiftSettings: strict),
+    // Authorities and certificates for one test.
+    .target(
+        name: "TestCertificates", dependencies: ["TransportSecurity"],
+        path: "Tests/TestCertificates", swiftSettings: strict),
     .testTarget(
-        name: "IntegrationTests", dependencies: ["ember-node", "RedisTools"], exclude: ["Fixtures"],
+        name: "IntegrationTests", dependencies: ["ember-node", "RedisTools", "TestCertificates"],
+        exclude: ["Fixtures"],
         swiftSettings: strict),
     // The examples on the landing pages of the library products.
     .testTarget(

@@ -51,8 +51,15 @@ enum ImportRules {
 
         "HostSystem": ["EmberCluster", "CWitness", "NIOCore", "Glibc", "Synchronization"],
 
+        "TransportSecurity": [
+            "EmberCluster", "HostSystem", "CGnuTLS", "NIOCore", "Glibc", "Synchronization",
+        ],
+
         // A server and a coder for anybody: they know nothing of clusters but its instants.
-        "HTTPServer": ["EmberCluster", "HostSystem", "CMicrohttpd", "Glibc", "Synchronization"],
+        "HTTPServer": [
+            "EmberCluster", "HostSystem", "TransportSecurity", "CMicrohttpd", "Glibc",
+            "Synchronization",
+        ],
         "JSONCoding": ["HostSystem", "CJansson", "CSodium", "Glibc"],
         // Clients use the documents too, so these know neither a server nor a coder.
         "APIDocuments": ["EmberCluster"],
@@ -69,6 +76,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles",
+            "TransportSecurity",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
@@ -76,6 +84,7 @@ enum ImportRules {
             "ClusterService",
             "NodeDriver", "BusSecurity", "HostSystem", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "DataPath",
+            "TransportSecurity",
         ],
         "BusSecurity": ["EmberCluster", "CSodium"],
         "SecretHashing": ["EmberCluster", "CSodium"],
@@ -83,12 +92,13 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", "NIOCore", "NIOPosix", "Logging", "ServiceLifecycle", "UnixSignals",
-            "Glibc", "Synchronization", "DataPath",
+            "Glibc", "Synchronization", "DataPath", "TransportSecurity",
         ],
 
         "CMicrohttpd": [],
         "CSodium": [],
         "CIsal": [],
+        "CGnuTLS": [],
         "CJansson": [],
         "CContract": [],
         "CCycles": [],

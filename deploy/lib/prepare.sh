@@ -153,6 +153,7 @@ ensure_build_packages() {
         pc:libmicrohttpd=libmicrohttpd-dev \
         pc:jansson=libjansson-dev \
         pc:libsodium=libsodium-dev \
+        pc:gnutls=libgnutls28-dev \
         pc:libisal=libisal-dev \
         /usr/include/mimalloc.h=libmimalloc-dev
 }

@@ -11,6 +11,9 @@ package struct EngineSettings: Sendable {
     /// Where this node stands; voters are spread over zones. Default empty: no label.
     package var zone = ""
 
+    /// The ports at which others reach this node with TLS. Default nil: it has none.
+    package var tlsPorts: TLSPorts?
+
     /// How long a call waits for its outcome. Default 5 s: some ten elections. Lower gives up
     /// during a plain change of leader; higher keeps scripts waiting for a cluster that has no
     /// quorum.

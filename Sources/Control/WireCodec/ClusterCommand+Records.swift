@@ -22,6 +22,7 @@ import EmberCluster
 //   51 to 55         users and tokens: `AccessCodecs.swift`
 //   56 requested     change origin, command
 //   57 audit         list of records, each an audit record
+//   61 announce TLS  node, optional TLS ports
 
 extension ClusterCommand {
     /// The kinds that are followed by a record.
@@ -71,6 +72,12 @@ extension ClusterCommand {
             writer.record { writer in
                 writer.value(node)
                 writer.value(description)
+            }
+        case .announceTLS(let node, let ports):
+            writer.uint8(61)
+            writer.record { writer in
+                writer.value(node)
+                writer.optional(ports)
             }
         case .automate(let change):
             writer.uint8(40)
@@ -165,6 +172,7 @@ extension ClusterCommand {
         case 37: self = .failOver(try reader.value())
         case 38: self = .configure(try reader.value())
         case 39: self = .describeNode(try reader.value(), try reader.value())
+        case 61: self = .announceTLS(try reader.value(), try reader.optional("TLS ports"))
         case 40: self = .automate(try reader.value())
         case 41: self = .pauseSlots(try reader.value())
         case 42: self = .moveSlots(try reader.counter("pause"))

@@ -57,6 +57,7 @@ extension ClusterCommand: WireCodable {
         case .admitNode(let admission) where admission.level > FeatureLevel.first.number:
             encodeRecord(into: &writer)
         case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
+        case .announceTLS: encodeRecord(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
             .openSlot, .closeSlot, .steerImport:

@@ -4,10 +4,13 @@ package import EmberCluster
 package struct ImportAddress: Hashable, Sendable {
     package let host: String
     package let port: UInt16
+    /// Set for targets. For sources, the import's order decides.
+    package let usesTLS: Bool
 
-    package init(host: String, port: UInt16) {
+    package init(host: String, port: UInt16, usesTLS: Bool = false) {
         self.host = host
         self.port = port
+        self.usesTLS = usesTLS
     }
 }
 
@@ -27,11 +30,15 @@ package struct ImportRoutes: Sendable {
     package init(_ state: ClusterState) {
         var nodes: [(id: NodeID, address: ImportAddress)] = []
         var owners = [Int?](repeating: nil, count: HashSlot.count)
+        // While a cluster changes to TLS, the node that imports may have no certificates yet.
+        let prefersTLS = state.nodes.allSatisfy { $0.tls != nil }
         for shard in state.shards {
             let slots = state.slots.slots(of: shard.id)
             guard !slots.isEmpty, let node = state.nodes[shard.primary] else { continue }
             for slot in slots.ranges.flatMap(\.slots) { owners[slot.index] = nodes.count }
-            let address = ImportAddress(host: node.address.host, port: node.address.respPort)
+            let port = node.address(forTLS: prefersTLS).respPort
+            let address = ImportAddress(
+                host: node.address.host, port: port, usesTLS: port == node.tls?.resp)
             nodes.append((node.id, address))
         }
         self.nodes = nodes

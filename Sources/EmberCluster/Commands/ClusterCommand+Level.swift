@@ -12,6 +12,7 @@ extension ClusterCommand {
         case .openSlot, .closeSlot, .steerImport: .third
         case .changeAccess: .fourth
         case .createJob(let job): job.kind.level
+        case .announceTLS: .fourth
         case .admitNode(let admission):
             admission.level > FeatureLevel.first.number ? .second : .first
         // These two set the level, so every log must take them before that.
@@ -31,6 +32,7 @@ extension Job.Kind {
         case .bootstrap, .join: .first
         case .failover(let order) where order.expectedPrimary != nil: .fourth
         case .migration(let plan) where !plan.drained.isEmpty: .third
+        case .keyImport(let order) where order.usesTLS: .fourth
         case .failover, .migration, .keyImport: .second
         }
     }

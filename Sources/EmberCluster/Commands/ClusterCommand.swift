@@ -35,6 +35,8 @@ public enum ClusterCommand: Hashable, Sendable {
     indirect case once(ProposalStamp, ClusterCommand)
     /// A node reports its ``ClusterNode/zone``.
     case labelNode(NodeID, zone: String)
+    /// Sets the ports at which a node speaks TLS; nil if it has none.
+    case announceTLS(NodeID, TLSPorts?)
     /// An operator says whether a node should vote.
     case preferVoting(NodeID, VotingPreference)
     /// A member that has lost what it had promised as a voter begins anew: it stays the node it is

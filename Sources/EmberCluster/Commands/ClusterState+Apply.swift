@@ -43,6 +43,7 @@ extension ClusterState {
         case .endJob(let id, let status, let time): return end(id, status, time, index)
         case .once(_, let change): return make(change, at: index)
         case .labelNode(let id, let zone): return label(id, zone, index)
+        case .announceTLS(let id, let ports): return announce(ports, of: id, index)
         case .preferVoting(let id, let preference): return prefer(id, preference, index)
         case .readmitNode(let id, let nonce): return readmit(id, nonce, index)
         case .admitProcess(let process, let former): return admit(process, after: former, index)
@@ -384,6 +385,7 @@ extension ClusterCommand {
             true
         case .addNode, .removeNode, .assignSlots, .unassignSlots, .bumpEpoch, .createJob,
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
+            .announceTLS,
             .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
             .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:

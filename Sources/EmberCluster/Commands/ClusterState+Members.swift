@@ -94,4 +94,9 @@ extension ClusterState {
         revision = index
         return .changed
     }
+
+    mutating func announce(_ ports: TLSPorts?, of id: NodeID, _ index: Revision) -> ApplyOutcome {
+        guard featureLevel >= .fourth else { return .refused(.needs(.fourth)) }
+        return change(id, index) { $0.tls = ports }
+    }
 }

@@ -18,6 +18,7 @@ extension ClusterCommand {
         case .once, .guarded, .requested: action.name
         case .audit: "audit"
         case .labelNode: "label_node"
+        case .announceTLS: "announce_tls"
         case .preferVoting: "prefer_voting"
         case .readmitNode: "readmit_node"
         case .admitProcess: "admit_process"

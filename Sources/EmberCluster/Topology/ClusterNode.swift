@@ -9,6 +9,8 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
     /// Where clients and peers reach it; ``NodeAddress/none`` after another node has taken its
     /// address over.
     public var address: NodeAddress
+    /// Nil if it speaks no TLS, and below feature level 4. The node reports them at each start.
+    public var tls: TLSPorts?
     /// The shard it serves as primary or replica.
     public var shard: ShardID
     /// Its identity in the Raft group: the index of the entry that added it, so never used twice.
@@ -45,6 +47,19 @@ public struct ClusterNode: Identifiable, Hashable, Sendable {
         self.zone = zone
         self.voting = voting
         self.revision = revision
+    }
+
+    /// Its address for a client that speaks TLS, or for one that does not. A node that has only the
+    /// other kind of port is named by that one.
+    public func address(forTLS isTLS: Bool) -> NodeAddress {
+        guard isTLS, let tls, address != .none else { return address }
+        return NodeAddress(
+            host: address.host, respPort: tls.resp, httpPort: tls.http, busPort: address.busPort)
+    }
+
+    /// Whether Redis clients reach it there, with or without TLS.
+    package func listens(at host: String, port: UInt16) -> Bool {
+        address.host == host && (address.respPort == port || tls?.resp == port)
     }
 
     /// A primary of a shard of its own. The shard takes the node's digits as its id.

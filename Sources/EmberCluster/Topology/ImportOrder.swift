@@ -22,6 +22,8 @@ public struct ImportOrder: Hashable, Sendable {
     /// Whether to leave out what this cluster does not store. Otherwise the job fails when it meets
     /// something like that.
     public let isPartial: Bool
+    /// Whether the source is reached with TLS. It needs feature level 4.
+    public let usesTLS: Bool
 
     /// The phase in which the job takes the last changes from a server. An operator sets it.
     public static let cutOverPhase = "cutting over"
@@ -36,13 +38,14 @@ public struct ImportOrder: Hashable, Sendable {
     /// every key must be of a supported type.
     public init(
         from source: Source, by node: NodeID, boot: Boot, merges: Bool = false,
-        isPartial: Bool = false
+        isPartial: Bool = false, usesTLS: Bool = false
     ) {
         self.source = source
         self.node = node
         self.boot = boot
         self.merges = merges
         self.isPartial = isPartial
+        self.usesTLS = usesTLS
     }
 }
 
@@ -104,6 +107,7 @@ extension ClusterState {
     /// Why the job cannot be made; nil if it can.
     func refusal(of order: ImportOrder) -> ClusterError? {
         guard hasInSyncSets else { return .needs(.second) }
+        guard !order.usesTLS || featureLevel >= .fourth else { return .needs(.fourth) }
         return nodes[order.node] == nil ? .unknownNode(order.node) : nil
     }
 
@@ -128,7 +132,7 @@ extension ClusterState {
             }
             let moved = ImportOrder(
                 from: order.source, by: node, boot: newBoot, merges: order.merges,
-                isPartial: order.isPartial)
+                isPartial: order.isPartial, usesTLS: order.usesTLS)
             let isHolding = [ImportOrder.cutOverPhase, ImportOrder.resumeAfterCutOverPhase]
                 .contains(job.phase)
             jobs[id] = Job(

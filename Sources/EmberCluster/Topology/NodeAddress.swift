@@ -30,3 +30,19 @@ extension NodeAddress: CustomStringConvertible {
     /// `host:port@busport`, as `CLUSTER NODES` writes it.
     public var description: String { "\(resp)@\(busPort)" }
 }
+
+/// The ports at which a node speaks TLS.
+///
+/// Its ``NodeAddress`` has the plain ports. Where it has no plain port, both name the one with TLS.
+public struct TLSPorts: Hashable, Sendable {
+    /// Redis clients.
+    public let resp: UInt16
+    /// REST.
+    public let http: UInt16
+
+    /// Checks nothing.
+    public init(resp: UInt16, http: UInt16) {
+        self.resp = resp
+        self.http = http
+    }
+}

@@ -10,15 +10,17 @@ package struct ImportRequest: Sendable {
     let merges: Bool
     /// What this cluster does not store is left out.
     let isPartial: Bool
+    let usesTLS: Bool
 
     package init(
         from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
-        isPartial: Bool
+        isPartial: Bool, usesTLS: Bool = false
     ) {
         self.source = source
         self.credentials = credentials
         self.merges = merges
         self.isPartial = isPartial
+        self.usesTLS = usesTLS
     }
 }
 
@@ -74,7 +76,7 @@ extension ClusterService {
     private func order(for request: ImportRequest) -> ImportOrder {
         ImportOrder(
             from: request.source, by: view.selfID, boot: view.boot, merges: request.merges,
-            isPartial: request.isPartial)
+            isPartial: request.isPartial, usesTLS: request.usesTLS)
     }
 
     /// Has an import take the last changes of its source and end, or lets the slots of a

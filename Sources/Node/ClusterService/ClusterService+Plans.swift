@@ -228,8 +228,6 @@ extension ClusterError {
 extension ClusterState {
     /// By the address that the request gives.
     fileprivate func hasMember(at target: JoinTarget) -> Bool {
-        nodes.contains {
-            $0.address.host == target.host && $0.address.respPort == target.respPort
-        }
+        nodes.contains { $0.listens(at: target.host, port: target.respPort) }
     }
 }

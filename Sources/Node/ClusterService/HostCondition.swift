@@ -17,6 +17,8 @@ package struct HostCondition: Hashable, Sendable {
         case witness
         /// Room for keys below `--max-memory`. Not reported without that limit.
         case memory
+        /// Whether the certificates last, and are those of their files. Only with TLS.
+        case certificate
     }
 
     package let name: Name

@@ -77,9 +77,9 @@ extension ServingGate {
         // The disk may lack the removal of the key, so a restart may bring it back.
         case .ask where disk.isStalled: refuseWrite(into: &reply)
         case .ask:
+            let target = route.target?.text(forTLS: isClientTLS)
             reply.error(
-                text: route.target.map { "ASK \(slot) \($0)" } ?? "CLUSTERDOWN Hash slot not served"
-            )
+                text: target.map { "ASK \(slot) \($0)" } ?? "CLUSTERDOWN Hash slot not served")
         case .mixed: reply.error("TRYAGAIN Multiple keys request during rehashing of slot")
         case .stalled:
             reply.error("TRYAGAIN The key is between two nodes, and one of them is not ready")

@@ -49,6 +49,8 @@ package struct ServingGate {
     /// Number of request and reply bytes in the batch at which the thread refreshes the gate. A
     /// command that may have taken long sets it to 0.
     package var nextRefresh = 0
+    /// Whether the client of the present batch speaks TLS, so that redirects name such ports.
+    package var isClientTLS = false
 
     /// The gate admits nothing until its first refresh.
     package init(_ serving: ServingState) {
@@ -221,7 +223,7 @@ package struct ServingGate {
         case .unassigned: reply.error("CLUSTERDOWN Hash slot not served")
         case .down, .serve: refuseAll(into: &reply)
         case .moved(let index):
-            let target = String(decoding: routing.target(index), as: UTF8.self)
+            let target = routing.target(index).text(forTLS: isClientTLS)
             reply.error(text: "MOVED \(slot) \(target)")
         }
     }

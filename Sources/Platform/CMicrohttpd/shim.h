@@ -30,6 +30,13 @@ static inline int ember_mhd_descriptor(struct MHD_Connection *connection) {
     return info ? info->connect_fd : -1;
 }
 
+/// The session of GnuTLS; NULL for a plain connection.
+static inline void *ember_mhd_tls_session(struct MHD_Connection *connection) {
+    const union MHD_ConnectionInfo *info =
+        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    return info ? info->tls_session : NULL;
+}
+
 /// The pointer that was stored when the connection began.
 static inline void *ember_mhd_socket_context(struct MHD_Connection *connection) {
     const union MHD_ConnectionInfo *info =
@@ -104,6 +111,16 @@ static inline struct MHD_OptionItem ember_mhd_completed_option(
 static inline struct MHD_OptionItem ember_mhd_connection_option(
     MHD_NotifyConnectionCallback callback, void *context) {
     struct MHD_OptionItem item = {MHD_OPTION_NOTIFY_CONNECTION, (intptr_t)callback, context};
+    return item;
+}
+
+static inline int ember_mhd_no_certificate(void) { return -1; }
+
+/// The option that lets a daemon speak TLS without a certificate of its own. A session that is not
+/// given one fails its handshake.
+static inline struct MHD_OptionItem ember_mhd_no_certificate_option(void) {
+    struct MHD_OptionItem item = {
+        MHD_OPTION_HTTPS_CERT_CALLBACK, 0, (void *)&ember_mhd_no_certificate};
     return item;
 }
 

@@ -95,6 +95,8 @@ package enum HTTPRefusal: Hashable, Sendable {
     case foreignHost(String)
     /// A web page of this origin asks for a change.
     case foreignOrigin(String)
+    /// The client has shown no certificate, and the path needs one.
+    case certificateRequired
     case bodyNotAllowed
     /// The body is not `application/json`; `received` is its Content-Type.
     case unsupportedMediaType(received: String?)

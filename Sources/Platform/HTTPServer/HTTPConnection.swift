@@ -2,6 +2,7 @@ import EmberCluster
 internal import Glibc
 internal import HostSystem
 internal import Synchronization
+internal import TransportSecurity
 
 /// One open connection, with the data that decides whether it may stay open.
 ///
@@ -28,6 +29,8 @@ final class HTTPConnection: Sendable {
     let isServed = Atomic<Bool>(false)
     /// The listener has shut it down, but libmicrohttpd has not closed it yet.
     let isCut = Atomic<Bool>(false)
+    /// Nil for a plain connection. Only the thread that serves the connection uses it.
+    nonisolated(unsafe) var tls: TLSSession?
     private let phase = Atomic<UInt8>(Phase.waiting.rawValue)
     /// When the connection was opened, or when its last reply began or ended.
     private let idleSince: Atomic<Int64>

@@ -2,6 +2,7 @@ internal import CMicrohttpd
 internal import EmberCluster
 internal import HostSystem
 internal import Synchronization
+internal import TransportSecurity
 
 /// One request and its reply, from the header to the last byte. Owned by the one thread of
 /// libmicrohttpd that serves the connection; what other threads may answer is in `DeferredReply`.
@@ -68,10 +69,12 @@ final class HTTPExchange {
     /// The header is there.
     func begin() -> MHD_Result {
         guest?.headerArrived()
+        guest?.tls?.noteProgress()
         let framing = header.framing
         refusal =
             server.application.refusal(method, path: path, host: header.host, origin: header.origin)
             ?? refusal(of: framing)
+        if lacksCertificate { refusal = .certificateRequired }
         if isCrowdedOut { refusal = .tooManyConnections }
         if framing == .ambiguous { return finish() }
         let isRefused = refusal != nil || match.endpoint.body.isDiscarded
@@ -146,6 +149,7 @@ final class HTTPExchange {
 
     private func receive(_ bytes: UnsafeRawBufferPointer) -> MHD_Result {
         bodyCount += bytes.count
+        guest?.tls?.noteProgress()
         let isDiscarded = match.endpoint.body.isDiscarded
         if refusal == nil, !isDiscarded, bodyCount > bodyLimit {
             refusal = .payloadTooLarge(limit: bodyLimit)
@@ -163,6 +167,11 @@ final class HTTPExchange {
     private var isCrowdedOut: Bool {
         guard let guest, guest.isSurplus else { return false }
         return !server.configuration.vitalPaths.contains(match.endpoint.template)
+    }
+
+    private var lacksCertificate: Bool {
+        guest?.tls?.lacksRequiredCertificate == true
+            && !server.configuration.anonymousPaths.contains(path)
     }
 
     private func finish() -> MHD_Result {
@@ -194,10 +203,12 @@ final class HTTPExchange {
             let path = PercentCoding.decodeText(path[...])
         else { return nil }
         defer { body = [] }
-        return HTTPRequest(
+        var request = HTTPRequest(
             method: method, path: path, parameters: match.parameters, queryItems: queryItems,
             headers: connection.headers, body: body,
             clientAddress: PeerAddress(ember_mhd_client_address(connection)), requestID: requestID)
+        request.certificateName = guest?.tls?.certificateName
+        return request
     }
 
     private func suspend(for work: @escaping @Sendable () async -> HTTPResponse) -> MHD_Result {

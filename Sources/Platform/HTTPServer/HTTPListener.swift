@@ -11,6 +11,13 @@ internal import Synchronization
 /// connection that has been idle for longest. If none is idle, it accepts a few more, for vital
 /// paths only.
 final class HTTPListener: Sendable {
+    /// A listening socket, and the daemon that serves its connections.
+    struct Port: Sendable {
+        let socket: Int32
+        let number: UInt16
+        let daemon: MHDDaemon
+    }
+
     private struct State {
         /// The open connections by descriptor.
         var connections: [Int32: HTTPConnection] = [:]
@@ -47,30 +54,31 @@ final class HTTPListener: Sendable {
 
     // MARK: The thread
 
-    func start(on socket: Int32, for daemon: MHDDaemon) {
-        let thread = startThread { self.run(on: socket, for: daemon) }
+    func start(on ports: [Port]) {
+        let thread = startThread { self.run(on: ports) }
         self.thread.withLock { $0 = thread }
     }
 
     /// Refuses new connections from now on.
-    func stop(_ socket: Int32) {
+    func stop(_ ports: [Port]) {
         isStopping.store(true, ordering: .relaxed)
-        // Wakes the listener's thread, which waits for this socket.
-        shutdown(socket, Int32(SHUT_RDWR))
+        // Wakes the listener's thread, which waits for these sockets.
+        for port in ports { shutdown(port.socket, Int32(SHUT_RDWR)) }
         if let thread = thread.withLock({ $0.take() }) { pthread_join(thread, nil) }
-        close(socket)
+        for port in ports { close(port.socket) }
     }
 
-    private func run(on socket: Int32, for daemon: MHDDaemon) {
+    private func run(on ports: [Port]) {
         var inspectsAt = Instant.zero
         var spare = SpareDescriptor()
         while !isStopping.load(ordering: .relaxed) {
             let isIdle = connectionCount == 0
-            var descriptor = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
+            var polled = ports.map { pollfd(fd: $0.socket, events: Int16(POLLIN), revents: 0) }
             let timeout = isIdle ? -1 : Int32(Self.inspectionInterval.wholeMilliseconds)
-            if poll(&descriptor, 1, timeout) > 0 {
+            poll(&polled, nfds_t(ports.count), timeout)
+            for (port, result) in zip(ports, polled) where result.revents != 0 {
                 awaitHandovers()
-                if !accept(on: socket, for: daemon, &spare) {
+                if !accept(on: port.socket, for: port.daemon, &spare) {
                     makeRoom()
                     poll(nil, 0, Self.pause)
                 }
@@ -231,6 +239,13 @@ final class HTTPListener: Sendable {
 
     func connection(on descriptor: Int32) -> HTTPConnection? {
         state.withLock { $0.connections[descriptor] }
+    }
+
+    /// Closes a connection, unless it has ended. Any thread may call this.
+    func disconnect(_ connection: HTTPConnection) {
+        state.withLock { state in
+            if state.connections[connection.descriptor] === connection { Self.cut(connection) }
+        }
     }
 
     func ended(_ connection: HTTPConnection) {

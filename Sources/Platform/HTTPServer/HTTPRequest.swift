@@ -40,6 +40,8 @@ package struct HTTPRequest: Sendable {
     package var body: [UInt8]
     package var clientAddress: PeerAddress
     package var requestID: RequestID
+    /// The user that the client's verified certificate names.
+    package var certificateName: String?
 
     package init(
         method: HTTPMethod, path: String, parameters: [String: String] = [:],

@@ -1,9 +1,13 @@
+package import TransportSecurity
+
 /// The settings of the HTTP listener.
 package struct HTTPServerConfiguration: Sendable {
     /// Address to listen on. `::` also accepts IPv4.
     package var host = "127.0.0.1"
     /// 0 takes any free port; `MHDServer.port` says which.
     package var port: UInt16 = 0
+    /// Nil: only plain HTTP. The limits hold for both ports together.
+    package var tls: TLSListening?
     /// Threads that read, answer and write. Fewer: one slow immediate handler delays more clients.
     /// More: they take the cores from the data path.
     package var threads = 2
@@ -17,6 +21,8 @@ package struct HTTPServerConfiguration: Sendable {
     package var connectionsPerAddressLimit = 512
     /// Templates of the paths that are answered even when all connections are in use.
     package var vitalPaths: Set<String> = []
+    /// Paths that are answered without the client certificate that TLS requires.
+    package var anonymousPaths: Set<String> = []
     /// Seconds within which a complete request must arrive, from its first byte to its last. Lower:
     /// large bodies over slow links are cut off. Higher: slow clients occupy connections.
     package var requestTimeout = 30

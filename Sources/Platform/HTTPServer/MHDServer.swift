@@ -3,23 +3,25 @@ internal import EmberCluster
 internal import Glibc
 internal import HostSystem
 internal import Synchronization
+internal import TransportSecurity
 
-/// The HTTP listener: libmicrohttpd with its own threads, one epoll each.
+/// The HTTP listener: libmicrohttpd with its own threads, for a plain port, a TLS port or both.
 ///
 /// A server that was started must be stopped before it is let go.
 package final class MHDServer: Sendable {
     private let core: HTTPServerCore
-    private let daemon: Mutex<MHDDaemon?>
-    /// The listening socket. It is closed when the server stops.
-    private let socket: Int32
-    /// The port it listens on.
+    /// Nil when the server has stopped.
+    private let ports: Mutex<[HTTPListener.Port]?>
+    /// The port it listens on; the plain one if there are two.
     package let port: UInt16
+    /// The port that speaks TLS; the same as ``port`` if there is no plain one.
+    package let tlsPort: UInt16?
 
-    private init(core: HTTPServerCore, daemon: MHDDaemon, socket: Int32, port: UInt16) {
+    private init(core: HTTPServerCore, ports: [HTTPListener.Port]) {
         self.core = core
-        self.socket = socket
-        self.daemon = Mutex(daemon)
-        self.port = port
+        self.ports = Mutex(ports)
+        port = ports[0].number
+        tlsPort = core.configuration.tls == nil ? nil : ports.last?.number
     }
 
     /// Listens, and serves `application` from now on.
@@ -30,17 +32,33 @@ package final class MHDServer: Sendable {
         if let problem = configuration.problems.first {
             throw HTTPServerError(description: problem)
         }
-        let socket = try ListenSocket(
-            host: configuration.host, port: configuration.port, backlog: configuration.backlog)
         let core = HTTPServerCore(configuration, application, observer)
-        guard let daemon = MHDDaemon.start(core) else {
+        let numbers = [configuration.port, configuration.tls?.separatePort].compactMap { $0 }
+        var ports: [HTTPListener.Port] = []
+        do throws(HTTPServerError) {
+            for number in numbers {
+                let isTLS = configuration.tls != nil && ports.count == numbers.count - 1
+                ports.append(try open(number, isTLS: isTLS, for: core))
+            }
+        } catch {
+            core.listener.stop(ports)
+            MHDDaemon.stop(ports.map(\.daemon), of: core, draining: .zero)
+            throw error
+        }
+        core.listener.start(on: ports)
+        return MHDServer(core: core, ports: ports)
+    }
+
+    private static func open(
+        _ port: UInt16, isTLS: Bool, for core: HTTPServerCore
+    ) throws(HTTPServerError) -> HTTPListener.Port {
+        let socket = try ListenSocket(
+            host: core.configuration.host, port: port, backlog: core.configuration.backlog)
+        guard let daemon = MHDDaemon.start(core, isTLS: isTLS) else {
             close(socket.descriptor)
-            core.deadlines.stop()
             throw HTTPServerError(description: "libmicrohttpd does not start")
         }
-        core.listener.start(on: socket.descriptor, for: daemon)
-        return MHDServer(
-            core: core, daemon: daemon, socket: socket.descriptor, port: socket.port)
+        return HTTPListener.Port(socket: socket.descriptor, number: socket.port, daemon: daemon)
     }
 
     /// Requests between their header and the end of their reply.
@@ -62,14 +80,14 @@ package final class MHDServer: Sendable {
     /// once; replies say `Connection: close`; requests that are not done within `grace` get a 503.
     /// Does nothing the second time.
     package func stop(draining grace: Duration) async {
-        guard let daemon = daemon.withLock({ $0.take() }) else { return }
-        let (core, socket) = (core, socket)
+        guard let ports = ports.withLock({ $0.take() }) else { return }
+        let core = core
         // A thread of its own: the drain blocks, and deferred work needs the cooperative pool.
         await withCheckedContinuation { continuation in
             let thread = startThread {
                 core.isDraining.store(true, ordering: .relaxed)
-                core.listener.stop(socket)
-                daemon.stop(core, draining: grace)
+                core.listener.stop(ports)
+                MHDDaemon.stop(ports.map(\.daemon), of: core, draining: grace)
                 continuation.resume()
             }
             pthread_detach(thread)
@@ -102,23 +120,40 @@ final class HTTPServerCore: Sendable {
         streams = HTTPStreams(configuration)
         listener = HTTPListener(configuration, streams, onCuts: observer.cut)
     }
+
+    /// Gives a new session our certificate and our rules. libmicrohttpd alone would ask for the
+    /// client's certificate without verifying it, and could not reload its own.
+    fileprivate func secure(_ connection: HTTPConnection, _ session: UnsafeMutableRawPointer) {
+        guard let context = configuration.tls?.context else { return }
+        let close: @Sendable () -> Void = { [listener] in listener.disconnect(connection) }
+        connection.tls = try? TLSSession(
+            adopting: session, on: connection.descriptor, of: connection.client.hostDescription,
+            context, bufferByteCount: configuration.connectionMemory, close: close)
+        if connection.tls == nil { close() }
+    }
 }
 
 /// libmicrohttpd's daemon and what has to live as long as it does.
 struct MHDDaemon: @unchecked Sendable {
     // `@unchecked`: libmicrohttpd's functions on a daemon may be called from any thread; it is
-    // stopped once, by whoever took it out of `MHDServer.daemon`.
+    // stopped once, by whoever took it out of `MHDServer.ports`.
     let pointer: OpaquePointer
     private let core: Unmanaged<HTTPServerCore>
     private let log: UnsafeMutablePointer<ember_mhd_log>
 
-    static func start(_ core: HTTPServerCore) -> MHDDaemon? {
+    static func start(_ core: HTTPServerCore, isTLS: Bool) -> MHDDaemon? {
         let context = Unmanaged.passRetained(core)
         let log = UnsafeMutablePointer<ember_mhd_log>.allocate(capacity: 1)
         log.initialize(to: ember_mhd_log(write: writeLog, context: context.toOpaque()))
         var options = options(core, context.toOpaque(), log)
+        if isTLS { options.insert(ember_mhd_no_certificate_option(), at: options.count - 1) }
+        // With epoll, libmicrohttpd 0.9.75 takes a whole core while a handshake waits.
+        let mode =
+            isTLS
+            ? MHD_USE_POLL_INTERNAL_THREAD.rawValue | MHD_USE_TLS.rawValue
+            : MHD_USE_EPOLL_INTERNAL_THREAD.rawValue
         let flags =
-            MHD_USE_EPOLL_INTERNAL_THREAD.rawValue | MHD_USE_ITC.rawValue
+            mode | MHD_USE_ITC.rawValue
             | MHD_USE_NO_LISTEN_SOCKET.rawValue | MHD_ALLOW_SUSPEND_RESUME.rawValue
             | MHD_USE_ERROR_LOG.rawValue
         guard let pointer = ember_mhd_start(flags, handleAccess, context.toOpaque(), &options)
@@ -160,7 +195,7 @@ struct MHDDaemon: @unchecked Sendable {
 
     /// No new connections are accepted any more. 1) End the streams that have no end of their own.
     /// 2) Let requests end. 3) Answer those that do not, and cut streams. 4) Stop.
-    func stop(_ core: HTTPServerCore, draining grace: Duration) {
+    static func stop(_ daemons: [MHDDaemon], of core: HTTPServerCore, draining grace: Duration) {
         core.streams.endEndless()
         Self.wait(atMost: grace) { core.inFlightCount.load(ordering: .acquiring) == 0 }
 
@@ -177,10 +212,12 @@ struct MHDDaemon: @unchecked Sendable {
             || core.streams.suspendedCount.load(ordering: .acquiring) > 0
         { sched_yield() }
 
-        MHD_stop_daemon(pointer)
+        for daemon in daemons { MHD_stop_daemon(daemon.pointer) }
         core.deadlines.stop()
-        log.deallocate()
-        self.core.release()
+        for daemon in daemons {
+            daemon.log.deallocate()
+            daemon.core.release()
+        }
     }
 
     /// Polls every 2 ms: the end of a process is not worth a condition variable in every request.
@@ -209,9 +246,12 @@ private let handleConnection: MHD_NotifyConnectionCallback = { context, connecti
         }
         slot.pointee = Unmanaged.passRetained(known).toOpaque()
         known.isServed.store(true, ordering: .releasing)
+        if let session = ember_mhd_tls_session(connection) { core.secure(known, session) }
     } else if let known = slot.pointee {
         slot.pointee = nil
-        core.listener.ended(Unmanaged<HTTPConnection>.fromOpaque(known).takeRetainedValue())
+        let known = Unmanaged<HTTPConnection>.fromOpaque(known).takeRetainedValue()
+        known.tls.take()?.end()
+        core.listener.ended(known)
     }
 }
 

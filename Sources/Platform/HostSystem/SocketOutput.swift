@@ -1,7 +1,8 @@
 import Glibc
 package import NIOCore
 
-/// The output of a TCP channel that has no outbound handlers.
+/// The output of a TCP channel. It writes past the outbound handlers, so a channel with TLS needs
+/// ``share()`` before the first write.
 ///
 /// Most flushes carry one small buffer, and the kernel takes it at once. That buffer goes straight
 /// to the socket, which saves the work of NIO's pipeline and queue. Everything else goes through
@@ -41,7 +42,7 @@ package final class SocketOutput {
     /// Never blocks. The channel queues what the kernel does not take.
     package func flush() {
         if var bytes = single.take() {
-            bytes.moveReaderIndex(forwardBy: send(bytes))
+            bytes.moveReaderIndex(forwardBy: bytes.withUnsafeReadableBytes { send($0) })
             if bytes.readableBytes > 0 { enqueue(bytes) }
         }
         if isQueueing { channel.flush() }
@@ -52,6 +53,15 @@ package final class SocketOutput {
         socket = nil
         if let earlier = single.take() { enqueue(earlier) }
     }
+
+    /// For a handler that writes the rest to the channel itself, after ``noteQueued()``.
+    ///
+    /// - Returns: The number of bytes that the kernel has taken; 0 while earlier ones wait.
+    package func sendAtOnce(_ bytes: UnsafeRawBufferPointer) -> Int {
+        single == nil && isQueueEmpty() ? send(bytes) : 0
+    }
+
+    package func noteQueued() { isQueueing = true }
 
     private func isQueueEmpty() -> Bool {
         if isQueueing {
@@ -66,10 +76,8 @@ package final class SocketOutput {
     }
 
     /// - Returns: The number of bytes that the kernel has taken.
-    private func send(_ bytes: ByteBuffer) -> Int {
+    private func send(_ bytes: UnsafeRawBufferPointer) -> Int {
         guard let socket, channel.isActive else { return 0 }
-        return bytes.withUnsafeReadableBytes {
-            max(0, Glibc.send(socket, $0.baseAddress, $0.count, Int32(MSG_NOSIGNAL)))
-        }
+        return max(0, Glibc.send(socket, bytes.baseAddress, bytes.count, Int32(MSG_NOSIGNAL)))
     }
 }

@@ -12,11 +12,13 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
     public var merge: Bool?
     /// Leaves out what this cluster does not store.
     public var partial: Bool?
+    /// The source speaks TLS. Its certificate must be for the host in `source`.
+    public var tls: Bool?
 
     /// The body of `POST /v1/imports`.
     public init(
         source: String? = nil, file: String? = nil, username: String? = nil,
-        password: String? = nil, merge: Bool? = nil, partial: Bool? = nil
+        password: String? = nil, merge: Bool? = nil, partial: Bool? = nil, tls: Bool? = nil
     ) {
         self.source = source
         self.file = file
@@ -24,6 +26,7 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
         self.password = password
         self.merge = merge
         self.partial = partial
+        self.tls = tls
     }
 }
 

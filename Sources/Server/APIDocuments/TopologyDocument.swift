@@ -39,6 +39,10 @@ public struct TopologyNodeDocument: Codable, Hashable, Sendable {
     public var resp_port: UInt16
     /// This API.
     public var http_port: UInt16
+    /// Redis clients with TLS; equal to `resp_port` if there is no plain one. Absent without TLS.
+    public var resp_tls_port: UInt16?
+    /// This API with TLS; the same as `http_port` if there is no plain one. Absent without TLS.
+    public var http_tls_port: UInt16?
     /// Gossip and Raft.
     public var bus_port: UInt16
     /// A shard id: 40 hexadecimal digits.

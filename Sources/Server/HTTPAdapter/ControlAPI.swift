@@ -72,11 +72,15 @@ package final class ControlAPI: Sendable {
         configuration.vitalPaths = [
             "/livez", "/readyz", "/metrics", "/role/primary", "/role/replica", "/role/leader",
         ]
+        configuration.anonymousPaths = configuration.vitalPaths.subtracting(["/metrics"])
         let started = try MHDServer.start(configuration, serving: gate, observer: observer)
         metrics.add([{ [weak started] page in started?.write(to: &page) }])
         server.withLock { $0 = started }
         return started.port
     }
+
+    /// The port that speaks TLS, from the start on.
+    package var tlsPort: UInt16? { server.withLock { $0?.tlsPort } }
 
     /// Serves from now on. Called once.
     /// - Parameter sources: add what others count to `/metrics`.

@@ -6,6 +6,7 @@ import HostSystem
 import Logging
 import NodeRuntime
 import ServiceLifecycle
+import TransportSecurity
 import UnixSignals
 
 @main
@@ -19,17 +20,17 @@ enum EmberNode {
         if sources.wantsVersion { return print("ember-node \(Node.version)") }
         let reader = SettingsReader(sources)
         let settings = reader.settings
-        guard reader.problems.isEmpty else {
+        guard reader.problems.isEmpty, let tls = settings.tlsContext else {
             for problem in reader.problems { complain(problem) }
             exit(EX_USAGE)
         }
         if sources.wantsForcedConfiguration { return forceConfiguration(settings.dataDirectory) }
         // A write to a closed connection must fail, and not end the process.
         signal(SIGPIPE, SIG_IGN)
-        await run(settings, warnings: reader.warnings)
+        await run(settings, tls, warnings: reader.warnings)
     }
 
-    private static func run(_ settings: NodeSettings, warnings: [String]) async {
+    private static func run(_ settings: NodeSettings, _ tls: TLSContext, warnings: [String]) async {
         // The witness is a fork, so it starts while this process has little memory.
         let witness = settings.hasWitness ? Witness() : nil
         let queue = LogQueue(format: settings.logFormat)
@@ -39,7 +40,7 @@ enum EmberNode {
         if settings.hasWitness, witness == nil {
             log.warning("the system allows no witness; failovers wait until a lease has run out")
         }
-        let node = Node(settings: settings, witness: witness, log: log, logQueue: queue)
+        let node = Node(settings: settings, tls: tls, witness: witness, log: log, logQueue: queue)
         let group = ServiceGroup(
             configuration: .init(
                 services: [.init(service: node)],

@@ -2,6 +2,7 @@
 // and fixes the order in which they start and stop.
 
 import BusSecurity
+import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
@@ -13,6 +14,7 @@ import Logging
 import NodeRuntime
 import RESPAdapter
 import ServiceLifecycle
+import TransportSecurity
 import UnixSignals
 
 /// The HTTP and RESP listeners open before the engine starts, because it announces their ports.
@@ -20,6 +22,7 @@ struct Node: Service {
     static let version = FeatureLevel.highest.release
 
     let settings: NodeSettings
+    let tls: TLSContext
     let witness: Witness?
     let log: Logger
     let logQueue: LogQueue
@@ -38,6 +41,7 @@ struct Node: Service {
             effects: runtime.published.effects, witness: witness,
             claim: runtime.published.serving.claim, log: log)
 
+        let certificates = CertificateWatch(tls, reportingTo: runtime.published, log: log)
         var ports = BusyPorts(log: log)
         let api = ControlAPI(httpSettings(descriptors))
         let httpPort = try await ports.wait { try api.start() }
@@ -45,7 +49,7 @@ struct Node: Service {
             control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
             replicas: replication, keyFiles: try directory.keyFiles(of: keyspace, log: log),
             persistence: try recoverKeys(for: replication, of: runtime),
-            imports: directory.imports(log: log))
+            imports: directory.imports(tls: tls, log: log))
         service.audit.observe { [log] in log.audit($0) }
         let resp = try await ports.wait {
             try await RESPServer.start(
@@ -57,18 +61,21 @@ struct Node: Service {
             announcedHTTPPort: settings.announceHTTPPort.map(UInt16.init) ?? httpPort,
             announcedBusPort: settings.announceBusPort.map(UInt16.init))
         listening.busStreamLimit = descriptors.bus
-        let address = try await ports.wait { [listening] in
+        var engine = settings.engine
+        engine.tlsPorts = announcedTLSPorts(resp: resp.tlsPort, http: api.tlsPort, listening)
+        let address = try await ports.wait { [listening, engine] in
             try await runtime.start(
-                listening: listening, settings: settings.engine,
+                listening: listening, settings: engine,
                 protection: settings.protection, data: replication, witness: witness)
         }
-        try directory.writePorts(address)
-        api.open(service, metrics: metrics(runtime, resp, service, keyspace, replication))
+        try directory.writePorts(address, tls: engine.tlsPorts)
+        let sources = metrics(runtime, resp, service, keyspace, replication)
+        api.open(service, metrics: sources + [{ certificates.write(to: &$0) }])
 
         let imports = Task { await service.resumeImports() }
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
-        try await waitForShutdown(reloading: runtime)
+        try await waitForShutdown(reloading: runtime, certificates)
         imports.cancel()
         log.info("stopping")
         await handOver(service, resp)
@@ -78,6 +85,24 @@ struct Node: Service {
         await runtime.stop()
         guard lost == 0 else { throw UnwrittenKeys(byteCount: lost) }
         log.info("stopped")
+    }
+
+    /// Where there is no plain port, the node's address already has the one with TLS.
+    private func announcedTLSPorts(
+        resp: UInt16?, http: UInt16?, _ listening: NodeListening
+    ) -> TLSPorts? {
+        guard let resp, let http else { return nil }
+        return TLSPorts(
+            resp: settings.tlsPort == nil
+                ? listening.announcedRESPPort : settings.announceTLSPort.map(UInt16.init) ?? resp,
+            http: settings.httpTLSPort == nil
+                ? listening.announcedHTTPPort
+                : settings.announceHTTPTLSPort.map(UInt16.init) ?? http)
+    }
+
+    private func tlsListening(separatePort: Int?) -> TLSListening? {
+        guard settings.tls.certificateFile != nil else { return nil }
+        return TLSListening(tls, separatePort: separatePort.map(UInt16.init))
     }
 
     /// Has a replica take over first, so that clients are redirected and lose nothing.
@@ -135,14 +160,22 @@ struct Node: Service {
     /// Long enough for a node to start and to join its cluster.
     private static let startTime = Duration.seconds(5)
 
-    /// Reads the secret file again at every SIGHUP, until it is time to stop.
-    private func waitForShutdown(reloading runtime: NodeRuntime) async throws {
+    /// Reads secrets and certificates again at every SIGHUP, until it is time to stop.
+    private func waitForShutdown(reloading runtime: NodeRuntime, _ certificates: CertificateWatch)
+        async throws
+    {
         let (file, log) = (settings.secretFile, log)
+        let hasCertificates = !tls.status.certificates.isEmpty
+        let interval = Duration.seconds(settings.tlsReloadSeconds)
         try await withThrowingTaskGroup(of: Void.self) { group in
             group.addTask {
                 for await _ in await UnixSignalsSequence(trapping: .sighup) {
-                    Self.reload(file, of: runtime, log)
+                    if hasCertificates { certificates.reload(isRequested: true) }
+                    if file != nil || !hasCertificates { Self.reload(file, of: runtime, log) }
                 }
+            }
+            if hasCertificates {
+                group.addTask { try? await certificates.run(reloadingEvery: interval) }
             }
             group.addTask { try? await runtime.directory.watch(on: runtime.published, log: log) }
             group.addTask {
@@ -196,6 +229,7 @@ struct Node: Service {
         var server = settings.http
         server.host = settings.bind
         server.port = UInt16(settings.httpPort)
+        server.tls = tlsListening(separatePort: settings.httpTLSPort)
         server.connectionLimit = descriptors.http
         var observer = HTTPServerObserver()
         let log = log
@@ -229,6 +263,7 @@ struct Node: Service {
         var resp = settings.resp
         resp.host = settings.bind
         resp.port = UInt16(settings.port)
+        resp.tls = tlsListening(separatePort: settings.tlsPort)
         resp.connectionLimit = descriptors.clients
         resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, resp.memoryLimit ?? .max))
         resp.version = Self.version

@@ -109,7 +109,7 @@ final class VirtualCluster {
     /// Nodes whose binaries know the first feature level alone.
     var oldNodes: Set<Int>
     let seed: UInt64
-    private let settings: EngineSettings
+    var settings: EngineSettings
     private let zones: [String]
 
     /// Nodes beyond `zones` say nothing of where they stand.

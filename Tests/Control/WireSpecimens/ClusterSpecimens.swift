@@ -170,27 +170,6 @@ extension Draw {
             : .bootstrap(BootstrapManifest(nodes: list(0...3) { $0.joinTarget() }))
     }
 
-    private mutating func importStep() -> ImportStep {
-        switch int(0...2) {
-        case 0: .advance("copying")
-        case 1: .end(.succeeded, at: time())
-        default: .move(to: node(), Boot(rawValue: counter()))
-        }
-    }
-
-    mutating func importAccess() -> ImportAccess {
-        ImportAccess(
-            of: jobID(), username: bool() ? "user" : nil, password: bool() ? "secret" : nil,
-            nodes: list(0...2) { $0.importOrder().source }, history: bool() ? "history" : nil)
-    }
-
-    private mutating func importOrder() -> ImportOrder {
-        let port = UInt16.random(in: .min ... .max, using: &generator)
-        return ImportOrder(
-            from: bool() ? .server(host: text(), port: port) : .file(text()), by: node(),
-            boot: boot(), merges: bool(), isPartial: bool())
-    }
-
     package mutating func status() -> Job.Status {
         switch int(0...3) {
         case 0: .running
@@ -264,6 +243,7 @@ extension Draw {
                 node(),
                 NodeDescription(
                     promotion: bool() ? .mustNot : nil, zone: optional { $0.zone() })),
+            .announceTLS(node(), bool() ? TLSPorts(resp: 6_380, http: 443) : nil),
             .automate(.pause(pause())), .automate(.resume(.failover)),
             .automate(.skip(skippedFailover())), .automate(.acknowledge(counter())),
             .automate(.report(list(0...2) { $0.outage() })),
@@ -384,6 +364,7 @@ extension Draw {
         var node = clusterNode()
         node.promotion = PromotionRule.allCases.randomElement(using: &generator)!
         node.hasFixedZone = bool()
+        if bool() { node.tls = TLSPorts(resp: 6_380, http: 443) }
         return node
     }
 

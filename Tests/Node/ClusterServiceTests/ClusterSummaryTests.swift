@@ -130,7 +130,7 @@ import Testing
     private func route(_ snapshot: RoutingSnapshot, _ number: Int) -> String {
         switch snapshot.route(slot(number)) {
         case .here: "here"
-        case .moved(let index): String(decoding: snapshot.target(index), as: UTF8.self)
+        case .moved(let index): snapshot.target(index).text(forTLS: false)
         case .paused: "paused"
         case .open: "open"
         case .unassigned: "nowhere"

@@ -46,7 +46,7 @@ import Testing
         loop.execute {
             var connection: ImportConnection?
             connection = ImportConnection.open(
-                ImportAddress(host: "source", port: UInt16(port)), on: loop,
+                ImportAddress(host: "source", port: UInt16(port)), tls: nil, on: loop,
                 resolver: FixedResolver(loop: loop, addresses: addresses)
             ) { event in
                 switch event {

@@ -41,7 +41,7 @@ extension ClusterState {
         case .requested, .audit: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
-            .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found,
+            .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found, .announceTLS,
             .raiseLevel, .setInSync, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys, .openSlot, .closeSlot,
             .steerImport, .changeAccess:

@@ -8,7 +8,7 @@ import WireCodec
 
 extension ClusterEngine {
     /// A leader that came back elsewhere, or a member that has found its leader, speaks for itself;
-    /// and every node says in which zone it stands.
+    /// and every node says where it speaks TLS, and in which zone it stands.
     mutating func reportSelf(at now: Instant) {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
@@ -17,6 +17,8 @@ extension ClusterEngine {
             proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
         } else if node.address != local.address, !isTaken(local.address, from: node.id) {
             proposeInternally(.updateNode(local.id, local.address), at: now)
+        } else if node.tls != settings.tlsPorts, state.featureLevel >= .fourth {
+            proposeInternally(.announceTLS(local.id, settings.tlsPorts), at: now)
         } else if !node.hasFixedZone, node.zone != settings.zone {
             proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
         }

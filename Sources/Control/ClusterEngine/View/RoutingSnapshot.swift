@@ -48,8 +48,8 @@ package final class RoutingSnapshot: Sendable {
     package let hasPausedSlots: Bool
     /// Slots that this node has asked the log for. Their source may hear the answer first.
     package let claimed: SlotSet
-    /// `host:port` of the other primaries, as a redirect names them.
-    private let targets: [[UInt8]]
+    /// The other primaries.
+    private let targets: [RedirectTarget]
 
     /// Slots whose primary is gone count as unassigned. Its address may now belong to a node of
     /// another cluster, or to this node. Clients that keep their slot map find the primary when it
@@ -76,7 +76,7 @@ package final class RoutingSnapshot: Sendable {
         self.openRoutes = openRoutes
         hasPausedSlots = !paused.isEmpty
         claimed = SlotSet()
-        var targets: [[UInt8]] = []
+        var targets: [RedirectTarget] = []
         var codes: [ShardID: UInt16] = [:]
         for run in runs where codes[run.shard] == nil {
             let primary = state.shards[run.shard].flatMap { state.nodes[$0.primary] }
@@ -86,7 +86,7 @@ package final class RoutingSnapshot: Sendable {
                 primary.address.resp != address.resp
             {
                 codes[run.shard] = UInt16(2 + targets.count)
-                targets.append(Array(primary.address.resp.utf8))
+                targets.append(RedirectTarget(primary))
             } else {
                 codes[run.shard] = 0
             }
@@ -214,8 +214,21 @@ package final class RoutingSnapshot: Sendable {
 
     package var hasOpenSlots: Bool { !openRoutes.isEmpty }
 
-    /// `host:port` in ASCII.
-    package func target(_ index: Int) -> [UInt8] { targets[index] }
+    package func target(_ index: Int) -> RedirectTarget { targets[index] }
+}
+
+/// A node as redirects name it. Each client stays with its own kind of port.
+package struct RedirectTarget: Sendable {
+    private let plain: String
+    private let tls: String
+
+    package init(_ node: ClusterNode) {
+        plain = node.address.resp
+        tls = node.address(forTLS: true).resp
+    }
+
+    /// `host:port`.
+    package func text(forTLS isTLS: Bool) -> String { isTLS ? tls : plain }
 }
 
 /// A node's part in an open slot.
@@ -233,8 +246,8 @@ package struct OpenRoute: Identifiable, Sendable {
     /// ``OpenSlot/opening``.
     package let opening: Revision
     package let role: Role
-    /// `host:port` of the target's primary; nil if it is gone.
-    package let target: String?
+    /// The target's primary; nil if it is gone.
+    package let target: RedirectTarget?
 
     fileprivate init?(
         _ open: OpenSlot, of node: NodeID, in state: ClusterState, absent: Set<NodeID>
@@ -247,7 +260,7 @@ package struct OpenRoute: Identifiable, Sendable {
         role = isSource ? (isPrimary ? .source : .replica) : .target
         let primary = state.shards[open.target].flatMap { state.nodes[$0.primary] }
         target = primary.flatMap {
-            absent.contains($0.id) || $0.address == .none ? nil : $0.address.resp
+            absent.contains($0.id) || $0.address == .none ? nil : RedirectTarget($0)
         }
     }
 }

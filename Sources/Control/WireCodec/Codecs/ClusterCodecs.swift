@@ -2,12 +2,13 @@ package import EmberCluster
 
 // HexIdentifier  20 bytes, most significant first (the order of its digits)
 // NodeAddress    text host, u16 resp, u16 http, u16 bus
+// TLSPorts       u16 resp, u16 http
 // HashSlot       u16
 // SlotRange      u16 start, u16 end
 // SlotSet        list of SlotRange, canonical
 // ClusterNode    id, address, shard, varint raft id, u64 join nonce, text zone, u8 voting,
 //                varint revision; above the first level, if one of them says something: u8
-//                promotion rule, bool has fixed zone
+//                promotion rule, bool has fixed zone; then TLS ports, if it has some
 // Shard          id, varint epoch, primary, list of replicas, varint config epoch, varint revision
 //                (its in-sync set stands elsewhere in a state)
 // FeatureLevel   varint number, text release
@@ -51,6 +52,18 @@ extension NodeAddress: WireCodable {
 
     private static func isHostByte(_ byte: UInt8) -> Bool {
         (0x21...0x7E).contains(byte) && byte != UInt8(ascii: "@") && byte != UInt8(ascii: ",")
+    }
+}
+
+extension TLSPorts: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint16(resp)
+        writer.uint16(http)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            resp: try reader.uint16("TLS resp port"), http: try reader.uint16("TLS http port"))
     }
 }
 
@@ -114,9 +127,12 @@ extension ClusterNode: WireCodable {
         writer.text(zone)
         writer.value(voting)
         writer.varint(revision)
-        guard writer.stateFormat >= 5, promotion != .neutral || hasFixedZone else { return }
+        guard writer.stateFormat >= 5, promotion != .neutral || hasFixedZone || tls != nil else {
+            return
+        }
         writer.uint8(promotion.rawValue)
         writer.bool(hasFixedZone)
+        if let tls { writer.value(tls) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -128,7 +144,9 @@ extension ClusterNode: WireCodable {
         guard reader.stateFormat >= 5, reader.remaining > 0 else { return }
         promotion = try reader.choice("promotion rule")
         hasFixedZone = try reader.bool("has fixed zone")
-        try reader.refuseDefaults("promotion rule", promotion == .neutral && !hasFixedZone)
+        if reader.remaining > 0 { tls = try reader.value(as: TLSPorts.self) }
+        let isDefault = promotion == .neutral && !hasFixedZone && tls == nil
+        try reader.refuseDefaults("promotion rule", isDefault)
     }
 }
 

@@ -2,7 +2,7 @@ import EmberCluster
 
 // An import stands in a record, so a later version can add fields at its end:
 //   source  uint8 kind, its host or file name, uint16 port
-//   import  source, node, varint boot, merges, is partial
+//   import  source, node, varint boot, merges, uint8 (1: is partial, 2: uses TLS)
 //   step    uint8 kind; 0: phase; 1: status, signed varint time; 2: node, varint boot
 //   access  job id, optional user, optional password, optional history, list of sources
 
@@ -40,14 +40,17 @@ extension ImportOrder: WireCodable {
         writer.value(node)
         writer.varint(boot.rawValue)
         writer.bool(merges)
-        writer.bool(isPartial)
+        writer.uint8((isPartial ? 1 : 0) | (usesTLS ? 2 : 0))
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
+        let (source, node): (Source, NodeID) = (try reader.value(), try reader.value())
+        let boot = Boot(rawValue: try reader.counter("boot"))
+        let (merges, flags) = (try reader.bool("merges"), try reader.uint8("import flags"))
+        guard flags < 4 else { throw reader.error("import flags", .unknownKind(UInt64(flags))) }
         self.init(
-            from: try reader.value(), by: try reader.value(),
-            boot: Boot(rawValue: try reader.counter("boot")), merges: try reader.bool("merges"),
-            isPartial: try reader.bool("is partial"))
+            from: source, by: node, boot: boot, merges: merges, isPartial: flags & 1 != 0,
+            usesTLS: flags & 2 != 0)
     }
 }
 

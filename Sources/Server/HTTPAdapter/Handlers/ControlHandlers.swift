@@ -350,8 +350,9 @@ extension ControlHandlers {
 }
 
 extension ClusterNode {
-    /// Where its API is.
+    /// Where its API is; with TLS if it has a port for that.
     var baseURL: String {
-        "http://" + NodeAddress.authority(address.host, address.httpPort)
+        (tls == nil ? "http://" : "https://")
+            + NodeAddress.authority(address.host, tls?.http ?? address.httpPort)
     }
 }

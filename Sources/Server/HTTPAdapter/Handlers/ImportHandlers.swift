@@ -24,7 +24,7 @@ extension ControlHandlers {
 
 extension ImportRequestDocument {
     init(_ order: ImportOrder) {
-        self.init(merge: order.merges, partial: order.isPartial)
+        self.init(merge: order.merges, partial: order.isPartial, tls: order.usesTLS ? true : nil)
         switch order.source {
         case .server: source = order.source.description
         case .file(let name): file = name
@@ -35,7 +35,7 @@ extension ImportRequestDocument {
         get throws(Problem) {
             ImportRequest(
                 from: try origin(), try credentials, merges: merge ?? false,
-                isPartial: partial ?? false)
+                isPartial: partial ?? false, usesTLS: tls ?? false)
         }
     }
 
@@ -54,6 +54,7 @@ extension ImportRequestDocument {
             guard file.utf8.count <= 255 else {
                 throw Problem(fault: "must be a file name of at most 255 bytes", at: "/file")
             }
+            guard tls != true else { throw Problem(fault: "is only for a source", at: "/tls") }
             return .file(file)
         default: throw Problem(fault: "names a source or a file, and not both", at: "")
         }

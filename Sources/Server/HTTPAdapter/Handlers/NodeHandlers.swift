@@ -148,6 +148,7 @@ extension NodeDocument {
             zone: node.zone, promotion_rule: node.promotion.name,
             boot_epoch: boot == .none ? nil : boot.epoch, revision: node.revision,
             voting: node.voting.name)
+        (resp_tls_port, http_tls_port) = (node.tls?.resp, node.tls?.http)
     }
 }
 

@@ -116,5 +116,6 @@ extension TopologyNodeDocument {
             shard_id: node.shard.description,
             role: (view.state.role(of: node.id) ?? .replica).rawValue,
             health: view.health(of: node.id).name, revision: node.revision)
+        (resp_tls_port, http_tls_port) = (node.tls?.resp, node.tls?.http)
     }
 }

@@ -36,6 +36,10 @@ extension Problem {
                 .hostNotAllowed,
                 "A web page of \(origin.prefix(300)) may not change anything here. To allow it, "
                     + "start the node with the name of its host in --http-hosts.")
+        case .certificateRequired:
+            self.init(
+                .unauthenticated,
+                "This node wants a client certificate, except for /livez, /readyz and /role/*.")
         case .bodyNotAllowed:
             self.init(.invalidArgument, "This operation takes no body.")
         case .unsupportedMediaType(let received):

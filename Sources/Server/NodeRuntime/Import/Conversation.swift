@@ -1,7 +1,9 @@
 import EmberCluster
 import KeyImport
+import NIOConcurrencyHelpers
 import NIOCore
 import NIOPosix
+import TransportSecurity
 
 /// A connection to a Redis server for a few questions, one after the other.
 struct Conversation: Sendable {
@@ -15,22 +17,27 @@ struct Conversation: Sendable {
     private let channel: any Channel
     /// How long each answer may take.
     private let timeout: Duration
+    /// Why the connection has ended. A handshake can fail before the first question.
+    private let failure: NIOLockedValueBox<(any Error)?>
 
     static func open(
-        _ address: ImportAddress, _ credentials: SourceCredentials? = nil,
+        _ address: ImportAddress, _ credentials: SourceCredentials? = nil, tls: OutgoingTLS?,
         timeout: Duration = .seconds(10), on loop: any EventLoop
     ) async throws(ImportError) -> Conversation {
         let conversation: Conversation
+        let failure = NIOLockedValueBox<(any Error)?>(nil)
         do {
             let channel = try await ClientBootstrap(group: loop).connectTimeout(
                 TimeAmount(timeout)
             )
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
-                    try channel.pipeline.syncOperations.addHandler(Handler())
+                    try tls?.secure(channel)
+                    try channel.pipeline.syncOperations.addHandler(Handler(failure))
                 }
             }.connect(host: address.host, port: Int(address.port)).get()
-            conversation = Conversation(address: address, channel: channel, timeout: timeout)
+            conversation = Conversation(
+                address: address, channel: channel, timeout: timeout, failure: failure)
         } catch {
             throw .notReached(address, importReason(of: error))
         }
@@ -72,7 +79,9 @@ struct Conversation: Sendable {
         defer { late.cancel() }
         let bytes = requests.count == 1 ? requests[0] : Array(requests.joined())
         let question = Question(bytes: bytes, replyCount: requests.count, answer: promise)
-        channel.writeAndFlush(question, promise: nil)
+        channel.writeAndFlush(question).whenFailure { error in
+            promise.fail(failure.withLockedValue { $0 } ?? error)
+        }
         do { return try await promise.futureResult.get() } catch {
             throw error as? ImportError ?? .notReached(address, importReason(of: error))
         }
@@ -91,14 +100,14 @@ struct Conversation: Sendable {
         private var waiting: [(replyCount: Int, answer: EventLoopPromise<[Reply]>)] = []
         /// The replies to the first question so far.
         private var received: [Reply] = []
+        private let failure: NIOLockedValueBox<(any Error)?>
+
+        init(_ failure: NIOLockedValueBox<(any Error)?>) { self.failure = failure }
 
         func write(
             context: ChannelHandlerContext, data: NIOAny, promise: EventLoopPromise<Void>?
         ) {
             let question = unwrapOutboundIn(data)
-            guard context.channel.isActive else {
-                return question.answer.fail(ChannelError.ioOnClosedChannel)
-            }
             waiting.append((question.replyCount, question.answer))
             context.write(
                 wrapOutboundOut(ByteBuffer(bytes: question.bytes)), promise: promise)
@@ -128,6 +137,7 @@ struct Conversation: Sendable {
         }
 
         private func fail(_ error: any Error) {
+            failure.withLockedValue { $0 = $0 ?? error }
             for (_, answer) in waiting { answer.fail(error) }
             waiting = []
         }
@@ -136,7 +146,7 @@ struct Conversation: Sendable {
 
 /// A short text for the operator.
 func importReason(of error: any Error) -> String {
-    if let error = error as? ImportError { return "\(error)" }
+    if error is ImportError || error is TLSError { return "\(error)" }
     if case ChannelError.eof = error { return "the connection was closed" }
     return switch ReachFailure(error) {
     case .refused: "nothing listens there"

@@ -57,16 +57,16 @@ struct ImportAttempt {
         let routes = ImportRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
-        let copy = try? await loop.submit { [file] in
+        let copy = try? await loop.submit { [file, security = run.security] in
             let copy: ImportLoop
             if let topology {
                 let session = ImportSession(
                     from: topology, credentials, isPartial: order.isPartial, merges: order.merges)
-                copy = ImportLoop(session, on: loop, showing: window)
+                copy = ImportLoop(session, security, on: loop, showing: window)
             } else {
                 guard let file else { preconditionFailure("an import without a source") }
                 let session = ImportSession(fileOf: file.byteCount, isPartial: order.isPartial)
-                copy = ImportLoop(session, on: loop, showing: window) {
+                copy = ImportLoop(session, security, on: loop, showing: window) {
                     ImportFile(file, on: loop, report: $0)
                 }
             }

@@ -26,7 +26,7 @@ final class ImportConnection: ChannelInboundHandler {
 
     /// - Parameter resolver: Nil for that of the system.
     static func open(
-        _ address: ImportAddress, on loop: any EventLoop,
+        _ address: ImportAddress, tls: OutgoingTLS?, on loop: any EventLoop,
         resolver: (any Resolver & Sendable)? = nil, report: @escaping (Event) -> Void
     ) -> ImportConnection {
         let connection = ImportConnection(report)
@@ -41,15 +41,21 @@ final class ImportConnection: ChannelInboundHandler {
             .connectTimeout(.seconds(5))
             .resolver(resolver)
             .connect(host: address.host, port: Int(address.port))
-            .flatMapThrowing { try bound.value.adopt($0) }
+            .flatMapThrowing { try bound.value.adopt($0, tls) }
             .whenFailure { bound.value.end(importReason(of: $0)) }
         return connection
     }
 
     /// A host with several addresses gets a channel for each attempt. Only the one that has
     /// connected gets this handler.
-    private func adopt(_ channel: any Channel) throws {
+    private func adopt(_ channel: any Channel, _ tls: OutgoingTLS?) throws {
         guard let report else { return channel.close(promise: nil) }
+        do {
+            try tls?.secure(channel)
+        } catch {
+            channel.close(promise: nil)
+            throw error
+        }
         try channel.pipeline.syncOperations.addHandler(self)
         report(.opened)
     }

@@ -28,6 +28,7 @@ final class ImportLoop {
 
     private let session: ImportSession
     private let loop: any EventLoop
+    private let security: ImportSecurity
     /// Nil if the sources are servers.
     private let openFile: ((@escaping (Result<[UInt8], ImportError>) -> Void) -> ImportFile)?
     private let window: Window
@@ -44,11 +45,13 @@ final class ImportLoop {
     private static let tick = TimeAmount.milliseconds(100)
 
     init(
-        _ session: ImportSession, on loop: any EventLoop, showing window: Window,
+        _ session: ImportSession, _ security: ImportSecurity, on loop: any EventLoop,
+        showing window: Window,
         openFile: ((@escaping (Result<[UInt8], ImportError>) -> Void) -> ImportFile)? = nil
     ) {
         self.session = session
         self.loop = loop
+        self.security = security
         self.window = window
         self.openFile = openFile
     }
@@ -153,7 +156,9 @@ final class ImportLoop {
     }
 
     private func open(_ link: ImportLink, _ address: ImportAddress) {
-        connections[link] = ImportConnection.open(address, on: loop) { [unowned self] event in
+        let tls = link.leadsToTarget ? security.toTarget(address) : security.toSource(address)
+        connections[link] = ImportConnection.open(address, tls: tls, on: loop) {
+            [unowned self] event in
             guard !isHalted else {
                 if case .received = event { return }
                 // One that opens only now has carried nothing.

@@ -15,6 +15,7 @@ struct ImportRun: Sendable {
     var credentials: SourceCredentials?
     let service: ClusterService
     let disk: FileDisk
+    let security: ImportSecurity
     let window: ImportLoop.Window
     let log: Logger
     /// Another process has begun the job.
@@ -99,13 +100,15 @@ struct ImportRun: Sendable {
     }
 
     func targets(on loop: any EventLoop) -> ImportTargets {
-        ImportTargets(loop: loop) { [service] in ImportRoutes(service.view.state) }
+        ImportTargets(loop: loop, security: security) { [service] in
+            ImportRoutes(service.view.state)
+        }
     }
 
     /// Copies until one copy is complete or the job has ended.
     private func copy(from seeds: SourceTopology?, on loop: any EventLoop) async throws(ImportError)
     {
-        let client = SourceClient(credentials, on: loop)
+        let client = SourceClient(credentials, security, on: loop)
         var (topology, failures, isFirst) = (seeds, 0, !isResumed)
         var silentSince: Instant?
         var advice = state?.phase == ImportOrder.resumeAfterCutOverPhase ? Self.cutOverAdvice : nil

@@ -6,7 +6,8 @@ import NIOPosix
 extension ImportRunner {
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
         let conversation = try await Conversation.open(
-            delivery.address, delivery.credentials, timeout: delivery.timeout,
+            delivery.address, delivery.credentials,
+            tls: ImportSecurity(context: tls).toTarget(delivery.address), timeout: delivery.timeout,
             on: MultiThreadedEventLoopGroup.singleton.next())
         guard delivery.database != 0 else { return conversation }
         do throws(ImportError) {

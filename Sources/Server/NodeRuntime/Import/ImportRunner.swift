@@ -3,10 +3,13 @@ import EmberCluster
 import KeyImport
 package import Logging
 import Synchronization
+package import TransportSecurity
 
 extension DataDirectory {
     /// The runner of imports. It reads RDB files only from this directory.
-    package func imports(log: Logger) -> any KeyImports { ImportRunner(root, log: log) }
+    package func imports(tls: TLSContext, log: Logger) -> any KeyImports {
+        ImportRunner(root, tls: tls, log: log)
+    }
 }
 
 /// Runs the imports of this node. The log allows one at a time in the whole cluster.
@@ -16,12 +19,14 @@ final class ImportRunner: KeyImports {
         let window: ImportLoop.Window
     }
 
+    let tls: TLSContext
     private let disk: FileDisk
     private let log: Logger
     private let latest = Mutex<Latest?>(nil)
 
-    init(_ disk: FileDisk, log: Logger) {
+    init(_ disk: FileDisk, tls: TLSContext, log: Logger) {
         self.disk = disk
+        self.tls = tls
         self.log = log
     }
 
@@ -51,7 +56,8 @@ final class ImportRunner: KeyImports {
         log[metadataKey: "job"] = "\(job)"
         let run = ImportRun(
             job: job, order: order, credentials: credentials, service: service, disk: disk,
-            window: window, log: log, isResumed: isResumed)
+            security: ImportSecurity(context: tls, order: order), window: window, log: log,
+            isResumed: isResumed)
         Task {
             await run.run()
             // The job has gone to another process, and may come back.
@@ -65,19 +71,23 @@ final class ImportRunner: KeyImports {
     }
 
     func fence(_ routes: ImportRoutes) async {
-        await withImportThread { loop in await ImportTargets(loop: loop) { routes }.fence() }
+        let security = ImportSecurity(context: tls)
+        await withImportThread { loop in
+            await ImportTargets(loop: loop, security: security) { routes }.fence()
+        }
     }
 
     func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
     ) async -> ImportSurvey {
-        await withImportThread { loop in
+        let security = ImportSecurity(context: tls, order: order)
+        return await withImportThread { loop in
             var survey = ImportSurvey(sources: ["\(order.source)"])
             var targets: [ImportSurvey.Target] = []
             do throws(ImportError) {
                 switch order.source {
                 case .server(let host, let port):
-                    survey = try await SourceClient(credentials, on: loop)
+                    survey = try await SourceClient(credentials, security, on: loop)
                         .survey(ImportAddress(host: host, port: port))
                 case .file(let name): survey = try await SourceFile(name, on: disk).survey()
                 }
@@ -85,7 +95,8 @@ final class ImportRunner: KeyImports {
                 survey.blockers.append(error)
             }
             do throws(ImportError) {
-                targets = try await ImportTargets(loop: loop) { routes }.survey()
+                targets = try await ImportTargets(loop: loop, security: security) { routes }
+                    .survey()
             } catch {
                 survey.blockers.append(error)
             }

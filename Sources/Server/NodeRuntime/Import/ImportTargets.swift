@@ -7,6 +7,7 @@ import NIOCore
 /// The targets of an import: the primaries of this cluster. Sends requests that concern all keys.
 struct ImportTargets: Sendable {
     let loop: any EventLoop
+    let security: ImportSecurity
     let routes: @Sendable () -> ImportRoutes
 
     func keyCount() async throws(ImportError) -> Int {
@@ -30,7 +31,7 @@ struct ImportTargets: Sendable {
     func empty(for run: ImportRun) async throws(ImportError) -> Bool {
         let before = run.service.view.state
         for address in routes().addresses {
-            let conversation = try await Conversation.open(address, on: loop)
+            let conversation = try await open(address)
             defer { conversation.close() }
             do throws(ImportError) {
                 _ = try await conversation.replies(to: TargetFence.requests)
@@ -55,12 +56,16 @@ struct ImportTargets: Sendable {
         await withTaskGroup { group in
             for address in routes().addresses {
                 group.addTask {
-                    let conversation = try? await Conversation.open(address, on: loop)
+                    let conversation = try? await open(address)
                     _ = try? await conversation?.replies(to: TargetFence.requests)
                     conversation?.close()
                 }
             }
         }
+    }
+
+    private func open(_ address: ImportAddress) async throws(ImportError) -> Conversation {
+        try await Conversation.open(address, tls: security.toTarget(address), on: loop)
     }
 
     private func keyCount(of address: ImportAddress) async throws(ImportError) -> Int {
@@ -70,7 +75,7 @@ struct ImportTargets: Sendable {
     private func ask(
         _ word: String, _ address: ImportAddress
     ) async throws(ImportError) -> Reply {
-        let conversation = try await Conversation.open(address, on: loop)
+        let conversation = try await open(address)
         defer { conversation.close() }
         do throws(ImportError) { return try await conversation.ask(word) } catch {
             throw .notTaken("\(address): \(error)")

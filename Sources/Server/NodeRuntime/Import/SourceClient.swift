@@ -8,6 +8,7 @@ final class SourceClient: Sendable {
     typealias Round = [(address: ImportAddress, result: Result<SourceReport, ImportError>)]
 
     private let credentials: SourceCredentials?
+    private let security: ImportSecurity
     private let loop: any EventLoop
     /// Connections of earlier rounds that nobody uses now.
     private let idle = Mutex<[ImportAddress: Conversation]>([:])
@@ -17,15 +18,17 @@ final class SourceClient: Sendable {
     /// From a seed to the members of its cluster, or along replicas to their primary.
     private static let roundLimit = 4
 
-    init(_ credentials: SourceCredentials?, on loop: any EventLoop) {
+    init(_ credentials: SourceCredentials?, _ security: ImportSecurity, on loop: any EventLoop) {
         self.credentials = credentials
+        self.security = security
         self.loop = loop
     }
 
     func talk<Value: Sendable>(
         to address: ImportAddress, _ body: (Conversation) async throws(ImportError) -> Value
     ) async throws(ImportError) -> Value {
-        let conversation = try await Conversation.open(address, credentials, on: loop)
+        let conversation = try await Conversation.open(
+            address, credentials, tls: security.toSource(address), on: loop)
         defer { conversation.close() }
         return try await body(conversation)
     }
@@ -82,7 +85,8 @@ final class SourceClient: Sendable {
         {
             return report
         }
-        let new = try await Conversation.open(address, credentials, timeout: timeout, on: loop)
+        let new = try await Conversation.open(
+            address, credentials, tls: security.toSource(address), timeout: timeout, on: loop)
         return try await report(of: address, on: new)
     }
 

@@ -19,7 +19,9 @@ enum ClusterQueries {
     }
 
     static func topology(_ kind: TopologyReplies.Kind) -> ServerCommand.Handler {
-        .now { $0.server.topology.write(kind, of: $0.view.lastKnown, into: &$1) }
+        .now {
+            $0.server.topology.write(kind, of: $0.view.lastKnown, isTLS: $0.sender.isTLS, into: &$1)
+        }
     }
 
     static func myID(_ request: Request, into reply: inout ReplyWriter) {
@@ -60,7 +62,7 @@ enum ClusterQueries {
         guard let shard = view.state.shards[node.shard], shard.primary == node.id else {
             throw .line("ERR The specified node is not a master")
         }
-        let lines = TopologyText(view).replicaLines(of: shard)
+        let lines = TopologyText(view, isTLS: request.sender.isTLS).replicaLines(of: shard)
         reply.array(lines.count)
         for line in lines { reply.bulk(text: line) }
     }

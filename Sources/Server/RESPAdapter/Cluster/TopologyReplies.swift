@@ -32,21 +32,21 @@ final class TopologyReplies: Sendable {
         /// The reports that `basis` was last compared with. Kept, so that no other array can have
         /// their address: the same address means the same reports.
         var reports: [MemberReport] = []
-        /// By kind and version.
-        var replies = [[UInt8]?](repeating: nil, count: 2 * Kind.allCases.count)
+        /// By kind, version and kind of port.
+        var replies = [[UInt8]?](repeating: nil, count: 4 * Kind.allCases.count)
     }
 
     private let cache = Mutex(Cache())
 
     /// Writes the reply of this kind to the view, in the protocol version of `reply`.
-    func write(_ kind: Kind, of view: ClusterView, into reply: inout ReplyWriter) {
-        let place = 2 * kind.rawValue + (reply.version == .three ? 1 : 0)
+    func write(_ kind: Kind, of view: ClusterView, isTLS: Bool, into reply: inout ReplyWriter) {
+        let place = 4 * kind.rawValue + (isTLS ? 2 : 0) + (reply.version == .three ? 1 : 0)
         let known = cache.withLock { cache in
             cache.follow(view)
             return cache.replies[place]
         }
         if let known { return known.withUnsafeBytes { reply.raw($0) } }
-        let rendered = Self.render(kind, of: view, version: reply.version)
+        let rendered = Self.render(kind, of: view, isTLS: isTLS, version: reply.version)
         rendered.withUnsafeBytes { reply.raw($0) }
         let basis = Basis(view)
         cache.withLock { cache in
@@ -55,10 +55,10 @@ final class TopologyReplies: Sendable {
     }
 
     private static func render(
-        _ kind: Kind, of view: ClusterView, version: RESPVersion
+        _ kind: Kind, of view: ClusterView, isTLS: Bool, version: RESPVersion
     ) -> [UInt8] {
         var reply = ReplyWriter(version: version)
-        let text = TopologyText(view)
+        let text = TopologyText(view, isTLS: isTLS)
         switch kind {
         case .nodes: reply.verbatim(text.nodes())
         case .slots: text.slots(into: &reply)

@@ -11,11 +11,14 @@ import RESPCodec
 /// Renders one view. Made for one use, as its tables are computed up front.
 struct TopologyText {
     private let view: ClusterView
+    /// Whether the client speaks TLS. It is shown the ports of its own kind.
+    private let isTLS: Bool
     private let runs: [(range: SlotRange, shard: ShardID)]
     /// The ranges of each shard, ascending.
     private let ranges: [ShardID: [SlotRange]]
 
-    init(_ view: ClusterView) {
+    init(_ view: ClusterView, isTLS: Bool) {
+        self.isTLS = isTLS
         self.view = view
         runs = view.state.slots.runs
         ranges = Dictionary(grouping: runs, by: \.shard).mapValues { $0.map(\.range) }
@@ -46,7 +49,8 @@ struct TopologyText {
         let isPrimary = shard?.primary == node.id
         let health = view.health(of: node.id)
         var fields = [
-            "\(node.id)", "\(node.address)", flags(of: node.id, isPrimary: isPrimary, health),
+            "\(node.id)", "\(node.address(forTLS: isTLS))",
+            flags(of: node.id, isPrimary: isPrimary, health),
             isPrimary ? "-" : shard.map { "\($0.primary)" } ?? "-",
             "0", "0", "\(shard?.configEpoch ?? 0)",
             health.isPresent ? "connected" : "disconnected",
@@ -99,7 +103,7 @@ struct TopologyText {
     private func slotNode(_ node: ClusterNode, into reply: inout ReplyWriter) {
         reply.array(4)
         reply.bulk(text: node.address.host)
-        reply.integer(Int(node.address.respPort))
+        reply.integer(Int(node.address(forTLS: isTLS).respPort))
         reply.bulk(text: "\(node.id)")
         reply.map(0)
     }
@@ -130,9 +134,11 @@ struct TopologyText {
     private func shardNode(
         _ node: ClusterNode, isPrimary: Bool, into reply: inout ReplyWriter
     ) {
-        reply.map(7)
+        let hasPlainPort = node.tls?.resp != node.address.respPort
+        reply.map(hasPlainPort && node.tls != nil ? 8 : 7)
         reply.field("id", "\(node.id)")
-        reply.field("port", node.address.respPort)
+        if hasPlainPort { reply.field("port", node.address.respPort) }
+        if let tls = node.tls { reply.field("tls-port", tls.resp) }
         reply.field("ip", node.address.host)
         reply.field("endpoint", node.address.host)
         reply.field("role", isPrimary ? "master" : "replica")

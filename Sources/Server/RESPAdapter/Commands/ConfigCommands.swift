@@ -5,6 +5,7 @@ import EmberCluster
 import Keyspace
 import RESPCodec
 import Synchronization
+import TransportSecurity
 
 /// The subcommands of `CONFIG`.
 enum ConfigCommands {
@@ -23,6 +24,9 @@ enum ConfigCommands {
     ) -> [(name: StaticString, value: String)] {
         let settings = server.settings
         let shared = server.published.view.state.settings
+        let port = server.port.load(ordering: .relaxed)
+        let tlsPort = server.tlsPort.load(ordering: .relaxed)
+        let tls = settings.tls?.context.settings ?? TLSSettings()
         return [
             ("appendfsync", server.persistence?.status.flushing.rawValue ?? "no"),
             ("appendonly", server.persistence == nil ? "no" : "yes"),
@@ -43,7 +47,7 @@ enum ConfigCommands {
             ("maxmemory", "\(settings.memoryLimit ?? 0)"),
             ("maxmemory-clients", "\(settings.totalHeldInputLimit)"),
             ("maxmemory-policy", "noeviction"),
-            ("port", "\(server.port.load(ordering: .relaxed))"),
+            ("port", "\(port == tlsPort ? 0 : port)"),
             ("proto-max-bulk-len", "\(settings.requestLimits.bulkByteLimit)"),
             ("requirepass", ""),
             ("save", ""),
@@ -52,6 +56,9 @@ enum ConfigCommands {
             ("tcp-backlog", "\(settings.backlog)"),
             ("tcp-keepalive", "300"),
             ("timeout", "0"),
+            ("tls-auth-clients", tls.clientAuthentication.rawValue),
+            ("tls-auth-clients-user", tls.userField.rawValue),
+            ("tls-port", "\(tlsPort)"),
         ]
     }
 

@@ -7,10 +7,12 @@ import HostSystem
 import Keyspace
 import RESPCodec
 import Synchronization
+import TransportSecurity
 
 /// The sections of `INFO`, in the order in which they are printed.
 private enum InfoSection: String, CaseIterable {
     case server
+    case tls
     case clients
     case memory
     case persistence
@@ -47,6 +49,7 @@ struct InfoCommand {
     private func write(_ section: InfoSection, to info: inout InfoText) {
         switch section {
         case .server: writeServer(to: &info)
+        case .tls: writeTLS(server.settings.tls?.context.status, to: &info)
         case .clients: writeClients(to: &info)
         case .memory: MemoryReport(server).write(to: &info)
         case .persistence:
@@ -155,6 +158,23 @@ func identityInfo(_ view: ClusterView) -> [UInt8] {
     info.field("run_id", text: "\(view.selfID)")
     info.field("boot_epoch", view.boot.epoch)
     return info.bytes
+}
+
+/// The fields of Valkey. A node without TLS has no such section.
+private func writeTLS(_ status: TLSStatus?, to info: inout InfoText) {
+    guard let status else { return }
+    info.section("TLS")
+    for certificate in status.certificates {
+        let (serial, left): (StaticString, StaticString) =
+            switch certificate.use {
+            case .server: ("tls_server_cert_serial", "tls_server_cert_expires_in_seconds")
+            case .client: ("tls_client_cert_serial", "tls_client_cert_expires_in_seconds")
+            case .authority: ("tls_ca_cert_serial", "tls_ca_cert_expires_in_seconds")
+            }
+        info.field(serial, text: certificate.serial)
+        info.field(left, max(0, certificate.validUntil - TLSContext.now))
+    }
+    info.field("ember_tls_last_reload_status", text: status.reloadFailure == nil ? "ok" : "err")
 }
 
 /// The log of the keys is what Redis calls an append-only file.

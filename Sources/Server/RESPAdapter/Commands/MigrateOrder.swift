@@ -58,9 +58,11 @@ struct MigrateOrder: Sendable {
         guard let port = UInt16(exactly: number), port > 0 else {
             throw .quoting("ERR Invalid TCP port specified: ", Array(request.frame[2]))
         }
+        // The client names a port of its own kind: it has it from the topology that it was shown.
+        let address = ImportAddress(
+            host: request.text(at: 1), port: port, usesTLS: request.sender.isTLS)
         delivery = KeyDelivery(
-            to: ImportAddress(host: request.text(at: 1), port: port), credentials: credentials,
-            database: database,
+            to: address, credentials: credentials, database: database,
             timeout: .milliseconds(timeout > 0 ? min(timeout, Self.timeoutMax) : 1_000))
         self.keys = keys.isEmpty ? [[]] : keys
     }
@@ -79,15 +81,16 @@ extension MigrateOrder {
         else {
             return "ERR Slot \(route.id) is open, so its keys can go to the importing node only"
         }
+        let isTLS = delivery.address.usesTLS
         let line: String
         if delivery.database != 0 {
             line = "ERR SELECT is not allowed in cluster mode"
         } else if receiver == target.primary, route.role == .source, !open.isReturning {
             return nil
         } else if receiver == source.id, let address = route.target {
-            line = "ASK \(open.slot) \(address)"
+            line = "ASK \(open.slot) \(address.text(forTLS: isTLS))"
         } else {
-            line = "MOVED \(open.slot) \(source.address.resp)"
+            line = "MOVED \(open.slot) \(source.address(forTLS: isTLS).resp)"
         }
         return KeyShipment.line(for: .refused(line))
     }
@@ -96,9 +99,7 @@ extension MigrateOrder {
     /// host name than it announces, so the server is asked then.
     private func receiver(in service: ClusterService) async throws(ImportError) -> NodeID? {
         let (nodes, address) = (service.view.state.nodes, delivery.address)
-        let named = nodes.first {
-            $0.address.respPort == address.port && $0.address.host == address.host
-        }
+        let named = nodes.first { $0.listens(at: address.host, port: address.port) }
         if let named { return named.id }
         let server = try await service.imports.connect(by: delivery)
         defer { server.close() }

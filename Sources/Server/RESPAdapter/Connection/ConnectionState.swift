@@ -39,6 +39,7 @@ struct ConnectionState: ~Copyable {
 
     var parser: RequestParser
     var phase = Phase.serving
+    var isTLS = false
     /// Set by a request that cannot be executed yet. It stays in the input.
     var isPostponed = false
     /// Input that waits: an unfinished request, or requests behind one that answers later.

@@ -11,6 +11,7 @@ import Logging
 import NIOCore
 import RESPCodec
 import Synchronization
+import TransportSecurity
 
 /// Reads requests, executes them, and writes the replies in the order of the requests.
 ///
@@ -36,8 +37,11 @@ final class RESPConnection: ChannelInboundHandler {
         self.info = info
         self.thread = thread
         socket = SocketOutput(info.channel)
+        // Every byte must pass the handler that seals it.
+        if info.isTLS { socket.share() }
         state = .allocate(capacity: 1)
         state.initialize(to: ConnectionState(limits: server.settings.requestLimits))
+        state.pointee.isTLS = info.isTLS
     }
 
     deinit {
@@ -103,6 +107,9 @@ final class RESPConnection: ChannelInboundHandler {
     }
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+        if let established = event as? TLSHandler.Established {
+            return info.details.withLock { $0.certificateName = established.certificateName }
+        }
         // A client that sends nothing more still gets all replies, also to requests that wait
         // because it reads slowly. If the client is gone completely, writing the replies fails.
         let isInputClosed = event as? ChannelEvent == .inputClosed
@@ -182,6 +189,7 @@ final class RESPConnection: ChannelInboundHandler {
             thread.state.pointee.reply.isEmpty,
             "\(thread.state.pointee.reply.count) bytes of another connection are left")
         thread.state.pointee.refresh(server, at: 0)
+        thread.state.pointee.gate.isClientTLS = state.pointee.isTLS
         state.pointee.isBusy = true
         state.pointee.isBehind = false
         let start = thread.state.pointee.gate.refreshedAt.nanoseconds

@@ -10,6 +10,8 @@ final class ClientInfo: Sendable {
         var libraryName = ""
         var libraryVersion = ""
         var version = 2
+        /// The user that the client's verified certificate names.
+        var certificateName: String?
     }
 
     let id: UInt64
@@ -17,6 +19,7 @@ final class ClientInfo: Sendable {
     let localAddress: String
     let since: Instant
     let channel: any Channel
+    let isTLS: Bool
     let details = Mutex(Details())
     /// Nanoseconds on the lease clock; written once per batch.
     private let activeAt: Atomic<Int64>
@@ -24,9 +27,10 @@ final class ClientInfo: Sendable {
     let transactionLength = Atomic<Int>(-1)
     private let commandCode = Atomic<UInt16>(CommandID.hello.rawValue)
 
-    init(id: UInt64, channel: any Channel, at now: Instant) {
+    init(id: UInt64, channel: any Channel, isTLS: Bool, at now: Instant) {
         self.id = id
         self.channel = channel
+        self.isTLS = isTLS
         since = now
         address = Self.text(channel.remoteAddress)
         localAddress = Self.text(channel.localAddress)
@@ -91,11 +95,11 @@ final class ConnectionRegistry: Sendable {
     }
 
     /// Nil when the server is full or stopping.
-    func admit(_ channel: any Channel, at now: Instant) -> ClientInfo? {
+    func admit(_ channel: any Channel, isTLS: Bool, at now: Instant) -> ClientInfo? {
         state.withLock { state in
             guard state.clients.count < limit, !state.isStopping else { return nil }
             state.lastID += 1
-            let info = ClientInfo(id: state.lastID, channel: channel, at: now)
+            let info = ClientInfo(id: state.lastID, channel: channel, isTLS: isTLS, at: now)
             state.clients[info.id] = info
             return info
         }

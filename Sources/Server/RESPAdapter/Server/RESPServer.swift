@@ -8,6 +8,7 @@ package import Logging
 import NIOCore
 import NIOPosix
 import Synchronization
+import TransportSecurity
 
 /// The RESP listener: SwiftNIO with event loops of its own, one handler per connection.
 ///
@@ -17,22 +18,27 @@ package final class RESPServer: Sendable {
     private let group: MultiThreadedEventLoopGroup
     /// One for each event loop.
     private let executors: [EventLoopExecutor]
-    private let listener: any Channel
+    private let listeners: [any Channel]
     private let upkeep: StoreUpkeep
     private let isStopped = Mutex(false)
-    /// The port it listens on.
+    /// The port it listens on; the plain one if there are two.
     package let port: UInt16
+    /// The port that speaks TLS; the same as ``port`` if there is no plain one.
+    package let tlsPort: UInt16?
 
     private init(
         _ context: ServerContext, group: MultiThreadedEventLoopGroup,
-        executors: [EventLoopExecutor], listener: any Channel
+        executors: [EventLoopExecutor], listeners: [any Channel]
     ) {
         self.context = context
         self.group = group
         self.executors = executors
-        self.listener = listener
+        self.listeners = listeners
         upkeep = StoreUpkeep(context, on: group.next())
-        port = UInt16(listener.localAddress?.port ?? 0)
+        let ports = listeners.map { UInt16($0.localAddress?.port ?? 0) }
+        port = ports[0]
+        tlsPort = context.settings.tls == nil ? nil : ports.last
+        context.tlsPort.store(tlsPort ?? 0, ordering: .relaxed)
         context.port.store(port, ordering: .relaxed)
     }
 
@@ -55,15 +61,21 @@ package final class RESPServer: Sendable {
             thread.followTopology()
             thread.expireKeys()
         }
+        let ports = [settings.port, settings.tls?.separatePort].compactMap { $0 }
+        var listeners: [any Channel] = []
         do {
-            let listener = try await bootstrap(context, group, threads)
-                .bind(host: settings.host, port: Int(settings.port)).get()
+            for port in ports {
+                let tls = listeners.count == ports.count - 1 ? settings.tls?.context : nil
+                listeners.append(
+                    try await bootstrap(context, group, threads, tls)
+                        .bind(host: settings.host, port: Int(port)).get())
+            }
             return RESPServer(
-                context, group: group, executors: threads.map(\.executor), listener: listener)
+                context, group: group, executors: threads.map(\.executor), listeners: listeners)
         } catch {
             context.serving.readers.removeAll()
             try? await group.shutdownGracefully()
-            let place = NodeAddress.authority(settings.host, settings.port)
+            let place = NodeAddress.authority(settings.host, ports[listeners.count])
             throw RESPServerError(
                 description: "cannot listen on \(place): \(systemReason(of: error))",
                 isPortBusy: isPortBusy(error))
@@ -108,7 +120,7 @@ package final class RESPServer: Sendable {
         }
         guard isFirst else { return }
         upkeep.cancel()
-        try? await listener.close().get()
+        for listener in listeners { try? await listener.close().get() }
         let clients = context.registry.stopAdmitting()
         for info in clients {
             info.channel.pipeline.fireUserInboundEventTriggered(ServerStopping())
@@ -126,7 +138,8 @@ package final class RESPServer: Sendable {
     // MARK: Steps
 
     private static func bootstrap(
-        _ context: ServerContext, _ group: MultiThreadedEventLoopGroup, _ threads: [IOThread]
+        _ context: ServerContext, _ group: MultiThreadedEventLoopGroup, _ threads: [IOThread],
+        _ tls: TLSContext?
     ) -> ServerBootstrap {
         let pause = context.settings.outputPauseBytes
         return ServerBootstrap(group: group)
@@ -147,22 +160,23 @@ package final class RESPServer: Sendable {
             .childChannelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
                     let thread = threads.first { $0.eventLoop === channel.eventLoop }!
-                    try accept(channel, context, thread)
+                    try accept(channel, context, thread, tls)
                 }
             }
     }
 
     private static func accept(
-        _ channel: any Channel, _ context: ServerContext, _ thread: IOThread
+        _ channel: any Channel, _ context: ServerContext, _ thread: IOThread, _ tls: TLSContext?
     ) throws {
         let statistics = context.statistics
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
-        if let info = context.registry.admit(channel, at: NodeClock.now()) {
-            try channel.pipeline.syncOperations.addHandler(
-                RESPConnection(context, info: info, thread: thread))
+        let pipeline = channel.pipeline.syncOperations
+        if let tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
+        if let info = context.registry.admit(channel, isTLS: tls != nil, at: NodeClock.now()) {
+            try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
         } else {
             statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)
-            try channel.pipeline.syncOperations.addHandler(RefusedConnection())
+            try pipeline.addHandler(RefusedConnection(isTLS: tls != nil))
         }
     }
 }
@@ -178,7 +192,13 @@ private final class RefusedConnection: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
+    private let isTLS: Bool
+
+    init(isTLS: Bool) { self.isTLS = isTLS }
+
     func channelActive(context: ChannelHandlerContext) {
+        // The error would have to wait for a handshake, with a descriptor above the limit.
+        guard !isTLS else { return context.close(promise: nil) }
         let text = ByteBuffer(string: "-ERR max number of clients reached\r\n")
         let channel = context.channel
         let written = context.eventLoop.makePromise(of: Void.self)

@@ -1,4 +1,5 @@
 package import RESPCodec
+package import TransportSecurity
 
 /// The settings of the RESP listener.
 package struct RESPServerSettings: Sendable {
@@ -6,6 +7,8 @@ package struct RESPServerSettings: Sendable {
     package var host = "127.0.0.1"
     /// 0 takes any free port; ``RESPServer/port`` says which.
     package var port: UInt16 = 0
+    /// Nil: only plain connections. The limits hold for both ports together.
+    package var tls: TLSListening?
     /// Threads that read, execute and write. One thread already saturates the client side of a
     /// two-core machine; a second pays off when cores are idle, and costs contended partitions.
     package var threads = 1

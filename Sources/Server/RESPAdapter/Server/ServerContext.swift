@@ -39,6 +39,8 @@ final class ServerContext: Sendable {
     let httpRequests = Mutex(Recurrence())
     /// The port of the listener; 0 until it listens.
     let port = Atomic<UInt16>(0)
+    /// The same as ``port`` if there is no plain one; 0 without TLS.
+    let tlsPort = Atomic<UInt16>(0)
 
     init(
         _ settings: RESPServerSettings, service: ClusterService, keyspace: NodeKeyspace,

@@ -10,6 +10,7 @@ import Logging
 import NodeRuntime
 import RESPAdapter
 import RaftConsensus
+import TransportSecurity
 
 /// The initial value of a field is the default of its setting, also in the nested structs.
 struct NodeSettings {
@@ -30,6 +31,17 @@ struct NodeSettings {
     var announcePort: Int?
     var announceHTTPPort: Int?
     var announceBusPort: Int?
+    var tls = TLSSettings()
+    /// Made from ``tls`` at the start. A node without a certificate needs it too, to reach servers.
+    var tlsContext: TLSContext?
+    /// Lower: renewed certificates are used sooner. Higher: the files are read less often.
+    var tlsReloadSeconds = 10
+    /// The reader leaves these set only where a plain port stands beside them. Otherwise ``port``
+    /// and ``httpPort`` speak TLS, if there is a certificate.
+    var tlsPort: Int?
+    var httpTLSPort: Int?
+    var announceTLSPort: Int?
+    var announceHTTPTLSPort: Int?
     /// When the disk must have a write; nil: keys are in memory only. `always` costs each write a
     /// flush of the device. `everysec` loses about a second when the machine loses power, and
     /// nothing when only the process ends.
@@ -53,6 +65,9 @@ struct NodeSettings {
     var secretPhase = BusProtection.Phase.required
     /// Made from ``secretFile`` at the start; nil: the bus is in clear.
     var protection: BusProtection?
+
+    /// Whether clients can connect without TLS.
+    var hasPlainPort: Bool { tls.certificateFile == nil || tlsPort != nil || httpTLSPort != nil }
 
     static let httpPortOffset = 1_000
 
@@ -85,8 +100,9 @@ struct SettingsReader {
         if settings.resp.totalHeldInputLimit < settings.resp.heldInputLimit {
             problems.append("client-buffers-mb must not be below client-buffer-mb")
         }
-        completeHosts()
+        readCertificates()
         completePorts()
+        completeHosts()
         readSecret()
         checkTiming()
     }
@@ -112,11 +128,19 @@ struct SettingsReader {
     }
 
     private mutating func completePorts() {
-        derive("http-port", \.httpPort, offset: NodeSettings.httpPortOffset)
+        mergeTLSPort(
+            into: "port", (\.port, \.tlsPort), announced: (\.announcePort, \.announceTLSPort))
+        if settings.httpTLSPort == nil {
+            derive("http-port", \.httpPort, offset: NodeSettings.httpPortOffset)
+        }
+        mergeTLSPort(
+            into: "http-port", (\.httpPort, \.httpTLSPort),
+            announced: (\.announceHTTPPort, \.announceHTTPTLSPort))
         derive("bus-port", \.busPort, offset: JoinTarget.busPortOffset)
         let ports = [
             ("port", settings.port), ("http-port", settings.httpPort),
-            ("bus-port", settings.busPort),
+            ("bus-port", settings.busPort), ("tls-port", settings.tlsPort ?? 0),
+            ("http-tls-port", settings.httpTLSPort ?? 0),
         ]
         // All may have port 0, because each gets a different free port.
         for (place, (name, port)) in ports.enumerated() where port != 0 {
@@ -124,6 +148,54 @@ struct SettingsReader {
                 problems.append("--\(other) and --\(name) are both \(port)")
             }
         }
+    }
+
+    private typealias Field<Value> = WritableKeyPath<NodeSettings, Value>
+
+    /// A plain port stays open only if it is asked for. Beside a fixed port with TLS, 0 closes it,
+    /// as in Redis.
+    private mutating func mergeTLSPort(
+        into name: String, _ ports: (plain: Field<Int>, tls: Field<Int?>),
+        announced: (plain: Field<Int?>, tls: Field<Int?>)
+    ) {
+        if let port = settings[keyPath: ports.tls] {
+            let isClosed = settings[keyPath: ports.plain] == 0 && port != 0
+            guard sources.values[name] == nil || isClosed else { return }
+            settings[keyPath: ports.plain] = port
+            settings[keyPath: ports.tls] = nil
+        }
+        if let port = settings[keyPath: announced.tls] { settings[keyPath: announced.plain] = port }
+    }
+
+    private mutating func readCertificates() {
+        let earlier = problems.count
+        if sources.values["tls-auth-clients"] == nil, settings.tls.caFile != nil {
+            settings.tls.clientAuthentication = .required
+        }
+        let forListeners = [
+            "tls-key-file", "tls-port", "http-tls-port", "announce-tls-port",
+            "announce-http-tls-port",
+        ]
+        for name in forListeners { require("tls-cert-file", for: name) }
+        require("tls-client-cert-file", for: "tls-client-key-file")
+        if settings.tls.clientAuthentication != .off {
+            require("tls-ca-cert-file", for: "tls-auth-clients")
+        } else if settings.tls.userField != .off {
+            problems.append(
+                "\(origin("tls-auth-clients-user")): needs --tls-ca-cert-file, and "
+                    + "--tls-auth-clients yes or optional")
+        }
+        guard problems.count == earlier else { return }
+        do throws(TLSError) {
+            settings.tlsContext = try TLSContext(settings.tls)
+        } catch {
+            problems.append("TLS: \(error)")
+        }
+    }
+
+    private mutating func require(_ needed: String, for name: String) {
+        guard let value = sources.values[name], sources.values[needed] == nil else { return }
+        problems.append("\(value.origin): needs --\(needed)")
     }
 
     private mutating func derive(
@@ -141,11 +213,12 @@ struct SettingsReader {
     }
 
     private mutating func readSecret() {
+        require("cluster-secret-file", for: "cluster-secret-phase")
         guard let file = settings.secretFile else {
-            if let phase = sources.values["cluster-secret-phase"] {
-                problems.append("\(phase.origin): needs --cluster-secret-file")
-            }
-            return
+            guard settings.tls.certificateFile != nil else { return }
+            return warnings.append(
+                "clients speak TLS, but keys travel between nodes in clear; give "
+                    + "--cluster-secret-file")
         }
         do throws(SecretProblem) {
             let ring = try SecretFile.read(file)

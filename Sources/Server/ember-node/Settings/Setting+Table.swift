@@ -20,7 +20,7 @@ extension Setting {
     /// The titles are the headings of the reference.
     static var groups: [(title: String, rows: [Setting])] {
         [
-            ("Storage", storage), ("Network", network), ("Clients", clients),
+            ("Storage", storage), ("Network", network), ("TLS", tls), ("Clients", clients),
             ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
         ]
     }
@@ -65,7 +65,7 @@ extension Setting {
                 "bus-port", \.busPort, .port(from: 0),
                 default: "port + \(JoinTarget.busPortOffset)",
                 help: "gossip (UDP) and Raft (TCP) between nodes; 0 takes any free port"),
-            Setting("bind", \.bind, .host, help: "address that all three listeners bind to"),
+            Setting("bind", \.bind, .host, help: "address that all listeners bind to"),
             Setting(
                 "insecure-bind", \.allowsInsecureBind, .flag,
                 onlyIf: { !NodeSettings.isLoopback($0.bind) },

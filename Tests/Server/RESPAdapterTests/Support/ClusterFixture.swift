@@ -27,6 +27,7 @@ struct ClusterFixture {
     /// Whether the replica is in sync. Nil: the cluster has the first feature level, which has no
     /// in-sync sets.
     var isInSync: Bool?
+    var tls: [NodeID: TLSPorts] = [:]
     var tombstones: [NodeID] = []
     var jobs: [Job] = []
     var seal: ClusterSeal?
@@ -71,6 +72,7 @@ struct ClusterFixture {
                     id: Self.replica, address: Self.address(3), shard: Self.shard(Self.first),
                     raftID: 4, revision: 10))
         }
+        for position in records.indices { records[position].tls = tls[records[position].id] }
         let shards = nodes.enumerated().map { position, id in
             Shard(
                 id: Self.shard(id), primary: id,

@@ -19,12 +19,18 @@ final class RESPClient: Sendable {
         self.inbox = inbox
     }
 
-    static func connect(port: UInt16, reads: Bool = true) async throws -> RESPClient {
+    /// - Parameter prepare: Adds handlers between the socket and the client.
+    static func connect(
+        port: UInt16, reads: Bool = true,
+        prepare: @escaping @Sendable (ChannelPipeline.SynchronousOperations) throws -> Void = { _ in
+        }
+    ) async throws -> RESPClient {
         let inbox = Inbox()
         let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
             .channelOption(.autoRead, value: reads)
             .channelInitializer { channel in
                 channel.eventLoop.makeCompletedFuture {
+                    try prepare(channel.pipeline.syncOperations)
                     try channel.pipeline.syncOperations.addHandler(Receiver(inbox))
                 }
             }
@@ -39,6 +45,8 @@ final class RESPClient: Sendable {
 
     /// Starts to read, on a connection that was made without.
     func read() async throws { try await channel.setOption(.autoRead, value: true).get() }
+
+    func stopReading() async throws { try await channel.setOption(.autoRead, value: false).get() }
 
     func send(_ text: String) async throws { try await send(Array(text.utf8)) }
 

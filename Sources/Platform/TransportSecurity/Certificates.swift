@@ -1,0 +1,145 @@
+internal import CGnuTLS
+
+/// Parsed X.509 certificates, at least one: a chain that begins with its subject, or authorities.
+final class Certificates {
+    private(set) var handles: [gnutls_x509_crt_t?] = []
+
+    init(_ file: PEMFile) throws(TLSError) {
+        var list: UnsafeMutablePointer<gnutls_x509_crt_t?>?
+        var count: UInt32 = 0
+        let code = file.withDatum {
+            gnutls_x509_crt_list_import2(&list, &count, $0, GNUTLS_X509_FMT_PEM, 0)
+        }
+        try TLSError.check(code, "\(file.path) has no certificate that can be read")
+        handles = Array(UnsafeBufferPointer(start: list, count: Int(count)))
+        ember_tls_free(list)
+        guard count > 0 else { throw TLSError("\(file.path) has no certificate") }
+    }
+
+    /// - Parameter chain: Not empty; each certificate in DER.
+    init(_ chain: [[UInt8]]) throws(TLSError) {
+        for var bytes in chain {
+            var handle: gnutls_x509_crt_t?
+            try TLSError.check(gnutls_x509_crt_init(&handle), "no certificate")
+            handles.append(handle)
+            let code = bytes.withUnsafeMutableBufferPointer {
+                var datum = gnutls_datum_t(data: $0.baseAddress, size: UInt32($0.count))
+                return gnutls_x509_crt_import(handle, &datum, GNUTLS_X509_FMT_DER)
+            }
+            try TLSError.check(code, "the certificate cannot be read")
+        }
+    }
+
+    deinit { for handle in handles { gnutls_x509_crt_deinit(handle) } }
+
+    /// The certificate that expires first.
+    func validity(as use: TLSCertificate.Use) -> TLSCertificate {
+        let first = handles.min {
+            gnutls_x509_crt_get_expiration_time($0) < gnutls_x509_crt_get_expiration_time($1)
+        }!
+        let serial = Self.field { gnutls_x509_crt_get_serial(first, $0, $1) } ?? []
+        return TLSCertificate(
+            use: use,
+            serial: serial.drop { $0 == 0 }
+                .map { ($0 < 16 ? "0" : "") + String($0, radix: 16, uppercase: true) }.joined(),
+            validFrom: Int64(gnutls_x509_crt_get_activation_time(first)),
+            validUntil: Int64(gnutls_x509_crt_get_expiration_time(first)))
+    }
+
+    /// Whether the subject is this DNS name or address (RFC 6125).
+    func isFor(host: String) -> Bool { gnutls_x509_crt_check_hostname(handles[0], host) != 0 }
+
+    /// Whether a client may show it. A certificate that names no purpose has them all.
+    var isForClients: Bool {
+        gnutls_x509_crt_check_key_purpose(handles[0], GNUTLS_KP_TLS_WWW_CLIENT, 0) != 0
+    }
+
+    /// Nil if the subject has no such name.
+    func name(in field: TLSSettings.UserField) -> String? {
+        let bytes: [UInt8]? =
+            switch field {
+            case .off: nil
+            case .commonName:
+                Self.field {
+                    gnutls_x509_crt_get_dn_by_oid(
+                        handles[0], GNUTLS_OID_X520_COMMON_NAME, 0, 0, $0, $1)
+                }
+            case .uri: firstURI
+            }
+        return bytes.flatMap { String(validating: $0, as: UTF8.self) }
+    }
+
+    private var firstURI: [UInt8]? {
+        for position in 0..<Self.alternativeNameLimit {
+            var kind: Int32 = 0
+            let name = Self.field {
+                kind = gnutls_x509_crt_get_subject_alt_name(handles[0], position, $0, $1, nil)
+                return kind
+            }
+            if name == nil || kind == GNUTLS_SAN_URI.rawValue { return name }
+        }
+        return nil
+    }
+
+    private static let alternativeNameLimit: UInt32 = 100
+    private static let fieldByteLimit = 2_048
+
+    private static func field(
+        _ read: (UnsafeMutableRawPointer, UnsafeMutablePointer<Int>) -> Int32
+    ) -> [UInt8]? {
+        var bytes = [UInt8](repeating: 0, count: fieldByteLimit)
+        var count = bytes.count
+        let code = bytes.withUnsafeMutableBytes { read($0.baseAddress!, &count) }
+        return code < 0 ? nil : Array(bytes.prefix(count))
+    }
+}
+
+/// Authorities, against which chains are verified (RFC 5280, section 6).
+final class TrustList: @unchecked Sendable {
+    // `@unchecked`: GnuTLS only reads the list after the initialiser.
+    private var handle: gnutls_x509_trust_list_t?
+
+    init(_ files: [PEMFile], withSystem: Bool = false) throws(TLSError) {
+        try TLSError.check(gnutls_x509_trust_list_init(&handle, 0), "no list of authorities")
+        for file in files {
+            let code = file.withDatum {
+                gnutls_x509_trust_list_add_trust_mem(handle, $0, nil, GNUTLS_X509_FMT_PEM, 0, 0)
+            }
+            try TLSError.check(code, file.path)
+        }
+        // A system without authorities trusts nobody, and each verification says so.
+        if withSystem { gnutls_x509_trust_list_add_system_trust(handle, 0, 0) }
+    }
+
+    deinit { gnutls_x509_trust_list_deinit(handle, 1) }
+
+    /// - Returns: Why the chain is not trusted; nil if it is.
+    func refusal(of chain: Certificates, asClient: Bool, checksTime: Bool = true) -> TLSError? {
+        var purpose = Array((asClient ? GNUTLS_KP_TLS_WWW_CLIENT : GNUTLS_KP_TLS_WWW_SERVER).utf8)
+        purpose.append(0)
+        var handles = chain.handles
+        let count = UInt32(handles.count)
+        var faults: UInt32 = 0
+        let code = purpose.withUnsafeMutableBufferPointer { purpose in
+            var wanted = gnutls_typed_vdata_st(
+                type: GNUTLS_DT_KEY_PURPOSE_OID, data: purpose.baseAddress, size: 0)
+            return gnutls_x509_trust_list_verify_crt2(
+                handle, &handles, count, &wanted, 1, ember_tls_verify_flags(checksTime), &faults,
+                nil)
+        }
+        withExtendedLifetime(chain) {}
+        if code < 0 { return TLSError("the certificate cannot be verified", code: code) }
+        guard faults != 0 else { return nil }
+        let reasons: [(gnutls_certificate_status_t, String)] = [
+            (GNUTLS_CERT_SIGNER_NOT_FOUND, "is from an unknown authority"),
+            (GNUTLS_CERT_EXPIRED, "has expired"),
+            (GNUTLS_CERT_NOT_ACTIVATED, "is not valid yet"),
+            (GNUTLS_CERT_PURPOSE_MISMATCH, "is not meant for \(asClient ? "clients" : "servers")"),
+            (GNUTLS_CERT_INSECURE_ALGORITHM, "has a weak key or signature"),
+        ]
+        for (fault, reason) in reasons where faults & fault.rawValue != 0 {
+            return TLSError("the certificate \(reason)")
+        }
+        return TLSError("the certificate is not trusted")
+    }
+}

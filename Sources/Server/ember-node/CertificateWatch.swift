@@ -1,0 +1,103 @@
+// Reads the files of TLS again while the node runs, and reports what an operator must know of them.
+
+import ClusterService
+import HTTPAdapter
+import Logging
+import Synchronization
+import TransportSecurity
+
+/// The certificates of a running node: reloads, log lines, the check of `/readyz`, and metrics.
+final class CertificateWatch: Sendable {
+    /// How often expiry is checked where the files are not polled.
+    private static let checkInterval = Duration.seconds(60)
+
+    private let context: TLSContext
+    private let published: PublishedState
+    private let log: Logger
+    /// The trouble that was logged last; nil while all is well.
+    private let trouble = Mutex<String?>(nil)
+
+    init(_ context: TLSContext, reportingTo published: PublishedState, log: Logger) {
+        (self.context, self.published, self.log) = (context, published, log)
+        context.onHandshakeFailure { client, error, count in
+            log.warning(
+                "TLS handshake failed",
+                metadata: ["client": "\(client)", "reason": "\(error)", "times": "\(count)"])
+        }
+        report()
+    }
+
+    /// Runs until the task is cancelled.
+    ///
+    /// - Parameter interval: Between two readings of the files; zero for none.
+    func run(reloadingEvery interval: Duration) async throws {
+        while true {
+            try await Task.sleep(for: interval == .zero ? Self.checkInterval : interval)
+            if interval == .zero { report() } else { reload(isRequested: false) }
+        }
+    }
+
+    /// - Parameter isRequested: By SIGHUP. Then every result is logged.
+    func reload(isRequested: Bool) {
+        if isRequested { trouble.withLock { $0 = nil } }
+        switch context.reload() {
+        case .unchanged where isRequested: log.notice("TLS files read again; none has changed")
+        case .replaced(let closed):
+            var fields: Logger.Metadata = ["connections_closed": "\(closed)"]
+            for certificate in context.status.certificates {
+                fields["\(certificate.use.rawValue)_serial"] = "\(certificate.serial)"
+            }
+            log.notice("TLS certificates replaced", metadata: fields)
+        case .unchanged, .failed: break
+        }
+        report()
+    }
+
+    private func report() {
+        let status = context.status
+        guard !status.certificates.isEmpty else { return }
+        let condition = Self.condition(status, at: TLSContext.now)
+        published.report(condition)
+        let current = condition.isWell ? nil : condition.message
+        guard trouble.withLock({ exchange(&$0, with: current) }) != current else { return }
+        log.log(level: condition.isWell ? .notice : .warning, "TLS: \(condition.message)")
+    }
+
+    /// - Parameter now: Unix seconds.
+    static func condition(_ status: TLSStatus, at now: Int64) -> HostCondition {
+        var troubles = status.certificates.filter { $0.isAboutToExpire(at: now) }.map {
+            let days = ($0.validUntil - now) / 86_400
+            let end =
+                $0.validUntil <= now
+                ? "has expired" : days < 2 ? "expires within two days" : "expires in \(days) days"
+            return "the \($0.use.rawValue) certificate \(end)"
+        }
+        if let failure = status.reloadFailure {
+            troubles.append("the former certificates stay in use, because \(failure)")
+        }
+        return HostCondition(
+            .certificate, isWell: troubles.isEmpty,
+            troubles.isEmpty ? "the certificates are valid" : troubles.joined(separator: "; "))
+    }
+
+    func write(to page: inout MetricsText) {
+        let status = context.status
+        guard !status.certificates.isEmpty else { return }
+        page.family(
+            "ember_tls_certificate_expires_in_seconds", .gauge,
+            "Time until a certificate in use expires: server, client or ca. Only with TLS.")
+        for certificate in status.certificates {
+            page.sample(
+                ["certificate": certificate.use.rawValue], certificate.validUntil - TLSContext.now)
+        }
+        page.counter(
+            "ember_tls_reloads_total", "Times that new files have replaced the certificates.",
+            status.reloads)
+        page.gauge(
+            "ember_tls_reload_failed", "1 while the files of TLS cannot be used.",
+            status.reloadFailure == nil ? 0 : 1)
+        page.counter(
+            "ember_tls_handshake_failures_total", "Handshakes that clients have not completed.",
+            status.handshakeFailures)
+    }
+}

@@ -1,0 +1,24 @@
+import EmberCluster
+
+extension Draw {
+    mutating func importStep() -> ImportStep {
+        switch int(0...2) {
+        case 0: .advance("copying")
+        case 1: .end(.succeeded, at: time())
+        default: .move(to: node(), Boot(rawValue: counter()))
+        }
+    }
+
+    mutating func importAccess() -> ImportAccess {
+        ImportAccess(
+            of: jobID(), username: bool() ? "user" : nil, password: bool() ? "secret" : nil,
+            nodes: list(0...2) { $0.importOrder().source }, history: bool() ? "history" : nil)
+    }
+
+    mutating func importOrder() -> ImportOrder {
+        let port = UInt16.random(in: .min ... .max, using: &generator)
+        return ImportOrder(
+            from: bool() ? .server(host: text(), port: port) : .file(text()), by: node(),
+            boot: boot(), merges: bool(), isPartial: bool(), usesTLS: bool())
+    }
+}

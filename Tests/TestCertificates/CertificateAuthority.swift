@@ -1,0 +1,101 @@
+import Foundation
+
+/// An authority for one test, made with `openssl`. Its files are removed with it.
+package final class CertificateAuthority: Sendable {
+    /// The paths of a certificate and its key.
+    package struct Pair: Sendable {
+        package let certificate: String
+        package let key: String
+    }
+
+    package struct Failure: Error, CustomStringConvertible {
+        package let description: String
+    }
+
+    package let folder: String
+    package let root: Pair
+    /// The path of the certificate that peers must trust.
+    package var file: String { root.certificate }
+
+    /// - Parameter parent: Makes this an intermediate authority.
+    package init(below parent: CertificateAuthority? = nil) throws {
+        let name = UUID().uuidString
+        folder = NSTemporaryDirectory() + "/ember-ca-\(name)"
+        try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+        root = try Self.make(
+            name, in: folder, by: parent?.root, days: 365,
+            ["basicConstraints=critical,CA:TRUE", "keyUsage=critical,keyCertSign"])
+    }
+
+    deinit { try? FileManager.default.removeItem(atPath: folder) }
+
+    /// - Parameters:
+    ///   - name: The common name.
+    ///   - names: The alternative names, as `openssl` writes them.
+    ///   - days: -1 for a certificate that has expired.
+    package func issue(
+        _ name: String, names: String = "DNS:localhost,IP:127.0.0.1",
+        purposes: String = "serverAuth,clientAuth", days: Int = 90
+    ) throws -> Pair {
+        try Self.make(
+            name, in: folder, by: root, days: days,
+            ["subjectAltName=\(names)", "extendedKeyUsage=\(purposes)"])
+    }
+
+    /// Writes a file of this folder that has the texts of the sources, and returns its path.
+    @discardableResult
+    package func write(_ name: String, from sources: String...) throws -> String {
+        let text = try sources.map { try String(contentsOfFile: $0, encoding: .utf8) }.joined()
+        try text.write(toFile: "\(folder)/\(name)", atomically: true, encoding: .utf8)
+        return "\(folder)/\(name)"
+    }
+
+    private static func make(
+        _ name: String, in folder: String, by issuer: Pair?, days: Int, _ extensions: [String]
+    ) throws -> Pair {
+        let stem = "\(folder)/\(UUID().uuidString)"
+        let pair = Pair(certificate: stem + ".crt", key: stem + ".key")
+        try extensions.joined(separator: "\n")
+            .write(toFile: stem + ".ext", atomically: true, encoding: .utf8)
+        try openssl([
+            "req", "-new", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+            "-subj", "/CN=\(name)", "-keyout", pair.key, "-out", stem + ".csr",
+        ])
+        let signer =
+            issuer.map { ["-CA", $0.certificate, "-CAkey", $0.key] } ?? ["-key", pair.key]
+        try openssl(
+            [
+                "x509", "-req", "-in", stem + ".csr", "-days", "\(days)", "-extfile", stem + ".ext",
+                "-out", pair.certificate,
+            ] + signer)
+        return pair
+    }
+
+    private static func openssl(_ arguments: [String]) throws {
+        let (status, text) = try Tool(["openssl"] + arguments).finish()
+        guard status == 0 else { throw Failure(description: "openssl \(arguments[0]): \(text)") }
+    }
+}
+
+/// A running program that speaks TLS with another library than ours.
+package final class Tool {
+    private let process = Process()
+    private let output = Pipe()
+
+    /// It is ended after a minute.
+    package init(_ command: [String]) throws {
+        process.executableURL = URL(fileURLWithPath: "/usr/bin/timeout")
+        process.arguments = ["60"] + command
+        process.standardInput = FileHandle.nullDevice
+        process.standardOutput = output
+        process.standardError = output
+        try process.run()
+    }
+
+    /// Blocks until it has ended.
+    package func finish() -> (status: Int32, text: String) {
+        let bytes = output.fileHandleForReading.readDataToEndOfFile()
+        process.waitUntilExit()
+        return (process.terminationStatus, String(decoding: bytes, as: UTF8.self))
+    }
+}
