@@ -124,7 +124,7 @@ let control: [Target] = [
         "ClusterEngineTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "NodeDriver",
+            "NodeDriver", "ClusterService",
         ]),
     Layer.control.tests(
         "ScenarioTests", ["EmberCluster", "RaftConsensus"], exclude: ["Transcripts"]),
@@ -249,7 +249,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
-            "HTTPAdapter", "RESPAdapter",
+            "HTTPAdapter", "RESPAdapter", "KeyImport",
         ]),
     Layer.server.tests(
         "NodeTests",

@@ -71,7 +71,7 @@ extension RealProcesses {
                 try await rebalance(clients[0], #"{"strategy":"memory","threshold_percent":0}"#)
                 var bytes: [Int] = []
                 for client in clients {
-                    let slots = try await client.all("slots", of: "/v1/slots/stats")
+                    let slots = try await client.all("slots", of: "/v1/slots/stats?node_id=self")
                     bytes.append(slots.compactMap { $0["memory_bytes"].int }.reduce(0, +))
                 }
                 #expect(abs(Double(bytes[0]) / Double(bytes[1]) - 1) < 0.1, "\(bytes)")

@@ -73,6 +73,9 @@ extension ClusterEngine {
         case .command(let command):
             apply(command, of: entry, at: now)
         }
+        history?.record(
+            state, at: LogPosition(index: entry.index, term: entry.term),
+            time: clock.wallTime(at: now))
         if local.isAdopting { return }
         recordLevel()
         resolveDisputeIfDue(at: now)
@@ -189,6 +192,7 @@ extension ClusterEngine {
             preconditionFailure("snapshot at \(snapshot.point.index) is unreadable: \(error)")
         }
         applied = snapshot.point.index
+        history?.restart(with: state, at: LogPosition(index: applied, term: snapshot.point.term))
         granter.applied(through: applied)
         shareMembership(at: now)
         // Removed while it was away: the entry that did it is behind the snapshot.

@@ -43,6 +43,7 @@ extension ClusterEngine {
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .standing(let standing)):
             surveyAnswered(id, by: peer, at: now)
+            forwardProbed(id, by: peer)
             standingHeard(standing, from: peer, at: now)
         case .reply(let id, .topology(let reply)):
             topologyCame(reply, to: id, from: peer, at: now)
@@ -52,6 +53,11 @@ extension ClusterEngine {
             memberQuiesced(member, to: id, of: peer.node, peer.boot, at: now)
         case .reply(let id, .queried(let answer)): primaryAnswered(id, by: peer.node, with: answer)
         case .reply(let id, .caughtUp): applyWatch.answered(id, by: peer.node)
+        case .reply(let id, .forwarded(let reply)):
+            endForward(id, of: peer, with: .success(.forwarded(.answered(reply))))
+        case .reply(let id, .refused(let error)):
+            endForward(id, of: peer, with: .failure(error))
+            answered(id, with: .refused(error), at: now)
         case .reply(_, .superseded(let later)):
             if local.boot.isOutdated(by: later) { superseded(by: later, at: now) }
         case .reply(let id, let reply): answered(id, with: reply, at: now)
@@ -84,6 +90,7 @@ extension ClusterEngine {
         case .shareImport(let access): keep(access)
         case .findImport(let job): accessAsked(of: job, by: peer)
         case .catchUp(let index): catchUpAsked(to: LogIndex(index), as: id, by: peer, at: now)
+        case .forward(let request): forwardAsked(request, as: id, by: peer)
         case .query(let question):
             askOwnData(question, for: .peer(request: id, peer.address))
         }

@@ -17,7 +17,8 @@ extension ClusterEngine {
         queries.checkInvariants()
         outbox.checkInvariants(
             waiting: calls.servicedCalls.count + transfers.servicedCallers.count
-                + meetings.servicedCount + levels.callers.count + queries.count + applyWatch.count)
+                + meetings.servicedCount + levels.callers.count + queries.count + applyWatch.count
+                + forwards.count)
         guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
         checkState()

@@ -28,6 +28,8 @@ package struct ClusterEngine: Sendable {
     /// Revision and hash of the topology, for other nodes. Both change together, after a batch of
     /// entries has been applied.
     var topologyHint = TopologyHint.none
+    /// Nil unless ``EngineSettings/keepsEvents`` is set.
+    var history: EventHistory?
 
     // MARK: The log
 
@@ -44,6 +46,7 @@ package struct ClusterEngine: Sendable {
     var transfers: LeadershipTransfers
     var queries = QueryBook()
     var applyWatch = ApplyWatch()
+    var forwards = ForwardBook()
 
     // MARK: Membership
 
@@ -107,6 +110,10 @@ package struct ClusterEngine: Sendable {
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)
         clones = CloneWatch(settings: settings)
+        if settings.keepsEvents {
+            let term = applied == .zero ? Term.zero : recovered.snapshot.term
+            history = EventHistory(of: state, at: LogPosition(index: applied, term: term))
+        }
         shareMembership(at: now)
         previewLog(recovered.entries)
         if stored.place != .unknown, !place.provesEnd(ofProcessAt: stored.place) {
@@ -216,6 +223,7 @@ package struct ClusterEngine: Sendable {
         }
         followingUnreachable(address, at: now)
         meetingsUnreachable(address, failure, at: now)
+        forwardsUnreachable(address, failure)
         if state.seal != nil { joiner.unreachable(address) }
         clock.markDirty(at: now)
     }
@@ -315,13 +323,14 @@ package struct ClusterEngine: Sendable {
     private mutating func endLateWaits(at now: Instant) {
         if levels.deadline <= now { endSurvey(at: now) }
         endQueries(lateAt: now)
+        endForwards(lateAt: now)
         if let job = importAccess?.job, state.jobs[job]?.status != .running { importAccess = nil }
         if participant.deadline <= now { resumeData(at: now) }
     }
 
     private mutating func scheduleNextRun(at now: Instant) {
         let pause = isBusy(at: now) ? EngineClock.busyInterval : EngineClock.idleInterval.upperBound
-        clock.wake(by: min(now.advanced(by: pause), participant.deadline))
+        clock.wake(by: min(now.advanced(by: pause), participant.deadline, forwards.deadline))
         if isPulling, !isFed(at: now) { clock.wake(by: follower.deadline) }
         if holder.nextRequest > now { clock.wake(by: holder.nextRequest) }
     }

@@ -34,6 +34,9 @@ package enum EngineAction: Sendable {
     /// Answer the question for these slots, which this node serves. Then report
     /// ``ClusterEngine/queried(_:for:at:)``.
     case query(PrimaryQuestion, of: SlotSet, for: QueryOrigin)
+    /// Have the API answer a request of another node's client, then report
+    /// ``ClusterEngine/served(_:for:at:)``.
+    case serve(ForwardedRequest, for: QueryOrigin)
     case answer(CallID, Result<EngineAnswer, ClusterError>)
     case log(EngineEvent)
 }

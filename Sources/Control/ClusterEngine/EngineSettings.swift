@@ -91,6 +91,10 @@ package struct EngineSettings: Sendable {
     /// Calls waiting at one node, beyond which new ones are refused. Default 10,000.
     package var pendingCallLimit = 10_000
 
+    /// Whether views have an ``EventHistory``. It costs a comparison of states for each entry, and
+    /// only a node with an API needs it. Default false.
+    package var keepsEvents = false
+
     package init() {}
 
     /// The level that this binary announces, and at which it founds a cluster.

@@ -105,6 +105,8 @@ extension BusRequest: WireCodable {
         case .catchUp(let index):
             writer.uint8(28)
             writer.varint(index)
+        case .forward(let request): writer.kind(22, request)
+        case .query(.statistics): writer.uint8(23)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
         case .query(.room): writer.uint8(13)
@@ -135,6 +137,8 @@ extension BusRequest: WireCodable {
             self = .query(.drain(try reader.value(), opening: try reader.counter("opening")))
         case 20: self = .shareImport(try reader.value())
         case 21: self = .findImport(try reader.value())
+        case 22: self = .forward(try reader.value())
+        case 23: self = .query(.statistics)
         case 28: self = .catchUp(try reader.counter("index"))
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
         }
@@ -176,6 +180,10 @@ extension BusReply: WireCodable {
             writer.records(rooms)
         case .queried(.drain(let report)): writer.kind(16, report)
         case .caughtUp: writer.uint8(28)
+        case .forwarded(let reply): writer.kind(22, reply)
+        case .queried(.statistics(let slots)):
+            writer.uint8(23)
+            writer.records(slots)
         }
     }
 
@@ -199,6 +207,8 @@ extension BusReply: WireCodable {
         // A primary speaks for its own shard only.
         case 15: self = .queried(.rooms(try reader.records("rooms", limit: 1)))
         case 16: self = .queried(.drain(try reader.value()))
+        case 22: self = .forwarded(try reader.value())
+        case 23: self = .queried(.statistics(try reader.records("slots", limit: HashSlot.count)))
         case 28: self = .caughtUp
         case let kind: throw reader.error("reply kind", .unknownKind(UInt64(kind)))
         }

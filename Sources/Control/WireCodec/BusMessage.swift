@@ -77,6 +77,9 @@ package enum BusRequest: Equatable, Sendable {
     /// "Apply the log up to here, and say when your clients see it." It is sent once; without an
     /// answer the receiver counts as lagging.
     case catchUp(Revision)
+    /// A client's request that only the receiver can answer. It is sent once: if it is lost, the
+    /// client gets an error that it may retry.
+    case forward(ForwardedRequest)
 }
 
 /// The answer to the ``BusRequest`` with the same id. Any request may get ``refused(_:)``.
@@ -101,6 +104,7 @@ package enum BusReply: Equatable, Sendable {
     case quiesced(QuiescedMember)
     case queried(PrimaryAnswer)
     case caughtUp
+    case forwarded(ForwardedReply)
 }
 
 /// The facts about a cluster that another one needs to see whether, and which way, one joins the

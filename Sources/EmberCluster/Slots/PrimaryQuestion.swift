@@ -8,6 +8,8 @@ package enum PrimaryQuestion: Hashable, Sendable {
     case drain(HashSlot, opening: Revision)
     /// "How many bytes of keys may other shards bring?"
     case room
+    /// "What are the keys, the memory and the traffic of each slot that you serve?"
+    case statistics
 }
 
 /// The memory that a shard's primary has left for keys of other shards.
@@ -27,6 +29,7 @@ package enum PrimaryAnswer: Hashable, Sendable {
     case moves([MoveStatus])
     case rooms([MemoryRoom])
     case drain(DrainReport)
+    case statistics([SlotStatistics])
 
     /// Before any primary has answered.
     package init(to question: PrimaryQuestion) {
@@ -35,6 +38,7 @@ package enum PrimaryAnswer: Hashable, Sendable {
         case .moves: self = .moves([])
         case .room: self = .rooms([])
         case .drain: self = .drain(.unknown)
+        case .statistics: self = .statistics([])
         }
     }
 
@@ -47,7 +51,8 @@ package enum PrimaryAnswer: Hashable, Sendable {
         case (.moves(let moves), .moves(let more)): self = .moves(moves + more)
         case (.drain, .drain): self = other
         case (.rooms(let rooms), .rooms(let more)): self = .rooms(rooms + more)
-        case (.weights, _), (.moves, _), (.rooms, _), (.drain, _): break
+        case (.statistics(let slots), .statistics(let more)): self = .statistics(slots + more)
+        case (.weights, _), (.moves, _), (.rooms, _), (.drain, _), (.statistics, _): break
         }
     }
 }

@@ -23,6 +23,33 @@ package struct SlotLoad: Hashable, Sendable {
     }
 }
 
+/// Keys, memory and traffic of one slot on the node that has it.
+package struct SlotStatistics: Hashable, Sendable {
+    /// A value that slots can be ordered by.
+    package enum Metric: Hashable, Sendable {
+        case keyCount
+        case memoryBytes
+        case receivedBytes
+        case sentBytes
+        case bytesPerSecond
+    }
+
+    package let slot: HashSlot
+    package let load: SlotLoad
+
+    package init(slot: HashSlot, load: SlotLoad) {
+        self.slot = slot
+        self.load = load
+    }
+
+    /// The statistics of the slots, by number.
+    package static func list(
+        _ slots: SlotSet, load: (HashSlot) -> SlotLoad
+    ) -> [SlotStatistics] {
+        slots.slots.map { SlotStatistics(slot: $0, load: load($0)) }
+    }
+}
+
 /// The metric that counts as the weight of a slot when slots are spread over shards.
 package enum SlotMeasure: String, Hashable, Sendable, CaseIterable {
     case keys

@@ -1,17 +1,12 @@
-// Questions that only the primary of a shard can answer. Every other node names that primary.
+// Questions that only the primary of a shard can answer. Other nodes forward them to it.
 
 package import ClusterEngine
 package import EmberCluster
 
-/// The answer of this node, or the node to ask.
-package enum PrimaryResult<Value> {
-    case here(Value)
-    case elsewhere(primary: ClusterNode)
-}
-
 extension ClusterService {
     private static let noReplicaStatus = ClusterError.notReady(
         "this node does not know its replicas yet")
+    private static let primaryChanged = ClusterError.notReady("the primary has just changed")
 
     /// How far the replicas of the shard are.
     ///
@@ -19,33 +14,34 @@ extension ClusterService {
     ///   change of roles.
     package func replication(
         of id: ShardID, in view: ClusterView
-    ) throws(ClusterError) -> PrimaryResult<(Shard, ReplicationStatus)> {
+    ) throws(ClusterError) -> (Shard, ReplicationStatus) {
         let (shard, primary) = try view.state.shardAndPrimary(id)
-        guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
+        guard primary.id == view.selfID else { throw Self.primaryChanged }
         guard let status = replicas.status, status.shard == id else { throw Self.noReplicaStatus }
-        return .here((shard, status))
+        return (shard, status)
     }
 
     /// Compares the keys of the replicas with those here. It throws as ``replication(of:in:)``.
     package func compareReplicas(
         of id: ShardID, in view: ClusterView
-    ) async throws(ClusterError) -> PrimaryResult<(Shard, ReplicaComparison)> {
+    ) async throws(ClusterError) -> (Shard, ReplicaComparison) {
         let (shard, primary) = try view.state.shardAndPrimary(id)
-        guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
+        guard primary.id == view.selfID else { throw Self.primaryChanged }
         guard let comparison = await replicas.compare() else { throw Self.noReplicaStatus }
-        return .here((shard, comparison))
+        return (shard, comparison)
     }
 
     /// The number of keys in the slot, and a page of them; see ``SlotKeys/keys(in:from:limit:)``.
     ///
-    /// - Throws: ``ClusterError/slotUnassigned(_:)``.
+    /// - Throws: ``ClusterError/slotUnassigned(_:)``; ``ClusterError/notReady(_:)`` if another
+    ///   node serves the slot.
     package func listKeys(
         of slot: HashSlot, cursor: UInt64, limit: Int, in view: ClusterView
-    ) throws(ClusterError) -> PrimaryResult<(count: Int, keys: [[UInt8]], next: UInt64)> {
+    ) throws(ClusterError) -> (count: Int, keys: [[UInt8]], next: UInt64) {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
-        guard primary.id == view.selfID else { return .elsewhere(primary: primary) }
+        guard primary.id == view.selfID else { throw Self.primaryChanged }
         let page = keys.keys(in: slot, from: cursor, limit: limit)
-        return .here((keys.keyCount(in: slot), page.keys, page.next))
+        return (keys.keyCount(in: slot), page.keys, page.next)
     }
 }
 

@@ -22,10 +22,17 @@ package final class PublishedState: Sendable {
         var isClosed = false
     }
 
+    private struct Handler {
+        let answer: ClusterService.ForwardHandler
+    }
+
     private let state: Mutex<State>
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
+    private let forwardHandler = Mutex<Handler?>(nil)
+    /// Counts the views with new content; see ``ClusterView/hasSameContent(as:)``.
+    package let content = ChangeSignal()
     /// The changes from view to view.
     package let events = EventJournal()
     /// Who may log in.
@@ -46,6 +53,9 @@ package final class PublishedState: Sendable {
     /// Increases with every published ``view``; never 0. A cache stores the number that it read
     /// before it read the view.
     package var viewGeneration: UInt64 { views.load(ordering: .acquiring) }
+
+    /// Whether the control thread has stopped.
+    package var isClosed: Bool { state.withLock { $0.isClosed } }
 
     package var routing: RoutingSnapshot { serving.routing }
     package var effects: EffectProgress { serving.effects }
@@ -82,6 +92,19 @@ package final class PublishedState: Sendable {
         }
     }
 
+    // MARK: Requests of other nodes
+
+    package func answerForwarded(with handler: @escaping ClusterService.ForwardHandler) {
+        forwardHandler.withLock { $0 = Handler(answer: handler) }
+    }
+
+    package func answer(_ request: ForwardedRequest) async -> Result<ForwardedReply, ClusterError> {
+        guard let handler = forwardHandler.withLock({ $0 }) else {
+            return .failure(.notReady("node \(request.node.short) is starting or stopping"))
+        }
+        return .success(await handler.answer(request))
+    }
+
     // MARK: Full coverage
 
     /// `cluster-require-full-coverage` of this node: if true, it serves its slots only while all
@@ -106,16 +129,25 @@ package final class PublishedState: Sendable {
 
     // MARK: Publishing
 
+    /// - Parameter clock: Returns milliseconds since 1970.
+    func keepEvents(clock: @escaping @Sendable () -> Int64) {
+        state.withLock { events.begin(with: $0.view, clock: clock) }
+    }
+
     package func publish(_ view: ClusterView, at now: Instant) {
         // The routing comes first: a client that sees a new slot in a view may use it at once.
-        serving.follow(view, after: self.view)
+        let former = self.view
+        serving.follow(view, after: former)
         access.follow(view)
+        let isNew = !view.hasSameContent(as: former)
         state.withLock { state in
             state.view = view
+            // Under the lock, so that a reader who has the view finds its events, and the reverse.
+            if isNew { events.note(view) }
             if requiresFullCoverage { serving.isHeldBack = !view.isServingEverything }
         }
         views.wrappingAdd(1, ordering: .releasing)
-        events.note(view)
+        if isNew { content.notify() }
         resumeWaiters(view, at: now)
     }
 
@@ -137,7 +169,8 @@ package final class PublishedState: Sendable {
             return (state.view, state.waiters)
         }
         for waiter in waiters { waiter.continuation.resume(returning: view) }
-        events.close()
+        content.close()
+        forwardHandler.withLock { $0 = nil }
     }
 
     private func resumeWaiters(_ view: ClusterView, at now: Instant) {

@@ -1,33 +1,33 @@
 package import ClusterEngine
 package import EmberCluster
 
-/// Keys, memory and traffic of one slot on this node.
-package struct SlotStatistics: Hashable, Sendable {
-    /// A value that slots can be ordered by.
-    package enum Metric: Hashable, Sendable {
-        case keyCount
-        case memoryBytes
-        case receivedBytes
-        case sentBytes
-        case bytesPerSecond
-    }
-
-    package let slot: HashSlot
-    package let load: SlotLoad
-
-    /// The statistics of the slots, by number.
-    package static func list(
-        _ slots: SlotSet, load: (HashSlot) -> SlotLoad
-    ) -> [SlotStatistics] {
-        slots.slots.map { SlotStatistics(slot: $0, load: load($0)) }
-    }
-}
-
 extension ClusterService {
     /// The statistics of all slots of this node's shard, by number.
     package func slotStatistics(in view: ClusterView) -> [SlotStatistics] {
         let slots = view.selfNode.map { view.state.slots.slots(of: $0.shard) } ?? SlotSet()
         return SlotStatistics.list(slots) { keys.load(of: $0) }
+    }
+
+    /// The statistics of all slots that have an owner, by number, as their primaries report them.
+    ///
+    /// - Returns: Also the primaries that have not answered.
+    package func slotStatisticsOfCluster() async throws(ClusterError) -> (
+        slots: [SlotStatistics], silent: [NodeID]
+    ) {
+        guard
+            case .primaries(.statistics(let reports)) = try await control.call(.query(.statistics))
+        else { throw .internal("a query was answered as something else") }
+        // Two primaries report a slot that changes hands.
+        var reported = SlotSet()
+        let slots = reports.filter { report in
+            defer { reported.insert(report.slot) }
+            return !reported.contains(report.slot)
+        }
+        let state = view.state
+        let heard = Set(slots.compactMap { state.slots.owner(of: $0.slot) })
+        let silent = Set(state.slots.runs.map(\.shard)).subtracting(heard).sorted()
+            .compactMap { state.shards[$0]?.primary }
+        return (slots.sorted { $0.slot < $1.slot }, silent)
     }
 }
 

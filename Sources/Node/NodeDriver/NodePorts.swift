@@ -48,6 +48,10 @@ package protocol NodePorts {
     /// a later turn.
     func query(_ question: PrimaryQuestion, of slots: SlotSet, for origin: QueryOrigin)
 
+    /// Has the API answer the request on another thread, and reports that with
+    /// ``ClusterEngine/served(_:for:at:)`` in a later turn.
+    func serve(_ request: ForwardedRequest, for origin: QueryOrigin)
+
     /// Calls ``ClusterEngine/threadAnswered(_:)`` when the thread has got to this probe.
     func probe(_ thread: WatchedThread)
 

@@ -102,6 +102,7 @@ package struct Turn: Sendable {
             case .resume: resumes = true
             case .query(let question, let slots, let origin):
                 ports.query(question, of: slots, for: origin)
+            case .serve(let request, let origin): ports.serve(request, for: origin)
             case .answer(let id, let result): answers.append((id, result))
             case .log(let event): ports.note(event)
             }

@@ -36,7 +36,21 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
     package private(set) var routes: [Route] = []
     private var tree = RouteTree()
 
-    package init() {}
+    private let equip: @Sendable (inout Definition) -> Void
+
+    /// An operation while it is being added.
+    package struct Definition: Sendable {
+        package let method: HTTPMethod
+        package let operationID: String
+        package let isPrepared: Bool
+        package var deadline: Duration?
+        package var handler: Route.Choosing
+    }
+
+    /// - Parameter equip: Gives each operation what it shares with others of its kind.
+    package init(equipping equip: @escaping @Sendable (inout Definition) -> Void = { _ in }) {
+        self.equip = equip
+    }
 
     // MARK: Registration
 
@@ -70,9 +84,13 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
         body: HTTPEndpoint.Body = .none, deadline: Duration? = nil,
         prepared: (@Sendable () -> HTTPResponse?)? = nil, choosing handler: @escaping Route.Choosing
     ) {
+        var definition = Definition(
+            method: method, operationID: operationID, isPrepared: prepared != nil,
+            deadline: deadline, handler: handler)
+        equip(&definition)
         let endpoint = HTTPEndpoint(
-            template: template, body: body, deadline: deadline, prepared: prepared
-        ) { request in
+            template: template, body: body, deadline: definition.deadline, prepared: prepared
+        ) { [handler = definition.handler] request in
             let answer: Route.Answer
             do throws(Failure) { answer = try handler(request) } catch {
                 return .ready(error.response(request.requestID))

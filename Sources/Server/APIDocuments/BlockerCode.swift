@@ -31,8 +31,6 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case slotUnassigned = "slot_unassigned"
     /// The former owner of the slot may serve it for another moment.
     case slotQuarantined = "slot_quarantined"
-    /// Only the named primary can answer.
-    case slotServedElsewhere = "slot_served_elsewhere"
     /// The named operation is in the way.
     case conflictingOperation = "conflicting_operation"
     /// This node takes no changes until it has joined the other cluster.

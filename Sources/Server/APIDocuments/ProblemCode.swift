@@ -15,8 +15,6 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case hostNotAllowed = "host_not_allowed"
     /// Check the path and the id. Only the latest operations and failovers are kept.
     case notFound = "not_found"
-    /// Ask the node that `detail` names.
-    case slotServedElsewhere = "slot_served_elsewhere"
     /// Use a method that the field `Allow` lists.
     case methodNotAllowed = "method_not_allowed"
     /// Accept one of the media types that `detail` lists.
@@ -102,7 +100,6 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .forbidden: (403, "The credentials do not permit this")
         case .hostNotAllowed: (403, "The host or the origin is not allowed")
         case .notFound: (404, "There is no such thing")
-        case .slotServedElsewhere: (404, "Another node serves the slot")
         case .methodNotAllowed: (405, "The method is not allowed here")
         case .notAcceptable: (406, "No acceptable representation")
         case .conflictingOperation: (409, "Another operation is in the way")
@@ -149,7 +146,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
             true
         case .invalidArgument, .malformedJSON, .unauthenticated, .forbidden, .hostNotAllowed,
             .notFound,
-            .slotServedElsewhere, .methodNotAllowed, .notAcceptable, .conflictingOperation,
+            .methodNotAllowed, .notAcceptable, .conflictingOperation,
             .slotBusy, .slotUnassigned, .gone, .revisionCompacted, .preconditionFailed,
             .payloadTooLarge, .unsupportedMediaType, .blockedByGuard, .slotsOverlap,
             .bothHaveSeveralNodes, .peerJoiningElsewhere, .duplicateNode, .clusterFull,

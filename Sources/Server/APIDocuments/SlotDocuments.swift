@@ -239,14 +239,14 @@ public struct LeftBehindDocument: Codable, Hashable, Sendable {
 
 /// Keys, memory and traffic of the slots that a node's shard has.
 public struct SlotStatisticsListDocument: Codable, Hashable, Sendable {
-    /// The node that answers. All numbers are its own.
-    public var node_id: String
+    /// The node that `?node_id=` has named; null for the whole cluster.
+    @Nullable public var node_id: String?
     /// In the ``SlotOrder`` of `?order_by=`.
     public var slots: [SlotStatisticsDocument]
     /// The `page_token` of the next page; null on the last one.
     @Nullable public var next_page_token: String?
 
-    package init(node_id: String, slots: [SlotStatisticsDocument], next_page_token: String?) {
+    package init(node_id: String?, slots: [SlotStatisticsDocument], next_page_token: String?) {
         self.node_id = node_id
         self.slots = slots
         self.next_page_token = next_page_token

@@ -86,7 +86,9 @@ package final class ControlAPI: Sendable {
     /// - Parameter sources: add what others count to `/metrics`.
     package func open(_ service: ClusterService, metrics sources: [MetricsSource] = []) {
         service.keepEvents()
-        let router = Self.router(service, settings.about, metrics)
+        let forwarder = Forwarder(service)
+        let router = Self.router(service, settings.about, metrics, forwarder)
+        service.published.answerForwarded(with: forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
         gate.open(router, service)
@@ -100,14 +102,16 @@ package final class ControlAPI: Sendable {
 
     /// The routes, as the contract test compares them with the OpenAPI document.
     package static func router(_ service: ClusterService, about: Settings.About) -> Router {
-        router(service, about, MetricsCollector())
+        router(service, about, MetricsCollector(), Forwarder(service))
     }
 
     private static func router(
-        _ service: ClusterService, _ about: Settings.About, _ metrics: MetricsCollector
+        _ service: ClusterService, _ about: Settings.About, _ metrics: MetricsCollector,
+        _ forwarder: Forwarder
     ) -> Router {
         ControlHandlers(
-            service: service, about: about, topology: PreparedTopology(), metrics: metrics
+            service: service, about: about, polls: LongPolls(service), forwarder: forwarder,
+            metrics: metrics
         ).router
     }
 }

@@ -335,6 +335,18 @@ extension ControlLoop: NodePorts {
         data.send(.query(question, of: slots, for: origin))
     }
 
+    func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
+        let (bound, published) = (NIOLoopBound(self, eventLoop: loop), published)
+        Task {
+            let reply = await published.answer(request)
+            // A stopped node may have no loop any more.
+            guard !published.isClosed else { return }
+            bound.eventLoop.execute {
+                bound.value.input { engine, now in engine.served(reply, for: origin, at: now) }
+            }
+        }
+    }
+
     func probe(_ thread: WatchedThread) {
         let bound = NIOLoopBound(self, eventLoop: loop)
         let answer: @Sendable () -> Void = {

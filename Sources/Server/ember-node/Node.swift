@@ -63,6 +63,7 @@ struct Node: Service {
         listening.busStreamLimit = descriptors.bus
         var engine = settings.engine
         engine.tlsPorts = announcedTLSPorts(resp: resp.tlsPort, http: api.tlsPort, listening)
+        engine.keepsEvents = true
         let address = try await ports.wait { [listening, engine] in
             try await runtime.start(
                 listening: listening, settings: engine,

@@ -9,51 +9,6 @@ import WireCodec
 /// Engines of several nodes in one thread and one virtual time. Messages take a millisecond or two
 /// and arrive in order per pair; disks keep what was flushed; everything follows from the seed.
 final class VirtualCluster {
-    /// What a node's disk holds: the log of the identity it was last given.
-    struct Disk {
-        var identity: NodeIdentity
-        var boot = Boot.none
-        var place = BootPlace.unknown
-        var level = FeatureLevel.first
-        var hardState = HardState()
-        var snapshot: SnapshotToInstall?
-        var entries: [RaftEntry<ClusterCommand>] = []
-        var hasLostLog = false
-        var isForced = false
-
-        mutating func write(_ write: RaftWrite<ClusterCommand>) {
-            if let snapshot = write.snapshot {
-                self.snapshot = snapshot
-                entries = []
-            }
-            if let from = write.truncateFrom { entries.removeAll { $0.index >= from } }
-            entries += write.entries
-            hardState = write.hardState ?? hardState
-        }
-
-        mutating func perform(_ task: StoreTask) {
-            switch task {
-            case .write(let write): self.write(write)
-            case .snapshot(let snapshot, let dropThrough):
-                self.snapshot = snapshot
-                entries.removeAll { $0.index <= dropThrough }
-            case .distrustLog: hasLostLog = true
-            case .record(let stored):
-                place = stored.place
-                level = stored.level
-            case .adopt(let stored):
-                self = Disk(identity: stored.identity, boot: stored.boot, place: stored.place)
-            }
-        }
-
-        var recovered: RecoveredState<ClusterCommand> {
-            RecoveredState(
-                hardState: hardState,
-                snapshot: snapshot?.point ?? (hasLostLog ? .origin : identity.origin),
-                entries: entries)
-        }
-    }
-
     struct Node {
         var disk: Disk
         /// Nil while the process is down.
@@ -104,6 +59,10 @@ final class VirtualCluster {
     var cuts: Set<[Int]> = []
     /// Sees every message before it is sent; false loses it.
     var filter: (BusMessage, _ from: Int) -> Bool = { _, _ in true }
+    /// Sees every view that a node publishes.
+    var onView: (ClusterView, _ node: Int) -> Void = { _, _ in }
+    /// The forwarded requests that nodes have been given to answer.
+    var forwarded: [(node: Int, request: ForwardedRequest, origin: QueryOrigin)] = []
     /// How far the data of a node goes. Without it no replica has whole data.
     var report: (_ node: Int) -> StreamReport = { _ in .empty }
     /// Nodes whose binaries know the first feature level alone.
@@ -400,6 +359,10 @@ final class VirtualCluster {
                 bootCount: cluster.nodes[index].bootCount, cluster: nil)
         }
 
+        func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {
+            cluster.forwarded.append((index, request, origin))
+        }
+
         func answer(_ id: CallID, _ result: Result<EngineAnswer, ClusterError>) {
             cluster.answers[id] = result
         }
@@ -423,7 +386,7 @@ final class VirtualCluster {
         var streamOffset: UInt64 { cluster.report(index).position?.offset ?? 0 }
         var publishedLease: Instant { .zero }
         func publishLease(until deadline: Instant, orWaitUntil end: Instant) {}
-        func publish(_ view: ClusterView) {}
+        func publish(_ view: ClusterView) { cluster.onView(view, index) }
         func wake(at deadline: Instant) {}
     }
 

@@ -18,10 +18,19 @@ import WireSpecimens
             kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47)
                 + Array(50...55) + [57])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
-        #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21, 28])
-        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [28])
+        #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21, 22, 23, 28])
+        #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28])
         #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...13))
         #expect(kinds(draw.outcomes()) == Array(0...3))
+    }
+
+    @Test func `a forwarded reply has a limit`() throws {
+        func bytes(_ count: Int) -> [UInt8] {
+            ForwardedReply(status: 200, body: Array(repeating: 0, count: count)).wireBytes
+        }
+        let limit = ForwardedReply.bodyByteLimit
+        #expect(try ForwardedReply(wireBytes: bytes(limit)).body.count == limit)
+        #expect(throws: WireError.self) { try ForwardedReply(wireBytes: bytes(limit + 1)) }
     }
 
     @Test func `a refusal that named no clusters is still read`() throws {

@@ -34,9 +34,28 @@ extension Draw {
             ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .quiesce(quiesceRequest())), ("resume", .resume(shardID())),
             ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),
+            ("forward", .forward(forwardedRequest())), ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
             ("catch up", .catchUp(counter())),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
+    }
+
+    private mutating func fields() -> [ForwardedField] {
+        list(0...2) { ForwardedField($0.text(), $0.bytes(0...8)) }
+    }
+
+    private mutating func forwardedRequest() -> ForwardedRequest {
+        ForwardedRequest(
+            to: node(), operation: text(), path: text(), parameters: fields(), query: fields(),
+            headers: fields())
+    }
+
+    private mutating func slotStatistics() -> SlotStatistics {
+        SlotStatistics(
+            slot: slot(),
+            load: SlotLoad(
+                keyCount: int(0...1_000), memoryBytes: int(0...1 << 40), receivedBytes: counter(),
+                sentBytes: counter(), bytesPerSecond: counter()))
     }
 
     private mutating func quiesceRequest() -> QuiesceRequest {
@@ -130,6 +149,12 @@ extension Draw {
             ("topology state", topologyReply(.state(chunk()))),
             ("caught up", .caughtUp),
             ("refused", .refused(error())),
+            ("statistics", .queried(.statistics([slotStatistics(), slotStatistics()]))),
+            (
+                "forwarded",
+                .forwarded(
+                    ForwardedReply(status: int(200...599), headers: fields(), body: bytes(0...40)))
+            ),
         ] + outcomes().map { ("proposed", .proposed($0, at: counter())) }
     }
 

@@ -20,8 +20,9 @@ struct NodeClient: Sendable {
     /// The items of all pages of a list.
     func all(_ name: String, of path: String) async throws -> [JSON] {
         var (items, token) = ([JSON](), "")
+        let start = path + (path.contains("?") ? "&" : "?")
         for _ in 0..<100 {
-            let page = try await get("\(path)?page_size=1000&page_token=\(token)").json
+            let page = try await get("\(start)page_size=1000&page_token=\(token)").json
             items += page[name].list
             guard let next = page["next_page_token"].string else { break }
             token = next

@@ -393,15 +393,6 @@ import Testing
         #expect(keys.map { $0["encoding"]?.string } == ["text", "base64", "base64"])
     }
 
-    @Test func `a node without the slot names the one that has it`() async throws {
-        let refused = try await reply(.get("/v1/slots/5461/keys"))
-        try expectProblem(refused, 404, "slot_served_elsewhere")
-        let blocker = try refused.json()["blockers"]?[0]
-        #expect(blocker?["code"]?.string == "slot_served_elsewhere")
-        #expect(blocker?["subject"]?.string == "node:\(StubCluster.nodeIDs[1])")
-        #expect(refused.text.contains("http://127.0.0.1:8002"))
-    }
-
     @Test func `the contract names every check that can be excluded`() throws {
         let parameters = try Contract.load().operation("getReadiness")?.definition["parameters"]
         let pattern = try #require(parameters?[1]?["schema"]?["pattern"]?.string)

@@ -1,5 +1,6 @@
 import APIDocuments
 import ClusterEngine
+import ClusterService
 import EmberCluster
 @testable import HTTPAdapter
 import HTTPServer
@@ -26,10 +27,12 @@ import Testing
         return events
     }
 
-    /// The id of the `number`th event of the stub, whose process has the nonce 0.
-    private func after(_ number: Int) -> [String: String] {
-        ["Last-Event-ID": "00000000-\(number)"]
-    }
+    static let cluster = StubCluster.initialState.id
+
+    /// The id of the last event of an entry of the stub's log.
+    private func id(_ index: Int) -> String { "\(Self.cluster)-2-\(index)-0" }
+
+    private func after(_ index: Int) -> [String: String] { ["Last-Event-ID": id(index)] }
 
     @Sendable private static func assign(_ cluster: StubCluster) {
         cluster.apply(.assignSlots([StubCluster.assignment(0, 16_000, 16_099)]))
@@ -39,30 +42,58 @@ import Testing
     @Test func `a new client begins with the present`() async throws {
         let events = try await events("", [:], Self.assign)
         #expect(events.map(\.type) == ["stream_started"])
-        #expect(events.first?.id == "00000000-2" && events.first?.revision == 8)
+        #expect(events.first?.id.hasPrefix(id(8)) == true && events.first?.revision == 8)
     }
 
     @Test func `a client that comes back gets what it has missed`() async throws {
-        let events = try await events("", after(1), Self.assign)
-        #expect(events.map(\.id) == ["00000000-2"])
+        let events = try await events("", after(7), Self.assign)
+        #expect(events.map(\.id) == [id(8)])
         #expect(events.first?.type == "slots_changed")
         #expect(events.first?.new == StubCluster.shardIDs[1].description)
         #expect(events.first?.slots == [SlotRangeDocument(start: 16_100, end: 16_199)])
         #expect(events.first?.time == "2026-10-02T09:14:05.120Z")
     }
 
-    @Test(arguments: ["00000000-3", "00000001-1", "x", "", "00000000-01"])
+    @Test(arguments: [
+        "\(EventTests.cluster)-2-9-0", "\(EventTests.cluster)-2-5-0", "\(EventTests.cluster)-1-7-0",
+        "\(EventTests.cluster)-0-0-0", "\(Exchanges.unknown)-2-7-0", "x", "", "00000000-1",
+    ])
     func `events that cannot be found are a gap`(id: String) async throws {
         let events = try await events("", ["Last-Event-ID": id], Self.assign)
         #expect(events.map(\.type) == ["gap"])
-        #expect(events.first?.id == "00000000-2")
+        #expect(events.first?.id.hasPrefix(self.id(8)) == true)
+    }
+
+    @Test func `any id resumes at another node, and repeats no observation at its own`()
+        async throws
+    {
+        try await RunningAPI.runPair { first, second in
+            func read(_ api: RunningAPI, after id: String?) async throws -> [EventDocument] {
+                var fields = ["Accept": "application/x-ndjson"]
+                fields["Last-Event-ID"] = id
+                return try await api.send(.get("/v1/events?duration=50ms", fields)).body
+                    .split(separator: UInt8(ascii: "\n"))
+                    .map { try JSONReader.read(EventDocument.self, from: $0) }
+            }
+            let start = try #require(try await read(first, after: nil).first?.id)
+            first.cluster.publish { $0.losing(StubCluster.nodeIDs[2]) }
+            Self.assign(first.cluster)
+            Self.assign(second.cluster)
+            let own = try await read(first, after: start)
+            try #require(own.map(\.type) == ["health_changed", "slots_changed", "slots_changed"])
+            #expect(try await read(second, after: start) == Array(own[1...]))
+            for api in [first, second] {
+                #expect(try await read(api, after: own[0].id) == Array(own[1...]))
+                #expect(try await read(api, after: own[1].id) == [own[2]])
+            }
+        }
     }
 
     @Test func `only the types that are asked for are sent`() async throws {
-        let none = try await events("&types=health_changed,leader_changed", after(0), Self.assign)
+        let none = try await events("&types=health_changed,leader_changed", after(6), Self.assign)
         #expect(none == [])
-        let both = try await events("&types=slots_changed", after(0), Self.assign)
-        #expect(both.map(\.id) == ["00000000-1", "00000000-2"])
+        let both = try await events("&types=slots_changed", after(6), Self.assign)
+        #expect(both.map(\.id) == [id(7), id(8)])
         try await RunningAPI.run { api in
             let refused = try await api.send(.get("/v1/events?types=slots_changed,x"))
             #expect(refused.status == 400)
@@ -77,7 +108,9 @@ import Testing
             let lines = try await reply.text.split(separator: "\n")
             #expect(try await reply.contentType == "text/event-stream")
             #expect(lines.contains("event: leader_changed"), "\(lines)")
-            #expect(lines.contains("id: 00000000-1"), "\(lines)")
+            #expect(
+                lines.contains("id: \(id(6))-\(api.cluster.published.view.boot.nonce)-2"),
+                "\(lines)")
         }
     }
 

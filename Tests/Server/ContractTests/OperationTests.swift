@@ -29,6 +29,9 @@ import Testing
         let shared: Set<Int> = [400, 403, 413, 415, 422, 424, 429, 500, 503, 504]
         for operation in try Contract.load().operations {
             for status in try Contract.load().statuses(of: operation).subtracting(shared) {
+                // `LongPollTests` and `AnyNodeTests` call these for all operations.
+                if status == 304, try Contract.load().takes("since", operation) { continue }
+                if status == 404, operation.isAboutOneNode { continue }
                 let name = "\(operation.id) \(status)"
                 #expect(called.contains(name), "no test calls for \(name)")
             }

@@ -21,6 +21,8 @@ extension ClusterEngine {
         case .query(let question, let shards):
             query(question, of: shards, for: caller, at: now)
         case .awaitApplied(let index): awaitApplied(index, for: caller, at: now)
+        case .forward(let request, let timeout):
+            forward(request, within: timeout, for: caller, at: now)
         }
     }
 
@@ -61,6 +63,7 @@ extension ClusterEngine {
 
     var hasRoomForCalls: Bool {
         calls.count + meetings.count + transfers.count + queries.count + applyWatch.count
+            + forwards.count
             < settings.pendingCallLimit
     }
 
@@ -187,7 +190,7 @@ extension ClusterEngine {
             meetingRefused(id, error)
         case .introduced(let introduction): introduced(introduction, answering: id, at: now)
         case .joined, .leased, .standing, .topology, .superseded, .clone, .withdrawn, .quiesced,
-            .queried, .caughtUp:
+            .queried, .caughtUp, .forwarded:
             break
         }
     }
@@ -223,7 +226,8 @@ extension ClusterEngine {
         case (_, .success(.applied(let outcome, let revision))): .proposed(outcome, at: revision)
         case (_, .success(.readable(let revision))): .readIndex(revision)
         case (_, .success(.met)), (_, .success(.leads)), (_, .success(.levels)),
-            (_, .success(.primaries)), (_, .success(.importAccess)), (_, .success(.lagging)):
+            (_, .success(.primaries)), (_, .success(.importAccess)), (_, .success(.lagging)),
+            (_, .success(.forwarded)):
             preconditionFailure("\(result) is no answer to a change or a read")
         }
     }

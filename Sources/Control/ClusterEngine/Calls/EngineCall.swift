@@ -35,6 +35,8 @@ package enum EngineCall: Equatable, Sendable {
     case query(PrimaryQuestion, of: Set<ShardID>? = nil)
     /// Wait until every member has applied the entry, for two seconds at most.
     case awaitApplied(Revision)
+    /// Have another node answer the request of a client.
+    case forward(ForwardedRequest, within: Duration)
 }
 
 /// The result of an ``EngineCall``.
@@ -54,4 +56,5 @@ package enum EngineAnswer: Equatable, Sendable {
     case primaries(PrimaryAnswer)
     /// The members that have not confirmed the entry, ascending.
     case lagging([NodeID])
+    case forwarded(ForwardOutcome)
 }

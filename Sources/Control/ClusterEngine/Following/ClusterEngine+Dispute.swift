@@ -35,6 +35,7 @@ extension ClusterEngine {
         guard index <= applied else { return follower.keepRemedy(whole, at: index) }
         guard let repaired = replay(on: whole, after: index) else { return }
         state = repaired
+        history?.restart(with: state)
         shareMembership(at: now)
         disputeResolved()
         // The wrong state must not come back from the disk.

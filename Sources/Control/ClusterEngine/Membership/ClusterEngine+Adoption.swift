@@ -39,6 +39,7 @@ extension ClusterEngine {
         endSurvey(mayRaise: false, at: now)
         endQueries(lateAt: .distantFuture)
         endApplyWaits(at: .distantFuture)
+        endForwards(lateAt: .distantFuture)
         levels = LevelWatch(recorded: stored.level)
         let new = stored.identity
         outbox.log(new.isFounder ? .removed(from: local.cluster) : .joined(new.cluster))
@@ -56,6 +57,7 @@ extension ClusterEngine {
     private mutating func restartMachines(at now: Instant) {
         state = ClusterState(id: local.cluster)
         applied = .zero
+        history?.restart(with: state, at: LogPosition(index: .zero, term: .zero))
         recovery = LogRecovery()
         snapshots = SnapshotShelf()
         addresses = AddressBook()

@@ -17,6 +17,7 @@ extension ClusterEngine {
         view.condition = condition
         view.wallMilliseconds = clock.lastWallTime
         applyWatch.viewWasMade(at: applied)
+        view.history = history
         return view
     }
 

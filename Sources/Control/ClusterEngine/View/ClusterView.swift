@@ -23,6 +23,8 @@ package struct ClusterView: Sendable {
     package var condition = OwnCondition()
     /// Milliseconds since 1970, at most some hundred before the view was made.
     package var wallMilliseconds: Int64 = 0
+    /// The latest events of the log, up to ``state``. Nil on a node that keeps none.
+    package var history: EventHistory?
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
     package let remembered: ClusterState?
@@ -106,6 +108,17 @@ package struct ClusterView: Sendable {
             .elementsEqual(other.members.lazy.filter(\.isAbsent).map(\.id))
     }
 
+    /// Whether the views differ at most in times, counters and the progress of Raft's peers.
+    /// Unchanged tables share their storage, so they compare in constant time.
+    package func hasSameContent(as other: ClusterView) -> Bool {
+        raft.withoutProgress == other.raft.withoutProgress && condition == other.condition
+            && isStale == other.isStale && boot == other.boot && selfAddress == other.selfAddress
+            && topologyHash == other.topologyHash && history?.restarts == other.history?.restarts
+            && members.elementsEqual(other.members) {
+                $0.id == $1.id && $0.health == $1.health && $0.boot == $1.boot
+            } && state == other.state && remembered == other.remembered
+    }
+
     /// How well the slots of a shard are served. This equals the health of its primary, except:
     ///
     /// - A primary that is alive and serves nothing counts as dead.
@@ -130,6 +143,18 @@ package struct ClusterView: Sendable {
             && state.shards.allSatisfy { shard in
                 service(of: shard).isPresent || state.slots.slots(of: shard.id).isEmpty
             }
+    }
+}
+
+extension RaftView {
+    fileprivate var withoutProgress: RaftView {
+        var view = self
+        view.members = members.map {
+            Member(id: $0.id, isVoter: $0.isVoter, match: nil, lastContact: nil)
+        }
+        view.quorumDeadline = nil
+        view.autopilot.waits = []
+        return view
     }
 }
 

@@ -8,6 +8,7 @@ import EmberCluster
 //               bytes, varint pauses, paused milliseconds, retries, optional bytes
 //               per second
 // memory room   shard, optional varint bytes
+// statistics    slot, varint keys, bytes of memory, received and sent bytes, bytes per second
 
 extension SlotMeasure: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -83,5 +84,27 @@ extension MemoryRoom: WireCodable {
 
     package init(from reader: inout WireReader) throws(WireError) {
         self.init(of: try reader.value(), byteCount: try reader.optionalCounter("room"))
+    }
+}
+
+extension SlotStatistics: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(slot)
+        writer.varint(UInt64(clamping: load.keyCount))
+        writer.varint(UInt64(clamping: load.memoryBytes))
+        writer.varint(load.receivedBytes)
+        writer.varint(load.sentBytes)
+        writer.varint(load.bytesPerSecond)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            slot: try reader.value(),
+            load: SlotLoad(
+                keyCount: Int(try reader.counter("keys")),
+                memoryBytes: Int(try reader.counter("memory")),
+                receivedBytes: try reader.counter("received bytes"),
+                sentBytes: try reader.counter("sent bytes"),
+                bytesPerSecond: try reader.counter("bytes per second")))
     }
 }

@@ -1,31 +1,74 @@
-import ClusterEngine
+package import ClusterEngine
 import EmberCluster
+package import RaftConsensus
 import Synchronization
 
-/// The latest events of this node, for readers that follow them.
+/// The latest events of the log and the observations of this node, in one order, for readers that
+/// follow them. They are numbered from 1 in each process.
 ///
 /// Writer: the control thread, with every view that it publishes. Readers: any task. A reader keeps
 /// the number of the last event that it has seen, so a slow reader costs no memory: it finds out
 /// that events are gone, and reads the state anew.
 package final class EventJournal: Sendable {
-    /// Number of events that are kept at least; at most it is twice as many. Lower: clients that
-    /// reconnect must read the state anew more often. Higher: each event takes up to 2 KiB.
-    package static let limit = 1_000
+    /// A place in the journal.
+    package struct Cursor: Hashable, Sendable {
+        /// Of the last event before it. It means nothing to another process.
+        package let number: UInt64
+        /// The same place in the log. Nil while this node does not know the state of its cluster.
+        package let position: EventPosition?
+    }
 
     private struct State {
         /// The view that the next one is compared with; nil until somebody keeps events.
         var view: ClusterView?
         var clock: @Sendable () -> Int64 = { 0 }
-        /// Ascending and without gaps.
+        /// The history whose events are taken. Nil while the node applies the log of the past.
+        var history: EventHistory?
+        /// The events of the log after this position are in `events`, or were dropped.
+        var start: EventPosition?
         var events: [ClusterEvent] = []
+        var lastDropped: ClusterEvent?
         var last: UInt64 = 0
-        var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
-        var lastWaiter: UInt64 = 0
-        var isClosed = false
+
+        /// The number before that of the first event.
+        var first: UInt64 { last - UInt64(events.count) }
+
+        mutating func note(_ view: ClusterView) {
+            guard let previous = self.view else { return }
+            let known = view.lastKnown
+            self.view = known
+            follow(view.remembered == nil && view.selfNode != nil ? view.history : nil)
+            let position = history?.end ?? EventPosition(in: known.state.id, .unknown)
+            append(
+                ClusterEvent.Change.observed(from: previous, to: known).map {
+                    ClusterEvent($0, at: position, time: clock(), revision: known.state.revision)
+                })
+        }
+
+        private mutating func follow(_ next: EventHistory?) {
+            defer { history = next }
+            guard let next else { return }
+            if let history, history.restarts == next.restarts, next.start <= history.end {
+                let known = next.events.lastIndex { $0.position <= history.end } ?? -1
+                return append(next.events[(known + 1)...])
+            }
+            // Events are missing. The unused number makes that a gap for every reader.
+            (events, lastDropped, start) = ([], nil, next.start)
+            last += 1
+            append(next.events)
+        }
+
+        private mutating func append(_ more: some Collection<ClusterEvent>) {
+            events += more
+            last += UInt64(more.count)
+            // Not one by one: each removal moves all others.
+            guard events.count > 2 * EventHistory.limit else { return }
+            lastDropped = events[events.count - EventHistory.limit - 1]
+            events.removeFirst(events.count - EventHistory.limit)
+        }
     }
 
     private let state = Mutex(State())
-    private let isKept = Atomic<Bool>(false)
 
     // MARK: Writing
 
@@ -36,88 +79,47 @@ package final class EventJournal: Sendable {
             guard state.view == nil else { return }
             state.view = view.lastKnown
             state.clock = clock
+            state.note(view)
         }
-        isKept.store(true, ordering: .releasing)
     }
 
-    func note(_ view: ClusterView) {
-        guard isKept.load(ordering: .acquiring) else { return }
-        let waiters = state.withLock { state -> [CheckedContinuation<Void, Never>] in
-            guard let previous = state.view else { return [] }
-            let known = view.lastKnown
-            state.view = known
-            let changes = ClusterEvent.Change.all(from: previous, to: known)
-            guard !changes.isEmpty else { return [] }
-            Self.append(changes, of: known, to: &state)
-            defer { state.waiters = [:] }
-            return Array(state.waiters.values)
-        }
-        for waiter in waiters { waiter.resume() }
-    }
-
-    private static func append(
-        _ changes: [ClusterEvent.Change], of view: ClusterView, to state: inout State
-    ) {
-        let time = state.clock()
-        for change in changes {
-            state.last += 1
-            state.events.append(
-                ClusterEvent(
-                    number: state.last, time: time, revision: view.state.revision, change: change))
-        }
-        // Not one by one: each removal moves all others.
-        if state.events.count > 2 * limit { state.events.removeFirst(state.events.count - limit) }
-        precondition(
-            state.events.last?.number == state.last,
-            "event \(state.last) is not the last of \(state.events.count)")
-    }
-
-    /// There will be no more events.
-    func close() {
-        let waiters = state.withLock { state in
-            state.isClosed = true
-            defer { state.waiters = [:] }
-            return Array(state.waiters.values)
-        }
-        for waiter in waiters { waiter.resume() }
-    }
+    func note(_ view: ClusterView) { state.withLock { $0.note(view) } }
 
     // MARK: Reading
 
-    /// The number of the latest event; 0 while there is none.
-    package var last: UInt64 { state.withLock { $0.last } }
+    /// The place after the latest event.
+    package var end: Cursor {
+        state.withLock { Cursor(number: $0.last, position: $0.history?.end) }
+    }
 
-    /// The events behind `number`, oldest first; nil if some of them are no longer kept, or if the
-    /// number is from another process.
-    package func events(after number: UInt64) -> ArraySlice<ClusterEvent>? {
+    /// The events behind `number`, oldest first; nil if some of them are not kept.
+    package func events(after number: UInt64) -> [ClusterEvent]? {
         state.withLock { state in
-            let first = state.last - UInt64(state.events.count)
-            guard (first...state.last).contains(number) else { return nil }
-            return state.events[Int(number - first)...]
+            guard (state.first...state.last).contains(number) else { return nil }
+            // A slice would make the control thread copy all events.
+            return Array(state.events[Int(number - state.first)...])
         }
     }
 
-    /// Waits until there is an event behind `number`.
-    /// - Returns: False if there will be none: the task is cancelled, or the node stops.
-    package func waitForEvent(after number: UInt64) async -> Bool {
-        let id = state.withLock { state in
-            state.lastWaiter += 1
-            return state.lastWaiter
+    /// The number from which a reader gets exactly the events of the log after the position. Nil if
+    /// some of them are not kept, or if the position is not in the log as this node has applied it.
+    func number(at position: EventPosition) -> UInt64? {
+        func isNews(_ event: ClusterEvent) -> Bool {
+            event.isOfLog ? event.position > position : event.position >= position
         }
-        await withTaskCancellationHandler {
-            await withCheckedContinuation { continuation in
-                let isReady = state.withLock { state in
-                    if state.isClosed || state.last > number || Task.isCancelled { return true }
-                    state.waiters[id] = continuation
-                    return false
-                }
-                if isReady { continuation.resume() }
-            }
-        } onCancel: {
-            state.withLock { $0.waiters.removeValue(forKey: id) }?.resume()
+        return state.withLock { state in
+            guard state.history?.includes(position) == true, let start = state.start,
+                start <= position, state.lastDropped.map(isNews) != true
+            else { return nil }
+            return state.first
+                + UInt64(state.events.firstIndex(where: isNews) ?? state.events.count)
         }
-        return !Task.isCancelled && state.withLock { !$0.isClosed }
     }
+}
+
+extension LogPosition {
+    /// For an observation of a node that does not know the state of its cluster yet.
+    package static let unknown = LogPosition(index: .zero, term: .zero)
 }
 
 extension ClusterService {
@@ -127,6 +129,19 @@ extension ClusterService {
     /// Starts the journal. A node without a REST API, as in the simulator, keeps no events.
     package func keepEvents() {
         let control = control
-        control.published.events.begin(with: control.published.view) { control.wallMilliseconds() }
+        control.published.keepEvents { control.wallMilliseconds() }
+    }
+
+    /// The number in ``events`` from which a reader goes on that has seen the log up to the
+    /// position, at any node. Nil if that cannot be done without a gap.
+    package func eventNumber(resumingAt position: EventPosition) async -> UInt64? {
+        if let number = events.number(at: position) { return number }
+        let end = events.end.position
+        guard position.cluster == view.state.id, end.map({ $0 < position }) ?? true else {
+            return nil
+        }
+        // The other node was ahead of this one. What it had applied is committed.
+        _ = try? await linearizableView()
+        return events.number(at: position)
     }
 }

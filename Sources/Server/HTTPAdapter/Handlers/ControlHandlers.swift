@@ -12,12 +12,13 @@ import JSONCoding
 struct ControlHandlers: Sendable {
     let service: ClusterService
     let about: ControlAPI.Settings.About
-    let topology: PreparedTopology
+    let polls: LongPolls
+    let forwarder: Forwarder
     let metrics: MetricsCollector
 
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
-    private static let waitDeadline = Duration.seconds(75)
+    static let waitDeadline = Duration.seconds(75)
     /// Ten thousand nodes are a megabyte or two of state; base64 takes a third more.
     private static let snapshotLimit = 8 << 20
     /// Enough for 16,384 ranges of one slot each, as JSON objects with much white space.
@@ -27,7 +28,10 @@ struct ControlHandlers: Sendable {
 
     /// The route table.
     var router: Router {
-        var router = Router()
+        var router = Router(equipping: equip)
+        forwarder.offer(Self.importReport) { request throws(Problem) in
+            .ready(try reportImport(request))
+        }
         addReads(to: &router)
         addChanges(to: &router)
         addOperationKinds(to: &router)
@@ -38,16 +42,16 @@ struct ControlHandlers: Sendable {
     }
 
     private func addReads(to router: inout Router) {
-        router.on(.get, "/v1/cluster", "getCluster", choosing: reading(getCluster))
+        addPrepared("/v1/cluster", "getCluster", getCluster, to: &router)
         router.on(.get, "/v1/cluster/config", "getConfig", choosing: reading(getConfig))
         router.on(.get, "/v1/cluster/pauses", "listPauses", choosing: reading(listPauses))
         router.on(.get, "/v1/cluster/pauses/{scope}", "getPause", choosing: reading(getPause))
-        router.on(
-            .get, "/v1/topology", "getTopology", prepared: preparedTopology,
-            choosing: reading(getTopology))
-        router.on(.get, "/v1/nodes", "listNodes", choosing: reading(listNodes))
+        addPrepared("/v1/topology", "getTopology", getTopology, to: &router)
+        addPrepared("/v1/nodes", "listNodes", listNodes, to: &router)
         router.on(.get, "/v1/nodes/{id}", "getNode", choosing: reading(getNode))
-        router.on(.get, "/v1/shards", "listShards", choosing: reading(listShards))
+        router.on(.get, "/v1/nodes/{id}/health", "getNodeHealth", immediate: getNodeHealth)
+        router.on(.get, "/v1/nodes/{id}/version", "getNodeVersion", immediate: getNodeVersion)
+        addPrepared("/v1/shards", "listShards", listShards, to: &router)
         router.on(.get, "/v1/shards/{id}", "getShard", choosing: reading(getShard))
         router.on(
             .get, "/v1/shards/{id}/replication", "getShardReplication",
@@ -59,7 +63,7 @@ struct ControlHandlers: Sendable {
             .get, "/v1/slots/assignments", "listSlotAssignments",
             choosing: reading(listSlotAssignments))
         router.on(.get, "/v1/slots", "listSlots", choosing: reading(listSlots))
-        router.on(.get, "/v1/slots/stats", "listSlotStatistics", immediate: listSlotStatistics)
+        router.on(.get, "/v1/slots/stats", "listSlotStatistics", deferred: listSlotStatistics)
         router.on(.get, "/v1/slots/{slot}", "getSlot", choosing: reading(getSlot))
         router.on(.get, "/v1/slots/{slot}/keys", "listSlotKeys", immediate: listSlotKeys)
         router.on(.get, "/v1/keyslot", "getKeySlot", choosing: reading(getKeySlot))
@@ -272,16 +276,6 @@ extension Problem {
         (problem.revision, problem.leader) = (view.state.revision, view.leader?.baseURL)
         return problem
     }
-
-    /// Only `primary` can answer.
-    ///
-    /// - Parameters:
-    ///   - detail: A sentence without its end, which says where to ask.
-    ///   - reason: The same for the blocker, as a clause about that node.
-    init(referringTo primary: ClusterNode, _ detail: String, _ reason: String) {
-        self.init(.slotServedElsewhere, "\(detail): ask \(primary.baseURL).")
-        block(.slotServedElsewhere, "node:\(primary.id)", "\(reason); ask \(primary.baseURL)")
-    }
 }
 
 extension Reading {
@@ -316,10 +310,7 @@ extension ControlHandlers {
             case .linearizable:
                 return .later { () async throws(Problem) in
                     let reading = try await result(of: await service.linearizableReading())
-                    switch try read(request, reading) {
-                    case .ready(let response): return response
-                    case .later(let work): return try await work()
-                    }
+                    return try await read(request, reading).response
                 }
             }
         }

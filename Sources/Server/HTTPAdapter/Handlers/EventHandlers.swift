@@ -1,5 +1,5 @@
 // `/v1/events`: a stream of changes, so that clients need not poll. A client that reconnects goes
-// on from `Last-Event-ID`, or is notified of a gap.
+// on from `Last-Event-ID`, at any node, or is notified of a gap.
 
 import APIDocuments
 import ClusterEngine
@@ -9,6 +9,7 @@ import GossipProtocol
 import HTTPServer
 import HostSystem
 import JSONCoding
+import RaftConsensus
 
 extension ControlHandlers {
     private static let streamLifetimeLimit = Duration.seconds(86_400)
@@ -97,24 +98,35 @@ private struct EventReader: Sendable {
     }
 
     private func run(into stream: HTTPStream) async {
-        let journal = service.events
-        // An id of another process is not known here, so its events are lost.
-        var position = lastID.map { number(in: $0) ?? .max } ?? journal.last
-        if lastID == nil {
-            guard await write(marker(.streamStarted, at: position), to: stream) else { return }
-        }
-        while true {
-            guard let events = journal.events(after: position) else {
-                position = journal.last
-                guard await write(marker(.gap, at: position), to: stream) else { return }
+        let (journal, content) = (service.events, service.published.content)
+        var number = await resumedNumber()
+        var markerType = lastID == nil ? EventType.streamStarted : .gap
+        while !Task.isCancelled {
+            let generation = content.generation
+            guard let seen = number, let events = journal.events(after: seen) else {
+                let end = journal.end
+                guard await write(marker(markerType, at: end), to: stream) else { return }
+                (number, markerType) = (end.number, .gap)
                 continue
             }
-            for event in events {
-                guard await write(document(event), to: stream) else { return }
-                position = event.number
+            for (next, event) in zip((seen + 1)..., events) {
+                guard await write(document(event, number: next), to: stream) else { return }
+                number = next
             }
-            guard await journal.waitForEvent(after: position) else { return }
+            guard await content.wait(after: generation) else { return }
         }
+    }
+
+    /// The number of the last event that the client has; nil if it cannot go on from there.
+    private func resumedNumber() async -> UInt64? {
+        guard let id = lastID.flatMap(EventID.init) else { return nil }
+        if let local = id.local, local.process == service.view.boot.nonce,
+            service.events.events(after: local.number) != nil
+        {
+            return local.number
+        }
+        guard id.position.entry != .unknown else { return nil }
+        return await service.eventNumber(resumingAt: id.position)
     }
 
     private func write(_ event: EventDocument, to stream: HTTPStream) async -> Bool {
@@ -124,31 +136,25 @@ private struct EventReader: Sendable {
 
     // MARK: Documents
 
-    /// `9f3a01bc-17`: the process that has numbered the event, and its number.
-    private func id(_ number: UInt64) -> String {
-        "\(service.view.boot.nonce.hexadecimal)-\(number)"
-    }
-
-    /// Nil if the id is not one of this process.
-    private func number(in id: String) -> UInt64? {
-        let parts = id.split(separator: "-", omittingEmptySubsequences: false)
-        guard parts.count == 2, parts[0] == service.view.boot.nonce.hexadecimal else { return nil }
-        return UInt64(decimal: parts[1])
-    }
-
     /// An event that speaks of the stream itself.
-    private func marker(_ type: EventType, at position: UInt64) -> EventDocument {
-        EventDocument(
-            id: id(position), type: type.rawValue,
+    private func marker(_ type: EventType, at cursor: EventJournal.Cursor) -> EventDocument {
+        let view = service.view
+        let id = EventID(
+            position: cursor.position ?? EventPosition(in: view.state.id, .unknown),
+            local: (view.boot.nonce, cursor.number))
+        return EventDocument(
+            id: id.description, type: type.rawValue,
             time: RFC3339.string(milliseconds: service.wallMilliseconds()),
-            revision: service.view.lastKnown.state.revision, subject: nil, old: nil, new: nil,
-            slots: [])
+            revision: view.lastKnown.state.revision, subject: nil, old: nil, new: nil, slots: [])
     }
 
-    private func document(_ event: ClusterEvent) -> EventDocument {
+    private func document(_ event: ClusterEvent, number: UInt64) -> EventDocument {
         let detail = EventDetail(event.change)
+        let id = EventID(
+            position: event.position,
+            local: event.isOfLog ? nil : (service.view.boot.nonce, number))
         return EventDocument(
-            id: id(event.number), type: detail.type.rawValue,
+            id: id.description, type: detail.type.rawValue,
             time: RFC3339.string(milliseconds: event.time), revision: event.revision,
             subject: detail.subject, old: detail.old, new: detail.new,
             slots: detail.slots.ranges.map(SlotRangeDocument.init))

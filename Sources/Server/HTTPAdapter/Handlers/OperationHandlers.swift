@@ -36,7 +36,7 @@ extension ControlHandlers {
         let page = try request.page(of: jobs, descending: true) { PageKey($0.id.high, $0.id.low) }
         return try reply(
             OperationListDocument(
-                operations: page.items.map { document(of: $0, in: reading.view) },
+                operations: page.items.map { document(of: $0, in: reading.view, isListed: true) },
                 next_page_token: page.nextToken), from: reading)
     }
 
@@ -44,7 +44,7 @@ extension ControlHandlers {
         try read(nil, request, reading)
     }
 
-    /// Waits only for a job that runs: for its end if asked to, and for the sources of its moves.
+    /// Waits for the end of the job if asked to, and for the nodes that know its progress.
     ///
     /// - Parameter kind: That of the collection in the path; nil for any.
     func read(
@@ -63,7 +63,8 @@ extension ControlHandlers {
                 document, status: status, from: reading, taggedBy: job.revision,
                 headers: [("Location", job.location)])
         }
-        guard !job.status.isEnded, wait > .zero || job.kind.plan != nil else {
+        let isRemote = job.importer.map { $0 != reading.view.selfID } ?? false
+        guard isRemote || !job.status.isEnded && (wait > .zero || job.kind.plan != nil) else {
             return .ready(try answer(job, document(of: job, in: reading.view), reading))
         }
         return .later { () async throws(Problem) in

@@ -9,7 +9,9 @@ import KeyImport
 
 extension ControlHandlers {
     /// What this node knows of the job without asking others.
-    func document(of job: Job, in view: ClusterView) -> OperationDocument {
+    ///
+    /// - Parameter isListed: Only what the log has, so that a list is the same at every node.
+    func document(of job: Job, in view: ClusterView, isListed: Bool = false) -> OperationDocument {
         var document = OperationDocument(job, in: view)
         switch job.kind {
         case .bootstrap, .join: break
@@ -18,17 +20,21 @@ extension ControlHandlers {
             document.migration = MigrationDocument(
                 job, plan, in: view, at: service.wallMilliseconds())
         case .keyImport(let order):
-            document.add(service.imports.progress(of: job.id), of: job, order, in: view)
+            let progress = isListed ? nil : service.imports.progress(of: job.id)
+            document.add(progress, of: job, order, in: view)
         }
         return document
     }
 
-    /// The same, with the progress that the sources of a running migration report.
+    /// The same, with the progress that the sources of a migration or the importing node report.
     func liveDocument(of job: Job, in view: ClusterView) async -> OperationDocument {
         var document = document(of: job, in: view)
         if let plan = job.kind.plan, !job.status.isEnded {
             let statuses = await service.moveStatuses(of: job.id, plan)
             document.migration?.add(statuses, observedAt: service.wallMilliseconds())
+        }
+        if let node = job.importer, node != view.selfID {
+            await addImportReport(of: job, from: node, to: &document)
         }
         return document
     }

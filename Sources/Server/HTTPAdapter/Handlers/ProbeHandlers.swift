@@ -44,12 +44,30 @@ extension ControlHandlers {
         return names
     }
 
+    /// It runs at the node in the path.
+    func getNodeHealth(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let checks = service.readiness
+        let isReady = checks.allSatisfy { $0.ok || $0.advisory }
+        return try reply(
+            HealthReportDocument(status: isReady ? .ok : .failing, checks: checks),
+            from: localReading)
+    }
+
     func getVersion(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        return Self.document(
-            VersionDocument(
-                name: "ember-cluster", version: about.version, api_version: "v1",
-                commit: about.commit), status: 200)
+        return Self.document(version, status: 200)
+    }
+
+    /// It runs at the node in the path.
+    func getNodeVersion(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        return try reply(version, from: localReading)
+    }
+
+    private var version: VersionDocument {
+        VersionDocument(
+            name: "ember-cluster", version: about.version, api_version: "v1", commit: about.commit)
     }
 
     func getMetrics(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {

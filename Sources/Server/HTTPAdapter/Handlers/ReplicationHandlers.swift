@@ -1,5 +1,5 @@
-// The lag of a shard's replicas, and the comparison of their keys. Only the primary knows them;
-// other nodes refer the client to it.
+// The lag of a shard's replicas, and the comparison of their keys. Only the primary knows them,
+// so these handlers run there.
 
 import APIDocuments
 import ClusterEngine
@@ -11,27 +11,16 @@ extension ControlHandlers {
     func getShardReplication(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let (id, reading) = (try shardID(in: request), localReading)
-        switch try value(of: service.replication(of: id, in: reading.view)) {
-        case .here((let shard, let status)):
-            return try reply(ShardReplicationDocument(shard, status), from: reading)
-        case .elsewhere(let primary): throw referral(to: primary, of: id).at(reading.view)
-        }
+        let (shard, status) = try value(of: service.replication(of: id, in: reading.view))
+        return try reply(ShardReplicationDocument(shard, status), from: reading)
     }
 
     func verifyShard(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let (id, reading) = (try shardID(in: request), localReading)
-        switch try await result(of: await service.compareReplicas(of: id, in: reading.view)) {
-        case .here((let shard, let comparison)):
-            return try reply(ShardComparisonDocument(shard, comparison), from: reading)
-        case .elsewhere(let primary): throw referral(to: primary, of: id).at(reading.view)
-        }
-    }
-
-    private func referral(to primary: ClusterNode, of shard: ShardID) -> Problem {
-        Problem(
-            referringTo: primary, "The primary of shard \(shard) is node \(primary.id)",
-            "it is the primary of the shard")
+        let (shard, comparison) = try await result(
+            of: await service.compareReplicas(of: id, in: reading.view))
+        return try reply(ShardComparisonDocument(shard, comparison), from: reading)
     }
 }
 

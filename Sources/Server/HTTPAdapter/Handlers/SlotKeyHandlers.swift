@@ -1,4 +1,4 @@
-// The keys and the load of slots. Both come from this node's store, not from the log.
+// The keys and the load of slots. Both come from the stores of nodes, not from the log.
 
 import APIDocuments
 import ClusterEngine
@@ -13,34 +13,41 @@ extension ControlHandlers {
         let (limit, cursor) = (try request.pageSize, try request.pageStart?.number ?? 0)
         let slot = try slot(in: request)
         let reading = localReading
-        switch try value(
+        let found = try value(
             of: service.listKeys(of: slot, cursor: cursor, limit: limit, in: reading.view))
-        {
-        case .here(let found):
-            let document = SlotKeyListDocument(
-                slot: slot.index, node_id: reading.view.selfID.description, key_count: found.count,
-                keys: found.keys.map(SlotKeyDocument.init),
-                next_page_token: found.next == 0 ? nil : request.pageToken(PageKey(found.next)))
-            return try reply(document, from: reading)
-        case .elsewhere(let primary):
-            throw Problem(
-                referringTo: primary, "The keys of slot \(slot) are on node \(primary.id)",
-                "it serves slot \(slot)"
-            ).at(reading.view)
-        }
+        let document = SlotKeyListDocument(
+            slot: slot.index, node_id: reading.view.selfID.description, key_count: found.count,
+            keys: found.keys.map(SlotKeyDocument.init),
+            next_page_token: found.next == 0 ? nil : request.pageToken(PageKey(found.next)))
+        return try reply(document, from: reading)
     }
 
-    func listSlotStatistics(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let query = try request.listQuery("order_by")
+    /// With `node_id` it runs at that node.
+    func listSlotStatistics(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let query = try request.listQuery("order_by", "node_id")
         let order = try query.choice("order_by", of: SlotOrder.self) ?? .keyCount
-        let reading = localReading
-        let page = try request.page(of: service.slotStatistics(in: reading.view)) {
-            $0.key(in: order)
-        }
+        // Bad parameters are refused before other nodes are asked.
+        _ = (try request.pageSize, try request.pageStart)
+        let (reading, isOfNode) = (localReading, query.bytes("node_id") != nil)
+        let slots =
+            if isOfNode { service.slotStatistics(in: reading.view) } else {
+                try await statisticsOfCluster()
+            }
+        let page = try request.page(of: slots) { $0.key(in: order) }
         let document = SlotStatisticsListDocument(
-            node_id: reading.view.selfID.description,
+            node_id: isOfNode ? reading.view.selfID.description : nil,
             slots: page.items.map(SlotStatisticsDocument.init), next_page_token: page.nextToken)
         return try reply(document, from: reading)
+    }
+
+    private func statisticsOfCluster() async throws(Problem) -> [SlotStatistics] {
+        let (slots, silent) = try await result(of: await service.slotStatisticsOfCluster())
+        guard let primary = silent.first else { return slots }
+        throw Problem(
+            needing: primary,
+            "does not answer, or runs an older release; with ?node_id= another node gives the "
+                + "slots of its shard"
+        ).at(service.view)
     }
 }
 

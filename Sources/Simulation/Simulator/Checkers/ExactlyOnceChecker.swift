@@ -115,7 +115,7 @@ extension EngineCall {
         switch self {
         case .propose(let command): command
         case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport,
-            .findImport, .query, .awaitApplied:
+            .findImport, .query, .awaitApplied, .forward:
             nil
         }
     }

@@ -76,6 +76,9 @@ struct SimPorts: NodePorts {
         ports.send(.query(question, of: slots, for: origin))
     }
 
+    /// Simulated nodes have no API, so they forward nothing.
+    func serve(_ request: ForwardedRequest, for origin: QueryOrigin) {}
+
     func probe(_ thread: WatchedThread) {
         world.schedule(.thread(.probe(thread)), for: node, at: world.time + 10_000)
     }

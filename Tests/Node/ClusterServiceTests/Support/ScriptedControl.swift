@@ -56,7 +56,7 @@ final class ScriptedControl: ControlPlane {
         case .readIndex: return .readable(state.withLock { $0.draft.applied })
         case .awaitApplied: return .lagging([])
         case .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport,
-            .query:
+            .query, .forward:
             throw .unsupported("the script knows no other node")
         }
     }

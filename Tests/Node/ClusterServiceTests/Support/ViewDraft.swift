@@ -18,6 +18,7 @@ struct ViewDraft {
     var quorumDeadline: Instant?
     var voters: [UInt64]
     var learners: [UInt64] = []
+    var history: EventHistory?
 
     /// A cluster of `nodes`, all voters, over which the given number of slots is split evenly.
     init(nodes count: Int, slots slotCount: Int = HashSlot.count) {
@@ -86,8 +87,12 @@ struct ViewDraft {
     @discardableResult
     mutating func apply(_ command: ClusterCommand) -> ApplyOutcome {
         applied += 1
+        let entry = position
+        defer { history?.record(state, at: entry, time: 7) }
         return state.apply(command, at: applied)
     }
+
+    var position: LogPosition { LogPosition(index: LogIndex(applied), term: Term(1)) }
 
     var view: ClusterView {
         let reports = state.nodes.filter { $0.id != node(selfNumber) }.map { record in
@@ -102,7 +107,7 @@ struct ViewDraft {
             + learners.map {
                 RaftView.Member(id: RaftID($0), isVoter: false, match: nil, lastContact: nil)
             }
-        return ClusterView(
+        var view = ClusterView(
             selfID: node(selfNumber), selfAddress: address(selfNumber), boot: 1, state: state,
             topologyHash: topologyHash, members: OrderedTable(reports),
             raft: RaftView(
@@ -111,6 +116,8 @@ struct ViewDraft {
                 applied: LogIndex(applied), lastIndex: LogIndex(applied), snapshotIndex: .zero,
                 isJoint: false, members: members, quorumDeadline: quorumDeadline),
             gossip: GossipCounters(), localHealthScore: 0)
+        view.history = history
+        return view
     }
 }
 

@@ -7,6 +7,13 @@ struct Contract: Sendable {
         let method: String
         let path: String
         let definition: JSONValue
+
+        /// Whether `node_id` names the node that answers.
+        var isAboutOneNode: Bool {
+            definition["parameters"]?.array?.contains {
+                $0["$ref"]?.string == "#/components/parameters/AskedNode"
+            } == true
+        }
     }
 
     static let repository = URL(filePath: #filePath).resolvingSymlinksInPath()
@@ -99,6 +106,7 @@ struct Contract: Sendable {
         let documented = Set((response["headers"]?.object ?? [:]).keys.map { $0.lowercased() })
         let ours: Set<String> = [
             "x-revision", "x-leader", "x-consistency", "etag", "location", "retry-after",
+            "x-version",
         ]
         let sent = Set(reply.fields.keys).intersection(ours)
         // A 304 has the header fields of its 200, and these differ between operations.

@@ -20,10 +20,16 @@ struct RunningAPI: Sendable {
 
     /// Runs while `body` does.
     static func run(_ body: (RunningAPI) async throws -> Void) async throws {
-        let cluster = StubCluster()
+        try await run(over: StubCluster(), body)
+    }
+
+    static func run(
+        over cluster: StubCluster, imports: any KeyImports = NoImports(),
+        _ body: (RunningAPI) async throws -> Void
+    ) async throws {
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
-            persistence: StubPersistence())
+            persistence: StubPersistence(), imports: imports)
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         let api = ControlAPI(settings)

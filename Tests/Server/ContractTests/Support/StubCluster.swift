@@ -16,10 +16,16 @@ final class StubCluster: ControlPlane {
         var holdsJobs = false
         /// Jobs end with this.
         var jobError: ClusterError?
+        /// The node that answers forwarded requests. Without one they end with `silence`.
+        var peer: PublishedState?
+        var silence = ForwardOutcome.silent
+        /// The slots whose statistics the primaries report.
+        var reportedSlots = SlotSet.all
     }
 
     private struct State {
         var view: ClusterView
+        var history: EventHistory
         var script = Script()
     }
 
@@ -37,13 +43,17 @@ final class StubCluster: ControlPlane {
     }()
 
     let published: PublishedState
+    private let selfID: NodeID
     private let state: Mutex<State>
     private let start = ContinuousClock.now
 
-    init() {
-        let view = Self.view(Self.initialState)
+    /// - Parameter position: Of the member whose view this is.
+    init(as position: Int = 0) {
+        selfID = Self.nodeIDs[position]
+        let history = EventHistory(of: Self.initialState, at: Self.entry(6))
+        let view = Self.view(Self.initialState).of(selfID, with: history)
         published = PublishedState(view: view)
-        state = Mutex(State(view: view))
+        state = Mutex(State(view: view, history: history))
         published.publishLease(until: .distantFuture)
     }
 
@@ -87,6 +97,17 @@ final class StubCluster: ControlPlane {
             }
             return .primaries(.weights(weights))
         case .query(.drain, _): return .primaries(.drain(.unknown))
+        case .query(.statistics, _):
+            let slots = state.withLock {
+                $0.script.reportedSlots.subtracting($0.view.state.slots.unassigned)
+            }
+            return .primaries(.statistics(SlotStatistics.list(slots, load: StubKeys().load)))
+        case .forward(let request, _):
+            let script = state.withLock { $0.script }
+            guard let peer = script.peer, peer.view.selfID == request.node else {
+                return .forwarded(script.silence)
+            }
+            return .forwarded(.answered(try await peer.answer(request).get()))
         case .meet: throw .unsupported("the stub knows no other node")
         }
     }
@@ -101,7 +122,11 @@ final class StubCluster: ControlPlane {
     func publish(_ change: @Sendable (ClusterView) -> ClusterView) {
         // Under the lock, so that no older view follows a newer one.
         state.withLock { state in
-            state.view = change(state.view)
+            let view = change(state.view)
+            if view.state != state.view.state {
+                state.history.restart(with: view.state, at: Self.entry(view.raft.applied.rawValue))
+            }
+            state.view = view.of(selfID, with: state.history)
             published.publish(state.view, at: now())
         }
     }
@@ -124,8 +149,10 @@ final class StubCluster: ControlPlane {
             let revision = state.view.raft.applied.rawValue + 1
             var cluster = state.view.state
             let outcome = cluster.apply(command, at: revision)
+            state.history.record(cluster, at: Self.entry(revision), time: Self.created)
             state.view = Self.view(
-                cluster, applied: revision, members: state.view.members, raft: state.view.raft)
+                cluster, applied: revision, members: state.view.members, raft: state.view.raft
+            ).of(selfID, with: state.history)
             published.publish(state.view, at: now())
             return EngineAnswer.applied(outcome, revision: revision)
         }
@@ -163,6 +190,10 @@ extension StubCluster {
         apply(.unassignSlots(SlotSet([range(16_300, 16_383)]), from: shardIDs[2]), at: 6)
         return state
     }()
+
+    static func entry(_ index: UInt64) -> LogPosition {
+        LogPosition(index: LogIndex(index), term: Term(2))
+    }
 
     static func range(_ start: Int, _ end: Int) -> SlotRange {
         SlotRange(start: start, end: end) ?? .all
@@ -223,6 +254,22 @@ extension ClusterView {
         var raft = raft
         change(&raft)
         return with(raft, members)
+    }
+
+    /// The same as another member sees it, with the events of its log.
+    fileprivate func of(_ node: NodeID, with history: EventHistory) -> ClusterView {
+        var view = self
+        if node != selfID {
+            var members = members
+            members[node] = nil
+            members[selfID] = MemberReport(id: selfID, health: .alive, boot: boot, since: .zero)
+            view = ClusterView(
+                selfID: node, selfAddress: selfAddress, boot: Boot(epoch: 2, nonce: 9),
+                state: state, members: members, raft: raft, gossip: gossip,
+                localHealthScore: localHealthScore)
+        }
+        view.history = history
+        return view
     }
 
     func reviving(_ node: NodeID) -> ClusterView { observing(node, .alive) }

@@ -44,7 +44,8 @@ final class ScriptedControlPlane: ControlPlane {
         case .readIndex: .readable(0)
         case .meet: .met(ClusterFixture.second)
         case .awaitApplied: .lagging([])
-        case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .query:
+        case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .query,
+            .forward:
             throw .unsupported("not scripted")
         }
     }

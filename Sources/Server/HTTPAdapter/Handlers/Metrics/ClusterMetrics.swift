@@ -23,7 +23,6 @@ enum ClusterMetrics {
             "ember_node_lease_remaining_seconds", "For how long this node may serve its slots.",
             Double(max(0, now.duration(to: service.published.leaseDeadline).wholeMilliseconds))
                 / 1e3)
-        writeCluster(view, to: &page)
         writeRaft(view, now: now, to: &page)
         writeGossip(view, to: &page)
     }
@@ -49,7 +48,8 @@ enum ClusterMetrics {
         page.sample([:], holdsLease)
     }
 
-    private static func writeCluster(_ view: ClusterView, to page: inout MetricsText) {
+    /// The part that follows from the content of the view alone.
+    static func writeCluster(_ view: ClusterView, to page: inout MetricsText) {
         let summary = ClusterSummary(view)
         page.stateSet(
             "ember_cluster_health", "The cluster's health as this node sees it.", label: "state",
@@ -77,6 +77,14 @@ enum ClusterMetrics {
         page.family(
             "ember_cluster_sync", .gauge, "Whether writes wait for all replicas that are in sync.")
         page.sample([:], view.state.settings.durability == .sync)
+        page.gauge(
+            "ember_raft_failure_tolerance", "Voters that may be lost before nothing is decided.",
+            summary.failureTolerance)
+        page.family("ember_gossip_members", .gauge, "Other members as gossip sees them.")
+        for health in MemberHealth.allCases {
+            page.sample(
+                ["state": health.name], view.members.count { $0.health == health })
+        }
         page.family("ember_operations", .gauge, "Operations on record by kind and state.")
         for kind in OperationKind.allCases {
             for state in OperationState.allCases {
@@ -112,9 +120,6 @@ enum ClusterMetrics {
         let voters = raft.members.count(where: \.isVoter)
         page.sample(["status": "voter"], voters)
         page.sample(["status": "learner"], raft.members.count - voters)
-        page.gauge(
-            "ember_raft_failure_tolerance", "Voters that may be lost before nothing is decided.",
-            ClusterSummary(view).failureTolerance)
         writeRaftPeers(view, now: now, to: &page)
     }
 
@@ -144,11 +149,6 @@ enum ClusterMetrics {
 
     private static func writeGossip(_ view: ClusterView, to page: inout MetricsText) {
         let counters = view.gossip
-        page.family("ember_gossip_members", .gauge, "Other members as gossip sees them.")
-        for health in MemberHealth.allCases {
-            page.sample(
-                ["state": health.name], view.members.count { $0.health == health })
-        }
         page.gauge(
             "ember_gossip_local_health_score", "Lifeguard's local health; 0 is well.",
             view.localHealthScore)

@@ -13,6 +13,8 @@ final class MetricsCollector: Sendable {
     private let operations = OperationMetrics()
     /// These two count from view to view. An older view after a newer one would count twice.
     private let counting = Mutex(())
+    /// The series that grow with the nodes and shards of the cluster, or take a walk over them.
+    private let cluster = Prepared<Bool, MetricsText>()
     private let sources = Mutex<[MetricsSource]>([])
 
     func add(_ more: [MetricsSource]) {
@@ -26,12 +28,20 @@ final class MetricsCollector: Sendable {
         ClusterMetrics.write(service, to: &page)
         counting.withLock { _ in
             let (view, now) = (service.view, service.wallMilliseconds())
-            failovers.write(view, at: now, to: &page)
-            operations.write(view.state, at: now, to: &page)
+            page.append(cluster.value(for: true, in: view, at: now) { write(view, at: now) })
+            OperationMetrics.writeAges(view.state, at: now, to: &page)
         }
         http.write(to: &page)
         for source in sources.withLock({ $0 }) { source(&page) }
         ProcessMetrics.write(to: &page)
         return ByteBlock(page.text.utf8)
+    }
+
+    private func write(_ view: ClusterView, at now: Int64) -> MetricsText {
+        var page = MetricsText()
+        ClusterMetrics.writeCluster(view, to: &page)
+        failovers.write(view, at: now, to: &page)
+        operations.write(view.state, to: &page)
+        return page
     }
 }

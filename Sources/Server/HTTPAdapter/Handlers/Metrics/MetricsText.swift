@@ -30,6 +30,13 @@ package struct MetricsText: Sendable {
         header = "# HELP \(name) \(help)\n# TYPE \(name) \(kind.rawValue)\n"
     }
 
+    /// Adds the families of a page that was written before.
+    mutating func append(_ other: MetricsText) {
+        precondition(families.isDisjoint(with: other.families), "a metric family twice")
+        families.formUnion(other.families)
+        text += other.text
+    }
+
     package mutating func sample(_ labels: Labels, _ value: some BinaryInteger) {
         line("", labels, String(value))
     }

@@ -28,18 +28,22 @@ final class OperationMetrics: Sendable {
 
     private let totals = Mutex(Totals())
 
-    /// - Parameter now: Wall-clock milliseconds since 1970.
-    func write(_ state: ClusterState, at now: Int64, to page: inout MetricsText) {
+    func write(_ state: ClusterState, to page: inout MetricsText) {
         writeDurations(count(state), to: &page)
+        Self.writeMigrations(state, to: &page)
+    }
+
+    /// - Parameter now: Wall-clock milliseconds since 1970.
+    static func writeAges(_ state: ClusterState, at now: Int64, to page: inout MetricsText) {
+        let running = state.jobs.filter { !$0.status.isEnded }
         page.family(
             "ember_operation_oldest_age_seconds", .gauge,
             "Age of the oldest operation of the kind that has not ended; 0 without one.")
         for kind in OperationKind.allCases {
-            let open = state.jobs.filter { !$0.status.isEnded && $0.kindName == kind }
+            let open = running.filter { $0.kindName == kind }
             let start = open.map(\.createdAt).min() ?? now
             page.sample(["kind": kind.rawValue], max(0, Double(now) - Double(start)) / 1e3)
         }
-        Self.writeMigrations(state, to: &page)
     }
 
     private func count(_ state: ClusterState) -> Totals {

@@ -1,28 +1,48 @@
-import ClusterEngine
 import EmberCluster
 import GossipProtocol
 import RaftConsensus
 
+/// The parts of the state that events are about. A copy of the whole state would make each entry
+/// copy every table that it changes.
+struct EventSubjects: Sendable {
+    let revision: Revision
+    let nodes: OrderedTable<ClusterNode>
+    let shards: OrderedTable<Shard>
+    let slots: SlotMap
+    let jobs: OrderedTable<Job>
+
+    init(_ state: ClusterState) {
+        revision = state.revision
+        nodes = state.nodes
+        shards = state.shards
+        slots = state.slots
+        jobs = state.jobs
+    }
+}
+
 extension ClusterEvent.Change {
-    /// The changes between two views of one node.
+    /// The effects of one entry. They depend on nothing but the two states.
     ///
     /// Nodes come before the slots that they get, so that a reader knows every shard that is named.
-    static func all(from old: ClusterView, to new: ClusterView) -> [Self] {
+    static func decided(from old: EventSubjects, to new: EventSubjects) -> [Self] {
+        (old.revision == new.revision ? [] : topology(from: old, to: new))
+            + jobs(from: old, to: new)
+    }
+
+    /// The observations between two views of one node.
+    package static func observed(from old: ClusterView, to new: ClusterView) -> [Self] {
         guard old.state.id == new.state.id else {
             return [.clusterChanged(from: old.state.id, to: new.state.id)]
         }
-        let isOtherTopology = old.topologyVersion != new.topologyVersion
-        return (isOtherTopology ? topology(from: old.state, to: new.state) : [])
-            + leader(from: old, to: new) + health(from: old, to: new)
-            + jobs(from: old.state, to: new.state)
+        return leader(from: old, to: new) + health(from: old, to: new)
     }
 
-    private static func topology(from old: ClusterState, to new: ClusterState) -> [Self] {
+    private static func topology(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         nodes(from: old, to: new) + primaries(from: old, to: new)
             + slots(from: old.slots, to: new.slots)
     }
 
-    private static func nodes(from old: ClusterState, to new: ClusterState) -> [Self] {
+    private static func nodes(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         let removed = old.nodes.filter { new.nodes[$0.id] == nil }.map {
             Self.nodeRemoved($0.id, at: $0.address)
         }
@@ -43,7 +63,7 @@ extension ClusterEvent.Change {
             }
     }
 
-    private static func primaries(from old: ClusterState, to new: ClusterState) -> [Self] {
+    private static func primaries(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         new.shards.compactMap { shard in
             guard let before = old.shards[shard.id], before.primary != shard.primary else {
                 return nil
@@ -82,7 +102,7 @@ extension ClusterEvent.Change {
         }
     }
 
-    private static func jobs(from old: ClusterState, to new: ClusterState) -> [Self] {
+    private static func jobs(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         guard old.jobs != new.jobs else { return [] }
         return new.jobs.flatMap { job -> [Self] in
             let before = old.jobs[job.id]

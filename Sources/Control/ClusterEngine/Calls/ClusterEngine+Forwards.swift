@@ -1,0 +1,101 @@
+// A client's request goes to the node that has the answer (DESIGN D8). The engine only carries it:
+// the API of that node answers, on another thread.
+
+package import EmberCluster
+import GossipProtocol
+import WireCodec
+
+extension ClusterEngine {
+    // MARK: Asking
+
+    mutating func forward(
+        _ request: ForwardedRequest, within timeout: Duration, for caller: CallID, at now: Instant
+    ) {
+        guard hasRoomForCalls else { return outbox.answer(caller, .failure(.overloaded)) }
+        guard let address = state.nodes[request.node]?.address else {
+            return outbox.answer(caller, .failure(.unknownNode(request.node)))
+        }
+        guard gossip.health(of: request.node)?.isPresent != false else {
+            return outbox.answer(caller, .success(.forwarded(.silent)))
+        }
+        // An older binary would skip the request, or close the stream.
+        let mayBeOlder = state.featureLevel < .fourth
+        let id = local.nextRequestID()
+        forwards.add(
+            ForwardBook.Forward(
+                id: id, caller: caller, request: request, address: address,
+                deadline: now.advanced(by: timeout), stage: mayBeOlder ? .probing : .queued))
+        if mayBeOlder { outbox.ask(.standing, as: id, to: address) }
+        sendForwards(to: request.node)
+        clock.wake(by: now.advanced(by: timeout))
+    }
+
+    /// The stream of an answer says which level the peer's binary knows.
+    mutating func forwardProbed(_ id: UInt64, by peer: PeerIdentity) {
+        guard peer.level >= FeatureLevel.fourth.number else {
+            return endForward(id, of: peer, with: .success(.forwarded(.olderRelease)))
+        }
+        forwards.probed(id)
+        sendForwards(to: peer.node)
+    }
+
+    /// Late and repeated answers are ignored, and so are those of another node.
+    mutating func endForward(
+        _ id: UInt64, of peer: PeerIdentity, with result: Result<EngineAnswer, ClusterError>
+    ) {
+        end(forwards.take { $0.id == id && $0.request.node == peer.node }, with: result)
+    }
+
+    mutating func forwardsUnreachable(_ address: NodeAddress, _ failure: ReachFailure) {
+        end(
+            forwards.take { $0.address == address },
+            with: .success(.forwarded(.notReached(failure))))
+    }
+
+    /// Ends the requests that are late, and those to nodes that are gone.
+    mutating func endForwards(lateAt time: Instant) {
+        guard forwards.count > 0 else { return }
+        let gossip = gossip
+        let ended = forwards.take {
+            $0.deadline <= time || gossip.health(of: $0.request.node)?.isPresent == false
+        }
+        end(ended, with: .success(.forwarded(.silent)))
+    }
+
+    private mutating func end(
+        _ ended: [ForwardBook.Forward], with result: Result<EngineAnswer, ClusterError>
+    ) {
+        for forward in ended { outbox.answer(forward.caller, result) }
+        for node in Set(ended.map(\.request.node)).sorted() { sendForwards(to: node) }
+    }
+
+    private mutating func sendForwards(to node: NodeID) {
+        for forward in forwards.takeSendable(to: node) {
+            outbox.ask(.forward(forward.request), as: forward.id, to: forward.address)
+        }
+    }
+
+    // MARK: Answering
+
+    mutating func forwardAsked(_ request: ForwardedRequest, as id: UInt64, by peer: PeerIdentity) {
+        // This node has the address of a former member.
+        guard request.node == local.id else { return }
+        guard forwards.beginServing() else {
+            return outbox.reply(.refused(.overloaded), as: id, to: peer)
+        }
+        outbox.add(.serve(request, for: .peer(request: id, peer.address)))
+    }
+
+    /// The answer to ``EngineAction/serve(_:for:)``.
+    package mutating func served(
+        _ reply: Result<ForwardedReply, ClusterError>, for origin: QueryOrigin, at now: Instant
+    ) {
+        forwards.endServing()
+        guard !local.isAdopting, case .peer(let id, let address) = origin else { return }
+        switch reply {
+        case .success(let reply): outbox.send(.reply(id: id, .forwarded(reply)), to: address)
+        case .failure(let error): outbox.send(.reply(id: id, .refused(error)), to: address)
+        }
+        clock.markDirty(at: now)
+    }
+}

@@ -1,0 +1,89 @@
+package import EmberCluster
+
+/// What became of a ``ForwardedRequest``.
+package enum ForwardOutcome: Equatable, Sendable {
+    case answered(ForwardedReply)
+    /// The stream to the node broke, or could not be opened.
+    case notReached(ReachFailure)
+    /// The time was over, or gossip takes the node for gone.
+    case silent
+    /// The node's binary does not know forwarded requests.
+    case olderRelease
+}
+
+/// Requests of this node's clients that wait for another node, and the count of those of other
+/// nodes that this one works on.
+///
+///     probing → queued → sent
+///
+/// Invariant: at most ``window`` requests are sent to one node.
+struct ForwardBook: Sendable {
+    /// So many of the largest replies fill half of a stream's queue. Raft's messages need the rest.
+    static let window = 8
+    /// Requests of other nodes that are worked on at a time. Further ones are refused.
+    static let servedLimit = 256
+
+    enum Stage: Sendable {
+        /// The node is asked which feature level its binary knows.
+        case probing
+        case queued
+        case sent
+    }
+
+    struct Forward: Sendable {
+        /// Number of the request on the bus.
+        let id: UInt64
+        let caller: CallID
+        let request: ForwardedRequest
+        let address: NodeAddress
+        let deadline: Instant
+        var stage: Stage
+    }
+
+    /// Oldest first.
+    private var forwards: [Forward] = []
+    private var servedCount = 0
+
+    var count: Int { forwards.count }
+
+    var deadline: Instant { forwards.lazy.map(\.deadline).min() ?? .distantFuture }
+
+    // MARK: Asking
+
+    mutating func add(_ forward: Forward) { forwards.append(forward) }
+
+    /// The node knows forwarded requests.
+    mutating func probed(_ id: UInt64) {
+        guard let position = forwards.firstIndex(where: { $0.id == id && $0.stage == .probing })
+        else { return }
+        forwards[position].stage = .queued
+    }
+
+    /// The requests that fit into the node's window. They count as sent.
+    mutating func takeSendable(to node: NodeID) -> [Forward] {
+        let own = forwards.indices.filter { forwards[$0].request.node == node }
+        let room = Self.window - own.count { forwards[$0].stage == .sent }
+        let due = own.filter { forwards[$0].stage == .queued }.prefix(room)
+        for position in due { forwards[position].stage = .sent }
+        return due.map { forwards[$0] }
+    }
+
+    mutating func take(where isOver: (Forward) -> Bool) -> [Forward] {
+        defer { forwards.removeAll(where: isOver) }
+        return forwards.filter(isOver)
+    }
+
+    // MARK: Answering
+
+    /// - Returns: False if this node works on too many requests.
+    mutating func beginServing() -> Bool {
+        guard servedCount < Self.servedLimit else { return false }
+        servedCount += 1
+        return true
+    }
+
+    mutating func endServing() {
+        precondition(servedCount > 0, "a request was served twice")
+        servedCount -= 1
+    }
+}

@@ -1,0 +1,71 @@
+package import EmberCluster
+package import GossipProtocol
+package import RaftConsensus
+
+/// One change: an effect of an entry of the log, or an observation of this node.
+package struct ClusterEvent: Hashable, Sendable {
+    package enum Change: Hashable, Sendable {
+        /// The node is in another cluster now. What it knew of the old one no longer counts, and
+        /// the nodes and slots of the new one are not listed.
+        case clusterChanged(from: ClusterID, to: ClusterID)
+        case nodeAdded(NodeID, at: NodeAddress)
+        case nodeRemoved(NodeID, at: NodeAddress)
+        case addressChanged(NodeID, from: NodeAddress, to: NodeAddress)
+        /// The node belongs to another shard.
+        case shardChanged(NodeID, from: ShardID, to: ShardID)
+        case primaryChanged(ShardID, from: NodeID, to: NodeID)
+        /// Nil stands for "no owner".
+        case slotsChanged(SlotSet, from: ShardID?, to: ShardID?)
+        /// As far as this node knows; nil while no leader is known.
+        case leaderChanged(from: NodeID?, to: NodeID?)
+        /// As this node observes it.
+        case healthChanged(NodeID, from: MemberHealth, to: MemberHealth)
+        /// Nil stands for a job that has just been created.
+        case jobChanged(JobID, from: Job.Status?, to: Job.Status)
+        case jobProgressed(JobID, from: String, to: String)
+    }
+
+    /// For an observation: the end of the last entry that was applied before it.
+    package let position: EventPosition
+    /// When this node applied the entry or made the observation, in milliseconds since 1970.
+    package let time: Int64
+    /// The topology that showed the change.
+    package let revision: Revision
+    package let change: Change
+
+    package init(_ change: Change, at position: EventPosition, time: Int64, revision: Revision) {
+        self.position = position
+        self.time = time
+        self.revision = revision
+        self.change = change
+    }
+
+    /// Whether every node has this very event, at this position.
+    package var isOfLog: Bool {
+        switch change {
+        case .clusterChanged, .leaderChanged, .healthChanged: false
+        case .nodeAdded, .nodeRemoved, .addressChanged, .shardChanged, .primaryChanged,
+            .slotsChanged, .jobChanged, .jobProgressed:
+            true
+        }
+    }
+}
+
+/// A place among the events of one cluster's log. It means the same on every node.
+package struct EventPosition: Hashable, Comparable, Sendable {
+    package let cluster: ClusterID
+    package let entry: LogPosition
+    /// Events of the entry that follow. So 0 is the end of the entry, whether it has events or not.
+    package let remaining: Int
+
+    package init(in cluster: ClusterID, _ entry: LogPosition, remaining: Int = 0) {
+        self.cluster = cluster
+        self.entry = entry
+        self.remaining = remaining
+    }
+
+    /// The order within one log.
+    package static func < (left: EventPosition, right: EventPosition) -> Bool {
+        (left.entry.index, right.remaining) < (right.entry.index, left.remaining)
+    }
+}

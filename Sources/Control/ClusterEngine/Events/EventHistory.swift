@@ -1,0 +1,68 @@
+package import EmberCluster
+package import RaftConsensus
+
+/// The events of the latest entries of the log.
+///
+/// The states before and after each single entry are compared. So all nodes find the same events at
+/// the same positions, in whatever batches they apply the entries.
+///
+/// Invariant: ``events`` are all events after ``start``, up to ``end``.
+package struct EventHistory: Sendable {
+    /// Number of events that are kept at least; at most it is twice as many. Lower: clients that
+    /// reconnect must read the state anew more often. Higher: each event takes up to 2 KiB.
+    package static let limit = 1_000
+
+    package private(set) var start: EventPosition
+    package private(set) var end: EventPosition
+    /// Ascending by position.
+    package private(set) var events: [ClusterEvent] = []
+    /// How often the state was replaced as a whole. No events describe such a step.
+    package private(set) var restarts = 0
+    /// The first entry of each term that is known, ascending.
+    private var terms: [LogPosition]
+    private var subjects: EventSubjects
+
+    /// - Parameter entry: The last one that the state includes.
+    package init(of state: ClusterState, at entry: LogPosition) {
+        start = EventPosition(in: state.id, entry)
+        end = start
+        terms = [entry]
+        subjects = EventSubjects(state)
+    }
+
+    /// The state was replaced, by a snapshot for example.
+    ///
+    /// - Parameter entry: Nil if the new state is at the same entry.
+    package mutating func restart(with state: ClusterState, at entry: LogPosition? = nil) {
+        let count = restarts + 1
+        self = EventHistory(of: state, at: entry ?? end.entry)
+        restarts = count
+    }
+
+    /// The next entry has been applied.
+    ///
+    /// - Parameter time: Milliseconds since 1970.
+    package mutating func record(_ state: ClusterState, at entry: LogPosition, time: Int64) {
+        let next = EventSubjects(state)
+        let changes = ClusterEvent.Change.decided(from: subjects, to: next)
+        subjects = next
+        end = EventPosition(in: state.id, entry)
+        if terms.last?.term != entry.term { terms.append(entry) }
+        if terms.count > Self.limit { terms.removeFirst() }
+        for (number, change) in changes.enumerated() {
+            let position = EventPosition(in: state.id, entry, remaining: changes.count - 1 - number)
+            events.append(ClusterEvent(change, at: position, time: time, revision: state.revision))
+        }
+        // Not one by one: each removal moves all others.
+        guard events.count > 2 * Self.limit else { return }
+        start = events[events.count - Self.limit - 1].position
+        events.removeFirst(events.count - Self.limit)
+    }
+
+    /// Whether the position is in this very log. A log that was forced to go on without a quorum
+    /// uses indexes again, in other terms.
+    package func includes(_ position: EventPosition) -> Bool {
+        position.cluster == end.cluster && position <= end
+            && terms.last { $0.index <= position.entry.index }?.term == position.entry.term
+    }
+}

@@ -1,0 +1,60 @@
+/// A request to the API that one node passes to the node that has the answer (DESIGN D8).
+///
+/// The first node has checked the client's credentials. They do not cross the bus.
+package struct ForwardedRequest: Hashable, Sendable {
+    /// Parameters or header fields of one message.
+    package static let fieldLimit = 32
+    /// Bytes of one name or value. The HTTP server takes no longer header.
+    package static let textByteLimit = 16 << 10
+
+    /// The node that is meant. Another node may use its address now.
+    package let node: NodeID
+    /// The `operationId` of the contract.
+    package let operation: String
+    package let path: String
+    /// The parameters of the path.
+    package let parameters: [ForwardedField]
+    package let query: [ForwardedField]
+    package let headers: [ForwardedField]
+
+    package init(
+        to node: NodeID, operation: String, path: String = "", parameters: [ForwardedField] = [],
+        query: [ForwardedField] = [], headers: [ForwardedField] = []
+    ) {
+        self.node = node
+        self.operation = operation
+        self.path = path
+        self.parameters = parameters
+        self.query = query
+        self.headers = headers
+    }
+}
+
+/// The answer to a ``ForwardedRequest``, as the client gets it.
+package struct ForwardedReply: Hashable, Sendable {
+    /// A page of slot keys holds 1 MiB, and base64 takes a third more. Raft's messages wait behind
+    /// a reply in the same stream.
+    package static let bodyByteLimit = 2 << 20
+
+    /// The HTTP status, 200 to 599.
+    package let status: Int
+    package let headers: [ForwardedField]
+    package let body: [UInt8]
+
+    package init(status: Int, headers: [ForwardedField] = [], body: [UInt8] = []) {
+        self.status = status
+        self.headers = headers
+        self.body = body
+    }
+}
+
+/// A parameter or a header field. The value need not be text.
+package struct ForwardedField: Hashable, Sendable {
+    package let name: String
+    package let value: [UInt8]
+
+    package init(_ name: String, _ value: some Sequence<UInt8>) {
+        self.name = name
+        self.value = Array(value)
+    }
+}

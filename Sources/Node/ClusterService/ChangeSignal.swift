@@ -1,0 +1,60 @@
+import Synchronization
+
+/// A counter of changes that tasks can wait for. Any thread may use it.
+package final class ChangeSignal: Sendable {
+    private struct State {
+        var waiters: [UInt64: CheckedContinuation<Void, Never>] = [:]
+        var lastWaiter: UInt64 = 0
+        var isClosed = false
+    }
+
+    private let state = Mutex(State())
+    private let changes = Atomic<UInt64>(1)
+
+    /// Increases with every change; never 0. Read it before the data that it stands for.
+    package var generation: UInt64 { changes.load(ordering: .acquiring) }
+
+    func notify() {
+        changes.wrappingAdd(1, ordering: .releasing)
+        resumeAll()
+    }
+
+    /// There will be no more changes.
+    func close() {
+        state.withLock { $0.isClosed = true }
+        resumeAll()
+    }
+
+    /// Waits for a change after `generation`.
+    ///
+    /// - Returns: False if there will be none: the task is cancelled, or the node stops.
+    package func wait(after generation: UInt64) async -> Bool {
+        let id = state.withLock { state in
+            state.lastWaiter += 1
+            return state.lastWaiter
+        }
+        await withTaskCancellationHandler {
+            await withCheckedContinuation { continuation in
+                let isReady = state.withLock { state in
+                    if state.isClosed || self.generation > generation || Task.isCancelled {
+                        return true
+                    }
+                    state.waiters[id] = continuation
+                    return false
+                }
+                if isReady { continuation.resume() }
+            }
+        } onCancel: {
+            state.withLock { $0.waiters.removeValue(forKey: id) }?.resume()
+        }
+        return !Task.isCancelled && state.withLock { !$0.isClosed }
+    }
+
+    private func resumeAll() {
+        let waiters = state.withLock { state in
+            defer { state.waiters = [:] }
+            return state.waiters
+        }
+        for waiter in waiters.values { waiter.resume() }
+    }
+}

@@ -1,0 +1,197 @@
+// Any node answers everything (DESIGN D8). If only another node has the answer, the request goes
+// there over the bus, and the client gets that node's reply.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+import Synchronization
+
+/// Both ends of forwarding. The node that the client has called checks the credentials. The other
+/// node only runs the handler, and never forwards again.
+final class Forwarder: Sendable {
+    /// Finds the node that has the answer.
+    typealias Locator = @Sendable (HTTPRequest) throws(Problem) -> NodeID
+
+    /// For a request that takes no time at the other node.
+    static let timeout = Duration.seconds(3)
+
+    private struct Operation {
+        let method: HTTPMethod
+        let handler: Route.Choosing
+    }
+
+    private let service: ClusterService
+    /// By `operationId`. It is filled while the routes are made.
+    private let operations = Mutex<[String: Operation]>([:])
+
+    init(_ service: ClusterService) { self.service = service }
+
+    // MARK: Asking
+
+    /// Makes the operation run at the node that `locate` finds.
+    ///
+    /// - Parameter isOptional: This node answers by itself if the other one does not.
+    func add(
+        _ route: inout Router.Definition, at locate: @escaping Locator,
+        within timeout: Duration = Forwarder.timeout, isOptional: Bool = false
+    ) {
+        let (id, handler) = (route.operationID, route.handler)
+        offer(id, method: route.method, handler)
+        route.handler = { [self] request throws(Problem) in
+            let node = try locate(request)
+            guard node != service.view.selfID else { return try handler(request) }
+            return .later { () async throws(Problem) in
+                do throws(Problem) {
+                    return try await self.forward(request, as: id, to: node, within: timeout)
+                } catch {
+                    guard isOptional else { throw error.at(self.service.view) }
+                    return try await handler(request).response
+                }
+            }
+        }
+    }
+
+    /// - Parameter id: What the other node has offered.
+    func forward(
+        _ request: HTTPRequest, as id: String, to node: NodeID, within timeout: Duration
+    ) async throws(Problem) -> HTTPResponse {
+        guard let bus = service.view.state.nodes[node]?.address.busAuthority else {
+            throw Problem(
+                service.view.remembered == nil ? ClusterError.unknownNode(node) : .noLeader)
+        }
+        var request = request
+        if request.parameters["id"] == "self" {
+            request.parameters["id"] = "\(service.view.selfID)"
+        }
+        let forwarded = try ForwardedRequest(request, as: id, to: node)
+        let outcome: ForwardOutcome
+        do { outcome = try await service.forward(forwarded, within: timeout) } catch {
+            throw Problem(error)
+        }
+        switch outcome {
+        case .answered(let reply): return HTTPResponse(reply)
+        case .notReached(let failure):
+            throw Problem(needing: node, "cannot be reached: \(failure.explanation(of: bus))")
+        case .silent: throw Problem(needing: node, "does not answer at \(bus)")
+        case .olderRelease: throw Problem(needingNewer: node)
+        }
+    }
+
+    // MARK: Answering
+
+    /// Lets other nodes call the handler. Its id must stay the same in later releases.
+    func offer(_ id: String, method: HTTPMethod = .get, _ handler: @escaping Route.Choosing) {
+        operations.withLock { $0[id] = Operation(method: method, handler: handler) }
+    }
+
+    func answer(_ forwarded: ForwardedRequest) async -> ForwardedReply {
+        let operation = operations.withLock { $0[forwarded.operation] }
+        let request = HTTPRequest(forwarded, method: operation?.method ?? .get)
+        do throws(Problem) {
+            guard let operation else { throw Problem(needingNewer: forwarded.node) }
+            let response = try await operation.handler(request).response
+            guard response.body?.count ?? 0 <= ForwardedReply.bodyByteLimit else {
+                throw Problem(
+                    parameter: "page_size",
+                    "must be lower; a reply of another node has at most "
+                        + "\(ForwardedReply.bodyByteLimit) bytes")
+            }
+            return ForwardedReply(response)
+        } catch {
+            return ForwardedReply(error.response(request.requestID))
+        }
+    }
+}
+
+extension Problem {
+    /// Only this node has the answer.
+    ///
+    /// - Parameter trouble: A clause about the node, without its subject.
+    init(needing node: NodeID, _ trouble: String, blocker: BlockerCode = .nodeUnreachable) {
+        self.init(.nodeUnreachable, "Only node \(node) has the answer, and it \(trouble).")
+        block(blocker, "node:\(node)", "it \(trouble)")
+        retryAfter = .seconds(1)
+    }
+
+    fileprivate init(needingNewer node: NodeID) {
+        self.init(
+            needing: node,
+            "runs an older release that cannot send it over the bus; repeat this after its upgrade",
+            blocker: .olderRelease)
+    }
+}
+
+// MARK: Between HTTP and the bus
+
+extension ForwardedRequest {
+    fileprivate init(_ request: HTTPRequest, as id: String, to node: NodeID) throws(Problem) {
+        var headers = [ForwardedField("X-Request-Id", request.requestID.description.utf8)]
+        for name in ["Accept", "If-Match", "Idempotency-Key", "X-Reason"] {
+            if let value = request.headers[name] {
+                headers.append(ForwardedField(name, value.utf8))
+            }
+        }
+        self.init(
+            to: node, operation: id, path: request.path,
+            parameters: request.parameters.map { ForwardedField($0.key, $0.value.utf8) },
+            query: request.queryItems.map { ForwardedField($0.name, $0.value ?? []) },
+            headers: headers)
+        // The other node would close the stream.
+        let lengths = (parameters + query + headers).flatMap {
+            [$0.name.utf8.count, $0.value.count]
+        }
+        guard query.count <= Self.fieldLimit, path.utf8.count <= Self.textByteLimit,
+            lengths.allSatisfy({ $0 <= Self.textByteLimit })
+        else {
+            throw Problem(.invalidArgument, "The request has too many or too long parameters.")
+        }
+    }
+}
+
+extension HTTPRequest {
+    fileprivate init(_ request: ForwardedRequest, method: HTTPMethod) {
+        let headers = Headers(request.headers.map(\.pair))
+        guard let id = headers["X-Request-Id"].flatMap(RequestID.init) ?? RequestID("forwarded")
+        else { preconditionFailure("a word is no request id") }
+        // Handlers rely on the parameters of their path. Those that are missing are empty.
+        let given = request.parameters.map { ($0.name, $0.pair.value) }
+        self.init(
+            method: method, path: request.path,
+            parameters: Dictionary(given + [("id", ""), ("slot", "")]) { first, _ in first },
+            queryItems: request.query.map { QueryItem(name: $0.name, value: $0.value) },
+            headers: headers, requestID: id)
+    }
+}
+
+extension ForwardedReply {
+    fileprivate init(_ response: HTTPResponse) {
+        let own = [("Content-Type", response.contentType), ("ETag", response.etag)]
+        self.init(
+            status: response.status,
+            headers: own.compactMap { name, value in value.map { ForwardedField(name, $0.utf8) } }
+                + response.headers.map { ForwardedField($0.name, $0.value.utf8) },
+            body: response.body?.array ?? [])
+    }
+}
+
+extension HTTPResponse {
+    fileprivate init(_ reply: ForwardedReply) {
+        self.init(status: reply.status, body: reply.body.isEmpty ? nil : ByteBlock(reply.body))
+        for field in reply.headers.map(\.pair) {
+            switch field.name {
+            case "Content-Type": contentType = field.value
+            case "ETag": etag = field.value
+            default: headers.append(field)
+            }
+        }
+    }
+}
+
+extension ForwardedField {
+    fileprivate var pair: (name: String, value: String) {
+        (name, String(decoding: value, as: UTF8.self))
+    }
+}

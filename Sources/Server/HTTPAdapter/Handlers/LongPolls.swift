@@ -1,0 +1,146 @@
+// `?since=VERSION&wait=30s`: a read waits until its reply differs from the one that the client has.
+// The read is simply repeated, so a collection needs no code for this.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import RaftConsensus
+import Synchronization
+
+/// The long polls of all collections. A poll ends when its task is cancelled.
+final class LongPolls: Sendable {
+    /// Half of the default number of connections.
+    static let countLimit = 512
+
+    private let service: ClusterService
+    private let count = Atomic<Int>(0)
+
+    init(_ service: ClusterService) { self.service = service }
+
+    /// Gives a read `since`, `wait`, a version and an `ETag`.
+    func polling(_ read: @escaping Route.Choosing) -> Route.Choosing {
+        { [self] request throws(Problem) in
+            var (plain, own) = (request, request)
+            plain.queryItems.removeAll { $0.name == "since" || $0.name == "wait" }
+            own.queryItems.removeAll { $0.name != "since" && $0.name != "wait" }
+            let query = try own.query("since", "wait")
+            let wait = try query.duration("wait", in: .zero...ControlHandlers.waitLimit) ?? .zero
+            if let since = try Since(query) {
+                return .later { [plain] () async throws(Problem) in
+                    try await self.poll(since: since, for: wait) { () throws(Problem) in
+                        try read(plain)
+                    }
+                }
+            }
+            switch try read(plain) {
+            case .ready(let response): return .ready(response.versioned(by: service.view))
+            case .later(let work):
+                return .later { () async throws(Problem) in
+                    try await work().versioned(by: self.service.view)
+                }
+            }
+        }
+    }
+
+    private func poll(
+        since: Since, for wait: Duration, _ read: () throws(Problem) -> Route.Answer
+    ) async throws(Problem) -> HTTPResponse {
+        defer { count.subtract(1, ordering: .relaxed) }
+        guard count.add(1, ordering: .relaxed).newValue <= Self.countLimit else {
+            var problem = Problem(.rateLimited, "\(Self.countLimit) long polls wait at this node.")
+            problem.retryAfter = .seconds(1)
+            throw problem
+        }
+        let end = service.now().advanced(by: wait)
+        var since = since
+        while true {
+            let generation = service.published.content.generation
+            let isBehind = since.isAhead(of: service.view)
+            let response = try await read().response.versioned(by: service.view)
+            if response.status != 200 || !isBehind && since.isOutdated(by: response) {
+                return response
+            }
+            guard await waitForChange(after: generation, until: end) else {
+                guard isBehind else { return response }
+                throw Problem(
+                    ClusterError.notReady(
+                        "it has not reached the state in since; ask again, or read without since"))
+            }
+        }
+    }
+
+    /// Waits until the read may have another reply. The more polls there are, the longer each one
+    /// pauses: together they read at most 1,000 times a second, and 100 times in a quiet cluster.
+    ///
+    /// - Returns: False if the time was over already, the task is cancelled or the node stops.
+    private func waitForChange(after generation: UInt64, until end: Instant) async -> Bool {
+        let (left, polls) = (service.now().duration(to: end), count.load(ordering: .relaxed))
+        guard left > .zero else { return false }
+        let content = service.published.content
+        return await withTaskGroup(of: Bool.self) { group in
+            group.addTask {
+                try? await Task.sleep(for: .milliseconds(max(5, polls)))
+                return await content.wait(after: generation)
+            }
+            // Keys, files and the clock are not part of the view.
+            group.addTask {
+                try? await Task.sleep(for: min(left, .milliseconds(max(1_000, 10 * polls))))
+                return !Task.isCancelled
+            }
+            defer { group.cancelAll() }
+            return await group.next() == true
+        }
+    }
+}
+
+/// What the client has.
+private enum Since: Sendable {
+    case version(CollectionVersion)
+    /// A revision of the topology, and the content of the first reply at that revision.
+    case revision(Revision, content: UInt64?)
+
+    /// Nil without the parameter, or if it is empty, as in the first round of a loop.
+    init?(_ query: QueryParameters) throws(Problem) {
+        guard let text = try query.text("since"), !text.isEmpty else { return nil }
+        if let revision = Revision(decimal: text) {
+            self = .revision(revision, content: nil)
+        } else if let version = CollectionVersion(text) {
+            self = .version(version)
+        } else {
+            throw Problem(parameter: "since", "must be the X-Version of a reply, or a revision")
+        }
+    }
+
+    func isAhead(of view: ClusterView) -> Bool {
+        switch self {
+        case .version(let version):
+            version.cluster == EntityTag.digest(of: view.state.id)
+                && version.index > view.raft.applied.rawValue
+        case .revision: false
+        }
+    }
+
+    mutating func isOutdated(by response: HTTPResponse) -> Bool {
+        guard let new = response.version else { return true }
+        switch self {
+        case .version(let old): return new.cluster != old.cluster || new.content != old.content
+        case .revision(let old, let content):
+            guard response.revision == old else { return true }
+            self = .revision(old, content: new.content)
+            return content != nil && content != new.content
+        }
+    }
+}
+
+extension HTTPRoute.Answer {
+    var response: HTTPResponse {
+        get async throws(Failure) {
+            switch self {
+            case .ready(let response): response
+            case .later(let work): try await work()
+            }
+        }
+    }
+}

@@ -1,0 +1,95 @@
+@testable import ClusterEngine
+import EmberCluster
+import GossipProtocol
+import Testing
+import WireCodec
+
+/// Requests of clients that another node answers.
+@Suite struct ForwardTests {
+    private static let reply = ForwardedReply(status: 200, body: [1, 2, 3])
+
+    private func ask(_ cluster: VirtualCluster, _ node: Int) -> CallID {
+        let request = ForwardedRequest(to: cluster.id(node), operation: "getRaft")
+        return cluster.call(0, .forward(request, within: .seconds(3)))
+    }
+
+    /// The API of each node answers what it has been given.
+    private func serve(_ cluster: VirtualCluster) {
+        let requests = cluster.forwarded
+        cluster.forwarded = []
+        for (node, _, origin) in requests {
+            cluster.nodes[node].engine?.served(.success(Self.reply), for: origin, at: cluster.now)
+            cluster.carryOut(node)
+        }
+        cluster.run(for: .milliseconds(10))
+    }
+
+    @Test func `a few requests go to a node at a time, and all are answered`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 1)
+        let calls = (0..<ForwardBook.window + 3).map { _ in ask(cluster, 1) } + [ask(cluster, 2)]
+        cluster.run(for: .milliseconds(10))
+        #expect(cluster.forwarded.count { $0.node == 1 } == ForwardBook.window)
+        #expect(cluster.forwarded.count { $0.node == 2 } == 1)
+        serve(cluster)
+        #expect(cluster.forwarded.map(\.node) == [1, 1, 1])
+        serve(cluster)
+        for call in calls {
+            #expect(cluster.answers[call] == .success(.forwarded(.answered(Self.reply))))
+        }
+        cluster.nodes[0].engine?.checkInvariants()
+    }
+
+    @Test func `a node that does not answer is given up in time, and a late answer is ignored`() {
+        let cluster = VirtualCluster.bootstrapped(2, seed: 2)
+        let call = ask(cluster, 1)
+        cluster.run(for: .milliseconds(2_990))
+        #expect(cluster.answers[call] == nil)
+        cluster.run(for: .milliseconds(20))
+        serve(cluster)
+        #expect(cluster.answers[call] == .success(.forwarded(.silent)))
+    }
+
+    @Test func `a dead node is not waited for`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 3)
+        cluster.kill(2)
+        let call = ask(cluster, 2)
+        cluster.run(for: .milliseconds(10))
+        #expect(cluster.answers[call] == .success(.forwarded(.notReached(.refused))))
+        cluster.run(for: .seconds(20)) {
+            cluster.nodes[0].engine?.health(of: cluster.id(2)) == .dead
+        }
+        let next = ask(cluster, 2)
+        #expect(cluster.answers[next] == .success(.forwarded(.silent)))
+    }
+
+    @Test func `during an upgrade new binaries answer, and old ones get no request`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 4, old: [0, 1, 2])
+        for node in 0...1 {
+            cluster.kill(node)
+            cluster.oldNodes.remove(node)
+            cluster.start(node)
+            #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(node) })
+        }
+        let (new, old) = (ask(cluster, 1), ask(cluster, 2))
+        cluster.run(for: .milliseconds(10))
+        #expect(cluster.forwarded.map(\.node) == [1])
+        serve(cluster)
+        #expect(cluster.answers[new] == .success(.forwarded(.answered(Self.reply))))
+        #expect(cluster.answers[old] == .success(.forwarded(.olderRelease)))
+    }
+
+    @Test func `a node works on a limited number of requests, and only on its own`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 5)
+        func deliver(to node: Int) {
+            let request = ForwardedRequest(to: cluster.id(node), operation: "getRaft")
+            cluster.deliver(.request(id: 1, .forward(request)), to: 1, from: 2)
+        }
+        deliver(to: 0)
+        #expect(cluster.forwarded.isEmpty)
+        for _ in 0...ForwardBook.servedLimit { deliver(to: 1) }
+        #expect(cluster.forwarded.count == ForwardBook.servedLimit)
+        let call = ask(cluster, 1)
+        cluster.run(for: .milliseconds(10))
+        #expect(cluster.answers[call] == .failure(.overloaded))
+    }
+}

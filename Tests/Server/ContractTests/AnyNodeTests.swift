@@ -1,0 +1,178 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import KeyImport
+import Testing
+
+extension RunningAPI {
+    /// The first two members. The second one reaches the first over the bus.
+    static func runPair(_ body: (RunningAPI, RunningAPI) async throws -> Void) async throws {
+        try await run(over: StubCluster(), imports: StubImports()) { first in
+            try await run(over: StubCluster(as: 1)) { second in
+                second.cluster.follow { $0.peer = first.cluster.published }
+                try await body(first, second)
+            }
+        }
+    }
+}
+
+/// Every import has copied a quarter, and stalls.
+private struct StubImports: KeyImports {
+    func progress(of job: JobID) -> ImportProgress? {
+        var progress = ImportProgress()
+        (progress.phase, progress.trouble) = (.copying, "the target is full")
+        (progress.keyCount, progress.copiedKeyCount, progress.totalKeyCount) = (25, 25, 100)
+        return progress
+    }
+
+    func begin(
+        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        reportingTo service: ClusterService
+    ) {}
+    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
+    func fence(_ routes: ImportRoutes) async {}
+    func survey(
+        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+    ) async -> ImportSurvey {
+        await NoImports().survey(order, credentials, routes)
+    }
+    func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
+        try await NoImports().connect(by: delivery)
+    }
+}
+
+/// Any node answers everything (DESIGN D8).
+@Suite(.serialized) struct AnyNodeTests {
+    private let contract: Contract
+
+    init() throws { contract = try Contract.load() }
+
+    /// Without the fields that follow the clock, or that mark the node which is asked.
+    private static func content(_ value: JSONValue) -> JSONValue {
+        if let items = value.array { return .array(items.map(content)) }
+        guard let fields = value.object else { return value }
+        return .object(
+            fields.filter { !$0.key.hasSuffix("_age_ms") && $0.key != "is_self" }.mapValues(content)
+        )
+    }
+
+    private func expectSame(_ reply: Reply, as other: Reply, _ name: String) throws {
+        #expect(reply.status == other.status, "\(name): \(reply.text)")
+        #expect(reply.contentType == other.contentType, "\(name)")
+        guard reply.contentType == "application/json" else {
+            return #expect(reply.body == other.body, "\(name)")
+        }
+        #expect(try Self.content(reply.json()) == Self.content(other.json()), "\(name)")
+    }
+
+    private func request(of exchange: Exchange, naming node: String) -> Request {
+        var request = exchange.request
+        request.target += (request.target.contains("?") ? "&" : "?") + "node_id=\(node)"
+        return request
+    }
+
+    /// Only the first node is a primary with replicas and keys, leads, and runs the import.
+    @Test func `every read has the same answer at another node`() async throws {
+        for operation in contract.operations
+        where operation.path.hasPrefix("/v1/") && operation.id != "watchEvents"
+            && (operation.method == "GET" || operation.id == "verifyShard")
+        {
+            let exchange = try #require(
+                Exchanges.all.first { $0.operation == operation.id && $0.status == 200 })
+            try await RunningAPI.runPair { first, second in
+                for api in [first, second] {
+                    api.cluster.follow { $0.holdsJobs = true }
+                    exchange.setUp(api.cluster)
+                }
+                var request =
+                    operation.isAboutOneNode
+                    ? request(of: exchange, naming: Exchanges.node) : exchange.request
+                request.target = request.target.replacing("/self", with: "/\(Exchanges.node)")
+                let reply = try await second.send(request)
+                try expectSame(reply, as: try await first.send(request), operation.id)
+                #expect(contract.issues(reply, to: operation) == [])
+            }
+        }
+    }
+
+    @Test func `what is about one node is answered by the node that is named`() async throws {
+        let operations = contract.operations.filter(\.isAboutOneNode)
+        #expect(operations.count >= 7)
+        for operation in operations {
+            let exchange = try #require(
+                Exchanges.all.first { $0.operation == operation.id && $0.status < 300 })
+            try await RunningAPI.runPair { first, second in
+                for api in [first, second] { exchange.setUp(api.cluster) }
+                let statuses = [
+                    ("127.0.0.1:7001", exchange.status), ("self", exchange.status),
+                    (Exchanges.emptyNode, 504), (Exchanges.unknown, 404), ("x", 400),
+                ]
+                for (node, status) in statuses {
+                    let reply = try await second.send(request(of: exchange, naming: node))
+                    #expect(reply.status == status, "\(operation.id) at \(node): \(reply.text)")
+                    #expect(contract.issues(reply, to: operation) == [])
+                }
+            }
+        }
+    }
+
+    @Test func `self, pages and refusals mean the same when a request is forwarded`() async throws {
+        try await RunningAPI.runPair { first, second in
+            let member = try await second.send(.get("/v1/raft/members/self")).json()
+            #expect(member["node_id"]?.string == Exchanges.servingNode)
+            let path = "/v1/slots/5061/keys?page_size="
+            let token = try await first.send(.get(path + "2")).json()["next_page_token"]?.string
+            let rest = try await second.send(.get(path + "2&page_token=\(try #require(token))"))
+            #expect(try rest.json()["keys"]?.array?.count == 1)
+            let refused = try await second.send(.get(path + "0", ["X-Request-Id": "r7"]))
+            #expect(refused.status == 400 && refused.text.contains("request:r7"))
+            let many = (0...ForwardedRequest.fieldLimit).map { "&a\($0)" }.joined()
+            #expect(try await second.send(.get(path + "1" + many)).text.contains("too many"))
+        }
+    }
+
+    @Test(arguments: [
+        (ForwardOutcome.silent, "node_unreachable"), (.notReached(.refused), "node_unreachable"),
+        (.olderRelease, "older_release"),
+    ])
+    func `a node that cannot answer is named in a retryable problem`(
+        outcome: ForwardOutcome, blocker: String
+    ) async throws {
+        try await RunningAPI.run { api in
+            api.cluster.follow { $0.silence = outcome }
+            let reply = try await api.send(.get("/v1/shards/\(Exchanges.otherShard)/replication"))
+            let problem = try reply.json()
+            #expect(reply.status == 504 && reply.fields["retry-after"] == "1")
+            #expect(problem["retryable"] == .bool(true))
+            #expect(problem["blockers"]?[0]?["code"]?.string == blocker)
+            #expect(problem["blockers"]?[0]?["subject"]?.string == "node:\(Exchanges.servingNode)")
+        }
+    }
+
+    @Test func `the progress of an import is fetched, or left out`() async throws {
+        let exchange = try #require(
+            Exchanges.all.first { $0.operation == "getImport" && $0.status == 200 })
+        try await RunningAPI.runPair { first, second in
+            for api in [first, second] { exchange.setUp(api.cluster) }
+            let live = try await second.send(exchange.request)
+            #expect(live.text.contains(#""keys_total":100"#), "\(live.text)")
+            #expect(live.text.contains("the target is full"))
+            second.cluster.follow { $0.peer = nil }
+            let logged = try await second.send(exchange.request)
+            #expect(logged.status == 200 && logged.text.contains(#""keys_total":null"#))
+        }
+    }
+
+    @Test func `statistics cover all shards, or name the primary that is silent`() async throws {
+        try await RunningAPI.runPair { _, second in
+            let path = "/v1/slots/stats?page_size=1"
+            let (own, busy) = (#""slot":5461"#, #""slot":5061"#)
+            #expect(try await second.send(.get(path)).text.contains(busy))
+            #expect(try await second.send(.get(path + "&node_id=self")).text.contains(own))
+            #expect(try await second.send(.get(path + "&node_id=1000")).text.contains(busy))
+            second.cluster.follow { $0.reportedSlots = SlotSet([StubCluster.range(0, 10_922)]) }
+            let refused = try await second.send(.get(path))
+            #expect(refused.status == 504 && refused.text.contains("\(StubCluster.nodeIDs[2])"))
+        }
+    }
+}
