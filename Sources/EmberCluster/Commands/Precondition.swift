@@ -74,7 +74,7 @@ extension ClusterState {
             guard let shard = shards[id] else { throw .unknownShard(id) }
             return shard.revision
         case .job(let id):
-            guard let job = jobs[id] else { throw .unknownJob(id.description) }
+            guard let job = operation(id) else { throw .unknownJob(id.description) }
             return job.revision
         case .user(let name): return users[name]?.revision ?? 0
         case .token(let name): return tokens[name]?.revision ?? 0

@@ -1,4 +1,4 @@
-// The changes that are one entry of the log. Each can be a dry run, and can depend on a revision.
+// The changes that are one entry of the log. Each has a plan of its own for dry runs.
 
 import ClusterEngine
 package import EmberCluster
@@ -14,42 +14,23 @@ package enum ChangeRequest: Sendable {
     case removeNode(NodeID)
     case replicate(NodeID, primary: NodeID)
     case setVoting(NodeID, VotingPreference)
-
-    /// The object whose revision a condition on this change names.
-    package var subject: Precondition.Subject {
-        switch self {
-        case .configure, .automate: .topology
-        case .describeNode(let id, _), .removeNode(let id), .replicate(let id, _),
-            .setVoting(let id, _):
-            .node(id)
-        }
-    }
 }
 
 extension ClusterService {
-    /// Makes the change, or plans it.
+    /// Makes the change.
     ///
-    /// - Throws: ``ClusterError/preconditionFailed(expected:actual:)``, also in a dry run. What the
-    ///   state is in the way of is thrown by the change, and is a blocker of the plan.
-    package func perform(
-        _ change: ChangeRequest, expecting condition: Precondition?, isDryRun: Bool
-    ) async throws(ClusterError) -> RequestOutcome<Void> {
-        if isDryRun {
-            let reading = try await dryRunReading(expecting: condition)
-            return .planned(try Self.plan(for: change, in: reading.view), on: reading)
-        }
+    /// - Throws: What the state is in the way of. In a dry run that is a blocker of the plan.
+    package func perform(_ change: ChangeRequest) async throws(ClusterError) {
+        if let view = dryRunView { throw endDryRun(with: try Self.plan(for: change, in: view)) }
         switch change {
-        case .configure(let settings): try await commit(.configure(settings).expecting(condition))
-        case .automate(let change): try await commit(.automate(change).expecting(condition))
+        case .configure(let settings): try await commit(.configure(settings))
+        case .automate(let change): try await commit(.automate(change))
         case .describeNode(let id, let description):
-            try await commit(.describeNode(id, description).expecting(condition))
-        case .removeNode(let id): try await removeNode(id, expecting: condition)
-        case .replicate(let id, let primary):
-            try await replicate(id, from: primary, expecting: condition)
-        case .setVoting(let id, let preference):
-            try await setVoting(of: id, to: preference, expecting: condition)
+            try await commit(.describeNode(id, description))
+        case .removeNode(let id): try await removeNode(id)
+        case .replicate(let id, let primary): try await replicate(id, from: primary)
+        case .setVoting(let id, let preference): try await setVoting(of: id, to: preference)
         }
-        return .done(())
     }
 
     /// Records that an operator has seen the failover, or that it was skipped. Failovers of its
@@ -58,7 +39,21 @@ extension ClusterService {
     /// - Returns: False if the log has no such failover.
     package func acknowledgeFailover(_ id: JobID) async throws(ClusterError) -> Bool {
         guard let record = try await stableState().failoverRevision(of: id) else { return false }
-        try await commit(.automate(.acknowledge(record)))
+        let summary = ChangeSummary("acknowledge_failover", of: "operation:\(id)")
+        try await commit(.automate(.acknowledge(record)), as: summary)
+        return true
+    }
+
+    /// Deletes data that this node has set aside.
+    ///
+    /// - Returns: False if there is none with this id.
+    package func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
+        guard let persistence, try await persistence.listSetAside().contains(where: { $0.id == id })
+        else { return false }
+        let summary = ChangeSummary("remove_set_aside", of: "node:\(view.selfID)", id)
+        try endDryRun(before: summary)
+        guard try await persistence.removeSetAside(id) else { return false }
+        recordChange(summary)
         return true
     }
 

@@ -197,11 +197,12 @@ extension ClusterState {
     fileprivate func condition(for terms: ChangeTerms) throws(ClusterError) -> Precondition? {
         guard let expected = terms.revisions else { return nil }
         let (subject, actual) = (terms.subject, try revision(of: terms.subject))
-        guard let last = expected.last else { return nil }
+        // Only what does not exist has the revision 0.
+        if expected.isEmpty, actual > 0 { return nil }
         let whole = Precondition(cluster: id, subject: .topology, revisions: [revision])
         guard expected.contains(actual) else {
             if subject.isInTopology, expected.contains(revision) { return whole }
-            throw .preconditionFailed(expected: last, actual: actual)
+            throw .preconditionFailed(expected: expected.last ?? 0, actual: actual)
         }
         let own = Precondition(cluster: id, subject: subject, revisions: [actual])
         if featureLevel >= subject.level { return own }

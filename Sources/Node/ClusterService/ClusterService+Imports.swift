@@ -47,7 +47,7 @@ extension ClusterService {
     }
 
     /// Does nothing if the job runs already, or is not for this process.
-    private func begin(_ job: Job, _ credentials: SourceCredentials?) {
+    func begin(_ job: Job, _ credentials: SourceCredentials?) {
         guard case .keyImport(let order) = job.kind, job.status == .running,
             order.node == view.selfID, order.boot == view.boot
         else { return }
@@ -94,6 +94,7 @@ extension ClusterService {
             let change = MigrationOptionsChange(cutOver: .automatic)
             return try await follow(controlMigration(job.id, change), for: timeout)
         }
+        if receipt != nil { return try await follow(job, for: timeout) }
         if job.status == .succeeded { return job }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
         if job.phase == ImportOrder.cutOverPhase { return try await follow(job, for: timeout) }

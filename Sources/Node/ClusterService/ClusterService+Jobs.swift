@@ -65,6 +65,8 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/jobEnded(_:)`` when the job has already ended in another way.
     package func cancelJob(_ text: String) async throws(ClusterError) -> Job {
+        // The first request may have ended between its entries.
+        if receipt != nil { return try await unconditional.cancelJob(text) }
         // The job may have been made through another node a moment ago.
         if let id = JobID(text), view.state.jobs[id] == nil { _ = try await planningView() }
         let job = try job(text)

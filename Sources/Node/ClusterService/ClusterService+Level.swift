@@ -22,20 +22,18 @@ extension ClusterService {
             level: level, next: next, heldBackBy: next.map(survey.membersBelow) ?? [])
     }
 
-    /// Raises the cluster to the level with this number, or plans that. From then on no member can
+    /// Raises the cluster to the level with this number. From then on no member can
     /// return to a binary that does not know it.
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` with a blocker for each member that holds it back.
     ///   ``ClusterError/invalidArgument(pointer:message:)`` for a level that this node does not
     ///   know or that the cluster has left behind.
-    package func raiseLevel(
-        to number: Int, isDryRun: Bool
-    ) async throws(ClusterError) -> RequestOutcome<LevelStatus> {
+    package func raiseLevel(to number: Int) async throws(ClusterError) -> LevelStatus {
         let change = try await planLevel(number)
-        if isDryRun { return .planned(change.plan, on: localReading) }
+        if dryRunView != nil { throw endDryRun(with: change.plan) }
         if let refusal = change.plan.blockers.first { throw refusal }
         if let command = change.command { try await commit(command) }
-        return .done(try await levelStatus())
+        return try await levelStatus()
     }
 
     /// The plan is empty, and the command nil, when the cluster has the level.

@@ -26,7 +26,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas.
     package func removeNode(
-        _ id: NodeID, expecting condition: Precondition? = nil
+        _ id: NodeID
     ) async throws(ClusterError) {
         let state = try await stableState()
         guard let node = state.nodes[id] else {
@@ -35,10 +35,10 @@ extension ClusterService {
         }
         let blockers = state.removalBlockers(of: node)
         if !blockers.isEmpty { throw .blocked(blockers) }
-        try await commit(.removeNode(id).expecting(condition))
+        try await commit(.removeNode(id))
     }
 
-    /// `CLUSTER FORGET`: as ``removeNode(_:expecting:)``, but the replicas of a primary without
+    /// `CLUSTER FORGET`: as ``removeNode(_:)``, but the replicas of a primary without
     /// slots first go to the shards that have the fewest. `redis-cli --cluster del-node` does that
     /// too, but only after it has begun to forget the primary.
     package func forgetNode(_ id: NodeID) async throws(ClusterError) {

@@ -71,8 +71,11 @@ extension ClusterService {
         let view = try await linearizableView()
         let job = try job(text)
         guard !job.status.isEnded else {
-            guard let rest = view.state.pendingAssignment(of: job) else { throw .jobEnded(job.id) }
-            try await assign([rest])
+            guard let rest = view.state.pendingAssignment(of: job) else {
+                guard receipt != nil else { throw .jobEnded(job.id) }
+                return job
+            }
+            try await (receipt == nil ? self : unconditional).assign([rest])
             return job
         }
         guard let open = view.state.openSlot(of: job.id) else {

@@ -156,7 +156,7 @@ extension ClusterService {
         return plan
     }
 
-    /// The plan of ``unassignSlots(_:from:expecting:isDryRun:)``.
+    /// The plan of ``unassignSlots(_:from:)``.
     ///
     /// - Throws: The same errors as the change, when the request itself is wrong.
     package static func planUnassignment(

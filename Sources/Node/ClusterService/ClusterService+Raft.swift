@@ -1,5 +1,6 @@
 package import ClusterEngine
 package import EmberCluster
+import GossipProtocol
 package import RaftConsensus
 
 extension ClusterService {
@@ -7,10 +8,10 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/blocked(_:)`` when nobody else may vote.
     package func setVoting(
-        of node: NodeID, to preference: VotingPreference, expecting condition: Precondition? = nil
+        of node: NodeID, to preference: VotingPreference
     ) async throws(ClusterError) {
         guard try await stableState().nodes[node] != nil else { throw .unknownNode(node) }
-        try await commit(.preferVoting(node, preference).expecting(condition))
+        try await commit(.preferVoting(node, preference))
     }
 
     /// Hands leadership of the Raft group on, and waits until this node has heard of the new
@@ -22,6 +23,50 @@ extension ClusterService {
         to node: NodeID?
     ) async throws(ClusterError) -> (leader: NodeID, term: Term) {
         try authorize(.operator)
+        if let view = dryRunView {
+            throw endDryRun(with: try Self.planTransfer(to: node, in: view))
+        }
+        guard let key = context?.key else { return try await transfer(to: node) }
+        // A transfer is no entry of the log. So the key is first committed with the target, and a
+        // repeat cannot choose another one. A second key keeps the term; no client can send it.
+        let resultKey = IdempotencyKey(key.text + "\n", fingerprint: key.fingerprint)
+        let target: NodeID
+        if let receipt, let chosen = NodeID(receipt.subject) {
+            target = chosen
+            if let result = view.state.receipt(for: resultKey.text), result.id > receipt.id,
+                let term = UInt64(result.subject)
+            {
+                return (target, Term(term))
+            }
+        } else {
+            target = try view.nextLeader(node)
+            try await commit(.audit([]), as: ChangeSummary("", of: "\(target)"))
+        }
+        let result = try await transfer(to: target)
+        // Without this entry a repeat asks for the same leader again.
+        _ = try? await with(ChangeContext(key: resultKey)).commit(
+            .audit([]), as: ChangeSummary("", of: "\(result.term.rawValue)"))
+        return result
+    }
+
+    private static func planTransfer(
+        to node: NodeID?, in view: ClusterView
+    ) throws(ClusterError) -> ChangePlan {
+        var plan = ChangePlan(revision: view.state.revision)
+        do throws(ClusterError) {
+            let target = try view.nextLeader(node)
+            if target != view.leader?.id { plan.steps = [.change(.transfer(to: target))] }
+        } catch {
+            guard case .blocked = error else { throw error }
+            plan.blockers = [error]
+        }
+        return plan
+    }
+
+    private func transfer(
+        to node: NodeID?
+    ) async throws(ClusterError) -> (leader: NodeID, term: Term) {
+        let former = view.leader?.id
         guard
             case .leads(let leader, let term) = try await control.call(
                 .transferLeadership(to: node))
@@ -29,6 +74,7 @@ extension ClusterService {
         _ = await control.published.view(by: deadline(.seconds(5))) {
             $0.leader?.id == leader || $0.raft.term > term
         }
+        if leader != former { recordChange(.transfer(to: leader)) }
         return (leader, term)
     }
 
@@ -40,5 +86,40 @@ extension ClusterService {
         guard let current = view.state.nodes[node] else { throw .unknownNode(node) }
         if current.voting != preference { plan.steps = [.setVoting(node)] }
         return plan
+    }
+}
+
+extension ChangeSummary {
+    fileprivate static func transfer(to node: NodeID) -> ChangeSummary {
+        ChangeSummary("transfer_leadership", of: "node:\(node)")
+    }
+}
+
+extension ClusterView {
+    /// The node if it can take over, or else the best voter that this node knows of. It refuses as
+    /// the leader would.
+    fileprivate func nextLeader(_ named: NodeID?) throws(ClusterError) -> NodeID {
+        let voters = raft.members.filter(\.isVoter).sorted { $0.match ?? .zero > $1.match ?? .zero }
+            .compactMap { member in state.nodes.first { $0.raftID == member.id.rawValue }?.id }
+        guard let named else {
+            let others = voters.filter { $0 != leader?.id }
+            if let best = others.first(where: { health(of: $0) == .alive }) { return best }
+            guard others.isEmpty else { throw .notReady("no other voter is alive") }
+            throw .blocked([
+                Blocker(
+                    code: .lastNode, subject: "node:\(leader?.id ?? selfID)",
+                    message: "no other node has a vote")
+            ])
+        }
+        guard let record = state.nodes[named] else { throw .unknownNode(named) }
+        guard voters.contains(named) else {
+            throw .invalidArgument(
+                pointer: "/target_node_id",
+                message: "node \(named) has no vote; promote it first, and wait")
+        }
+        guard health(of: named) == .alive else {
+            throw .unreachable(address: record.address.respAuthority)
+        }
+        return named
     }
 }

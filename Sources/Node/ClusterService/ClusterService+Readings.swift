@@ -36,14 +36,4 @@ extension ClusterService {
         guard view.leader != nil, let view = try? await planningView() else { return localReading }
         return Reading(view: view, consistency: .linearizable)
     }
-
-    /// The state for a dry run. Without a quorum it is the local one; but not with a condition,
-    /// because a node that lags could accept an old revision.
-    func dryRunReading(expecting condition: Precondition?) async throws(ClusterError) -> Reading {
-        try authorize(.operator)
-        guard let condition else { return await dryRunReading() }
-        let reading = try await linearizableReading()
-        if let refusal = reading.view.state.refusal(of: condition) { throw refusal }
-        return reading
-    }
 }

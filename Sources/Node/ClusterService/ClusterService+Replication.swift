@@ -7,17 +7,17 @@ extension ClusterService {
     /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas, and what
     ///   ``planReplication(of:from:in:)`` throws.
     package func replicate(
-        _ node: NodeID, from primary: NodeID, expecting condition: Precondition? = nil
+        _ node: NodeID, from primary: NodeID
     ) async throws(ClusterError) {
         _ = try await stableState()
         let view = view
         let plan = try Self.planReplication(of: node, from: primary, in: view)
         if let refusal = plan.blockers.first { throw refusal }
         let shard = try Self.shard(ledBy: primary, in: view.state)
-        try await commit(.replicate(node, shard, expecting: nil).expecting(condition))
+        try await commit(.replicate(node, shard, expecting: nil))
     }
 
-    /// The plan of ``replicate(_:from:expecting:)``.
+    /// The plan of ``replicate(_:from:)``.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` when the other node is no
     ///   primary.

@@ -6,9 +6,9 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/slotBusy(_:owner:)`` for the first slot that has another owner.
     package func assign(
-        _ assignments: [SlotAssignment], expecting condition: Precondition? = nil
+        _ assignments: [SlotAssignment]
     ) async throws(ClusterError) {
-        try await commitAfterQuarantine(.assignSlots(assignments).expecting(condition))
+        try await commitAfterQuarantine(.assignSlots(assignments))
     }
 
     /// `CLUSTER ADDSLOTS`: gives unowned slots to this node's shard.

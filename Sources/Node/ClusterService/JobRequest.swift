@@ -16,21 +16,22 @@ package enum JobRequest: Sendable {
 }
 
 extension ClusterService {
-    /// Starts the job, or finds the one that the same request has started before; or plans it.
+    /// Starts the job, or finds the one that the same request has started before.
     ///
     /// - Parameters:
     ///   - author: Who asks, for the record.
-    ///   - key: The idempotency key: 1 to 64 printable characters, or nil.
     ///   - timeout: How long to wait for the job's end. Zero: the job is returned at once.
     package func submit(
-        _ request: JobRequest, createdBy author: String, idempotencyKey key: String?,
-        isDryRun: Bool, waiting timeout: Duration
-    ) async throws(ClusterError) -> RequestOutcome<Job> {
-        if isDryRun {
-            var condition: Precondition?
-            if case .migration(let order) = request { condition = conditions(of: order).first }
-            let reading = try await dryRunReading(expecting: condition)
-            return .planned(try await plan(request, key, in: reading.view), on: reading)
+        _ request: JobRequest, createdBy author: String, waiting timeout: Duration
+    ) async throws(ClusterError) -> Job {
+        // The job keeps the key too. It needs it below feature level 4, and in another cluster.
+        let key = context?.key?.text
+        if let view = dryRunView { throw endDryRun(with: try await plan(request, key, in: view)) }
+        if case .job(let id)? = receipt?.outcome {
+            let job = try job(id.description)
+            // The first request may not have heard that the log has taken it.
+            if case .keyImport(let order) = request { begin(job, order.credentials) }
+            return try await unconditional.follow(job, for: timeout)
         }
         let job =
             switch request {
@@ -47,7 +48,9 @@ extension ClusterService {
             case .keyImport(let order):
                 try await startImport(order, createdBy: author, idempotencyKey: key)
             }
-        return .done(try await follow(job, for: timeout))
+        // A job that was found under way is the result of this key too.
+        if key != nil, context?.isOpen == true { try await commit(.createJob(job)) }
+        return try await unconditional.follow(job, for: timeout)
     }
 
     /// Like ``waitForEnd(of:within:)``, but returns the job as it is if there is no time to wait.

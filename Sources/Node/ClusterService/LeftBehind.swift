@@ -23,55 +23,49 @@ package struct SlotReport: Sendable {
 }
 
 extension ClusterService {
-    /// Gives unowned slots to shards, all or none; or plans that. Keys of these slots that a former
-    /// owner still has are never served again.
+    /// Gives unowned slots to shards, all or none. Keys of these slots that a former owner still
+    /// has are never served again.
     ///
-    /// - Throws: What ``assign(_:expecting:)`` throws.
+    /// - Throws: What ``assign(_:)`` throws.
     package func assignSlots(
-        _ assignments: [SlotAssignment], expecting condition: Precondition?, isDryRun: Bool
-    ) async throws(ClusterError) -> RequestOutcome<SlotReport> {
-        let reading = try await reading(expecting: condition, isDryRun: isDryRun)
-        let view = reading.view
+        _ assignments: [SlotAssignment]
+    ) async throws(ClusterError) -> SlotReport {
+        let view = try await viewToPlanOn()
         let former = view.state.generations.formerOwners(besides: view.state.slots)
         let left = assignments.flatMap { assignment in
             leftBehind(
                 assignment.slots, of: former.filter { $0.shard != assignment.shard }, in: view)
         }
-        if isDryRun {
-            return .planned(
-                try Self.planAssignment(assignments, leaving: left, in: view), on: reading)
+        if dryRunView != nil {
+            throw endDryRun(with: try Self.planAssignment(assignments, leaving: left, in: view))
         }
-        try await assign(assignments, expecting: condition)
-        return .done(SlotReport(shards: assignments.map(\.shard), leftBehind: left))
+        try await assign(assignments)
+        return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
     }
 
-    /// Takes slots from all owners, or from one only; or plans that. Slots without an owner do not
-    /// change. The keys are served again when the same shard gets the slots back.
+    /// Takes slots from all owners, or from one only. Slots without an owner do not change.
+    /// The keys are served again when the same shard gets the slots back.
     package func unassignSlots(
-        _ slots: SlotSet, from shard: ShardID?, expecting condition: Precondition?, isDryRun: Bool
-    ) async throws(ClusterError) -> RequestOutcome<SlotReport> {
-        let reading = try await reading(expecting: condition, isDryRun: isDryRun)
-        let view = reading.view
+        _ slots: SlotSet, from shard: ShardID?
+    ) async throws(ClusterError) -> SlotReport {
+        let view = try await viewToPlanOn()
         let runs = view.state.slots.runs.filter { shard == nil || $0.shard == shard }
         let left = leftBehind(slots, of: runs, in: view)
-        if isDryRun {
-            return .planned(
-                try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view),
-                on: reading)
+        if dryRunView != nil {
+            throw endDryRun(
+                with: try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view))
         }
         let owners = view.state.shards.map(\.id).filter { owner in
             (shard == nil || shard == owner)
                 && !view.state.slots.slots(of: owner).intersection(slots).isEmpty
         }
-        try await commit(.unassignSlots(slots, from: shard).expecting(condition))
-        return .done(SlotReport(shards: owners, leftBehind: left))
+        try await commit(.unassignSlots(slots, from: shard))
+        return SlotReport(shards: owners, leftBehind: left)
     }
 
-    private func reading(
-        expecting condition: Precondition?, isDryRun: Bool
-    ) async throws(ClusterError) -> Reading {
-        if isDryRun { return try await dryRunReading(expecting: condition) }
-        return Reading(view: try await planningView(), consistency: .linearizable)
+    private func viewToPlanOn() async throws(ClusterError) -> ClusterView {
+        if let view = dryRunView { return view }
+        return try await planningView()
     }
 
     private func leftBehind(

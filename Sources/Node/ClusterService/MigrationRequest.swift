@@ -19,7 +19,6 @@ package struct MigrationRequest: Sendable {
     package var goal: Goal
     /// What differs from the default options.
     package var options: MigrationOptionsChange?
-    package var condition: Precondition?
 
     package init(_ goal: Goal) { self.goal = goal }
 
@@ -43,15 +42,14 @@ extension ClusterService {
     package func migrate(
         _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
     ) async throws(ClusterError) -> Job {
-        let conditions = conditions(of: request)
         let view = try await planningView()
         // A new plan would lack the slots that the earlier request has moved already.
         if let earlier = try view.state.migration(repeating: key, of: request.slots) {
             return earlier
         }
-        let plan = try await moves(for: request, conditions, in: view)
+        let plan = try await moves(for: request, in: view)
         return try await startMigration(
-            plan, createdBy: author, idempotencyKey: key, expecting: conditions.first)
+            plan, createdBy: author, idempotencyKey: key, expecting: condition(of: request))
     }
 
     /// The plan of ``migrate(_:createdBy:idempotencyKey:)``.
@@ -59,7 +57,7 @@ extension ClusterService {
         _ request: MigrationRequest, idempotencyKey key: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         _ = try view.state.migration(repeating: key, of: request.slots)
-        let plan = try await moves(for: request, conditions(of: request), in: view)
+        let plan = try await moves(for: request, in: view)
         return try await planMigration(plan, idempotencyKey: key, in: view)
     }
 
@@ -80,19 +78,17 @@ extension ClusterService {
         return try job(id.description)
     }
 
-    /// All of them are checked here. The log checks the first one again.
-    func conditions(of request: MigrationRequest) -> [Precondition] {
-        let own = request.condition.map { [$0] } ?? []
-        guard case .reviewed(_, let revision) = request.goal else { return own }
-        return [Precondition(cluster: view.state.id, subject: .topology, revisions: [revision])]
-            + own
+    /// Reviewed moves need the revision of their dry run.
+    private func condition(of request: MigrationRequest) -> Precondition? {
+        guard case .reviewed(_, let revision) = request.goal else { return nil }
+        return Precondition(cluster: view.state.id, subject: .topology, revisions: [revision])
     }
 
     private func moves(
-        for request: MigrationRequest, _ conditions: [Precondition], in view: ClusterView
+        for request: MigrationRequest, in view: ClusterView
     ) async throws(ClusterError) -> MigrationPlan {
-        for condition in conditions {
-            if let refusal = view.state.refusal(of: condition) { throw refusal }
+        if let condition = condition(of: request), let refusal = view.state.refusal(of: condition) {
+            throw refusal
         }
         var plan: MigrationPlan
         switch request.goal {

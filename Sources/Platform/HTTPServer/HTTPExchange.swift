@@ -191,7 +191,7 @@ final class HTTPExchange {
     }
 
     private var preparedResponse: HTTPResponse? {
-        guard let prepared = match.endpoint.prepared, method.isRead,
+        guard let prepared = match.endpoint.prepared, method.isRead, !header.needsHandler,
             MHD_get_connection_values(connection, .GET_ARGUMENT_KIND, nil, nil) == 0
         else { return nil }
         return prepared()

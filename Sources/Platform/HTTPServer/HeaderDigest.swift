@@ -21,6 +21,8 @@ struct HeaderDigest {
     private(set) var expectsContinue = false
     private(set) var contentType: String?
     private(set) var ifNoneMatch: String?
+    /// Whether a field states a condition or a key that only a handler can judge.
+    private(set) var needsHandler = false
     private(set) var requestID: String?
     /// A field that comes twice is joined by a comma, and so names no host.
     private(set) var host: String?
@@ -67,6 +69,10 @@ struct HeaderDigest {
             origin = (origin.map { $0 + "," } ?? "") + text(value, valueSize)
         } else if isNamed("Expect") {
             expectsContinue = true
+        } else if isNamed("If-Match") || isNamed("If-Unmodified-Since") || isNamed("If-Range")
+            || isNamed("Idempotency-Key") || isNamed("X-Idempotency-Key")
+        {
+            needsHandler = true
         }
     }
 

@@ -23,7 +23,7 @@ package struct HTTPRoute<Failure: HTTPFailure>: Sendable {
     package let template: RouteTemplate
     /// The `operationId` of the contract.
     package let operationID: String
-    let endpoint: HTTPEndpoint
+    package let endpoint: HTTPEndpoint
 }
 
 /// The operations of an API, by method and path. HEAD uses the handler of GET. A path without the
@@ -35,12 +35,12 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
     /// All routes in the order of registration.
     package private(set) var routes: [Route] = []
     private var tree = RouteTree()
-
     private let equip: @Sendable (inout Definition) -> Void
 
     /// An operation while it is being added.
     package struct Definition: Sendable {
         package let method: HTTPMethod
+        package let template: String
         package let operationID: String
         package let isPrepared: Bool
         package var deadline: Duration?
@@ -85,7 +85,8 @@ package struct HTTPRouter<Failure: HTTPFailure>: HTTPApplication {
         prepared: (@Sendable () -> HTTPResponse?)? = nil, choosing handler: @escaping Route.Choosing
     ) {
         var definition = Definition(
-            method: method, operationID: operationID, isPrepared: prepared != nil,
+            method: method, template: template, operationID: operationID,
+            isPrepared: prepared != nil,
             deadline: deadline, handler: handler)
         equip(&definition)
         let endpoint = HTTPEndpoint(

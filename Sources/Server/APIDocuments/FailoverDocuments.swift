@@ -6,9 +6,15 @@ public struct FailoverRequestDocument: Codable, Hashable, Sendable {
     public var mode: String?
     /// The next primary. Without it the best replica is taken.
     public var target_node_id: String?
+    /// Fail over only while this node is the shard's primary.
+    public var expected_primary_id: String?
 
     /// The body of `POST /v1/failovers`.
-    public init(shard_id: String, mode: String? = nil, target_node_id: String? = nil) {
+    public init(
+        shard_id: String, mode: String? = nil, target_node_id: String? = nil,
+        expected_primary_id: String? = nil
+    ) {
+        self.expected_primary_id = expected_primary_id
         self.shard_id = shard_id
         self.mode = mode
         self.target_node_id = target_node_id

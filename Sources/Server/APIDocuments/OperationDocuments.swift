@@ -187,6 +187,14 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case automate
         case moveSlots = "move_slots"
         case importKeys = "import_keys"
+        case updateOperation = "update_operation"
+        case cancelOperation = "cancel_operation"
+        case cutOver = "cut_over"
+        case closeSlot = "close_slot"
+        case acknowledgeFailover = "acknowledge_failover"
+        case transferLeadership = "transfer_leadership"
+        case withdrawJoin = "withdraw_join"
+        case removeSetAside = "remove_set_aside"
     }
 
     /// An ``Action``.

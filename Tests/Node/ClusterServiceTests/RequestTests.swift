@@ -18,13 +18,8 @@ import Testing
 
     private var state: ClusterState { control.published.view.state }
 
-    private func condition(_ revision: Revision) -> Precondition {
-        Precondition(cluster: state.id, subject: .topology, revisions: [revision])
-    }
-
     @Test func `a repeated migration finds its job after the topology has changed`() async throws {
         var request = move
-        request.condition = condition(state.revision)
         request.options = MigrationOptionsChange(priority: 7)
         let job = try await service.migrate(request, createdBy: "test", idempotencyKey: "k")
         guard case .migration(let plan) = job.kind else { throw ClusterError.internal("\(job)") }
@@ -40,9 +35,9 @@ import Testing
         let other = MigrationRequest(.move(slots(20, 29), from: nil, to: shard(2)))
         for isDryRun in [false, true] {
             await #expect(throws: ClusterError.idempotencyKeyReused("k")) {
-                try await service.submit(
-                    .migration(other), createdBy: "test", idempotencyKey: "k", isDryRun: isDryRun,
-                    waiting: .zero)
+                try await service.run(on: ChangeTerms(key: "k", isDryRun: isDryRun)) {
+                    try await $0.submit(.migration(other), createdBy: "test", waiting: .zero)
+                }
             }
         }
     }
@@ -52,10 +47,12 @@ import Testing
         let old: Revision = now - 1
         let refusal = ClusterError.preconditionFailed(expected: old, actual: now)
         for (basis, tag) in [(old, now), (now, old)] {
-            var draft = MigrationRequest(.reviewed([shard(2): slots(0, 9)], basedOn: basis))
-            draft.condition = condition(tag)
-            let request = draft
-            await #expect(throws: refusal) { try await service.migrate(request, createdBy: "test") }
+            let request = MigrationRequest(.reviewed([shard(2): slots(0, 9)], basedOn: basis))
+            await #expect(throws: refusal) {
+                try await service.run(on: ChangeTerms(revision: tag)) {
+                    try await $0.migrate(request, createdBy: "test")
+                }
+            }
         }
         #expect(control.calls.isEmpty)
     }
@@ -66,15 +63,17 @@ import Testing
         let control = ScriptedControl(draft, reads: [.failure(.noLeader)])
         let service = ClusterService(control)
         let change = ChangeRequest.configure(SettingsChange(failsOver: false))
-        let outcome = try await service.perform(change, expecting: nil, isDryRun: true)
+        let outcome = try await service.outcome(on: ChangeTerms(isDryRun: true)) {
+            try await $0.perform(change)
+        }
         guard case .planned(let plan, let reading) = outcome else {
             throw ClusterError.internal("\(outcome)")
         }
         #expect(plan.steps == [.configure(draft.state.id)])
         #expect(reading.consistency == .local)
-        let condition = condition(draft.state.revision)
+        let terms = ChangeTerms(revision: draft.state.revision, isDryRun: true)
         await #expect(throws: ClusterError.noLeader) {
-            try await service.perform(change, expecting: condition, isDryRun: true)
+            try await service.run(on: terms) { try await $0.perform(change) }
         }
         #expect(control.calls.isEmpty)
     }

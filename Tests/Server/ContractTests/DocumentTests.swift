@@ -34,6 +34,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "MigrationSlotList": MigrationSlotListDocument.self,
     "RebalanceRequest": RebalanceRequestDocument.self,
     "RaftMemberList": RaftMemberListDocument.self, "ImportRequest": ImportRequestDocument.self,
+    "AuditRecordList": AuditRecordListDocument.self,
     "SetAsideList": SetAsideListDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,
     "SlotAssignmentList": SlotAssignmentListDocument.self,

@@ -26,9 +26,12 @@ import Testing
         let called = Set(Exchanges.all.map { "\($0.operation) \($0.status)" })
         // Replies that all operations share. `ProblemTests`, `EdgeTests`, `HostTests` and
         // `StatusTests` test them.
-        let shared: Set<Int> = [400, 403, 413, 415, 422, 424, 429, 500, 503, 504]
+        let shared: Set<Int> = [400, 401, 403, 413, 415, 422, 424, 429, 500, 503, 504]
         for operation in try Contract.load().operations {
-            for status in try Contract.load().statuses(of: operation).subtracting(shared) {
+            // `SafetyTests` has the plan, the stale condition and the reused key of every change.
+            var known = operation.method == "GET" ? shared : shared.union([200, 412])
+            if operation.method == "POST" { known.insert(422) }
+            for status in try Contract.load().statuses(of: operation).subtracting(known) {
                 // `LongPollTests` and `AnyNodeTests` call these for all operations.
                 if status == 304, try Contract.load().takes("since", operation) { continue }
                 if status == 404, operation.isAboutOneNode { continue }

@@ -53,23 +53,6 @@ struct RouteTests {
         }
     }
 
-    @Test func `every change can be planned, except for those that the guide names`() throws {
-        let unplanned = try Contract.load().operations.filter { operation in
-            operation.method != "GET"
-                && operation.definition["parameters"]?.array?.contains {
-                    $0["$ref"]?.string == "#/components/parameters/DryRun"
-                } != true
-        }
-        // A comparison changes nothing.
-        #expect(
-            Set(unplanned.map(\.id)) == [
-                "transferLeadership", "cancelOperation", "withdrawJoin", "acknowledgeFailover",
-                "verifyShard", "updateOperation", "pauseOperation", "resumeOperation",
-                "cutOverOperation",
-                "removeSetAside",
-            ])
-    }
-
     @Test func `the served document is the contract, byte for byte`() async throws {
         try await RunningAPI.run { api in
             let served = try await api.send(.get("/openapi.json")).body

@@ -30,20 +30,17 @@ extension ControlHandlers {
     }
 
     func pauseAutomation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let pause = try request.json(PauseRequestDocument.self).pause(
             of: try scope(request), by: origin(of: request), at: service.wallMilliseconds())
-        return try await perform(.automate(.pause(pause)), by: request, isDryRun: isDryRun) {
-            reading throws(Problem) in try self.pause(pause, reading)
-        }
+        return try self.pause(pause, await perform(.automate(.pause(pause))))
     }
 
     func resumeAutomation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let scope = try scope(request)
-        return try await perform(.automate(.resume(scope)), by: request, isDryRun: isDryRun) {
-            HTTPResponse(status: 204, headers: $0.headers)
-        }
+        return HTTPResponse(
+            status: 204, headers: try await perform(.automate(.resume(scope))).headers)
     }
 
     private func pause(

@@ -29,17 +29,20 @@ extension ControlHandlers {
     func getFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let status = try await result(of: await service.levelStatus())
-        return try reply(FeatureLevelDocument(status), from: localReading)
+        return try reply(to: status)
+    }
+
+    private func reply(to status: LevelStatus) throws(Problem) -> HTTPResponse {
+        let reading = localReading
+        return try reply(
+            FeatureLevelDocument(status), from: reading, taggedBy: reading.view.state.revision)
     }
 
     func setFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let query = try request.query("dry_run")
+        _ = try request.query()
         let level = try request.json(FeatureLevelRequestDocument.self).level
-        let isDryRun = try query.flag("dry_run")
-        switch try await result(of: await service.raiseLevel(to: level, isDryRun: isDryRun)) {
-        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
-        case .done(let status): return try reply(FeatureLevelDocument(status), from: localReading)
-        }
+        let status = try await result(of: await service.raiseLevel(to: level))
+        return try reply(to: status)
     }
 }
 

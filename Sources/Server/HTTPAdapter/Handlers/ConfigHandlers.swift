@@ -14,10 +14,9 @@ extension ControlHandlers {
     }
 
     func updateConfig(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let settings = try request.json(ClusterConfigChangeDocument.self).change
-        return try await perform(
-            .configure(settings), by: request, isDryRun: isDryRun, done: config)
+        return try config(await perform(.configure(settings)))
     }
 
     private func config(_ reading: Reading) throws(Problem) -> HTTPResponse {

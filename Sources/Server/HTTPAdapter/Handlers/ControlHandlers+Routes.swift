@@ -1,5 +1,5 @@
-// What operations get by being added to the router: long polls, and the way to the node that has
-// their answer.
+// What operations get by being added to the router: the terms of changes, the way to the node that
+// has their answer, and long polls.
 
 import ClusterEngine
 import ClusterService
@@ -10,6 +10,7 @@ extension ControlHandlers {
     /// Every operation named `list…` is a collection. It takes `since` and `wait`, as prepared
     /// reads do.
     func equip(_ route: inout Router.Definition) {
+        route.handler = withTerms(route.method, route.template, route.handler)
         addForwarding(to: &route)
         guard route.operationID.hasPrefix("list") || route.isPrepared else { return }
         route.handler = polls.polling(route.handler)

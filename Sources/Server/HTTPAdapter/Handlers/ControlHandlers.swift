@@ -10,7 +10,7 @@ import HostSystem
 import JSONCoding
 
 struct ControlHandlers: Sendable {
-    let service: ClusterService
+    @RequestScoped var service: ClusterService
     let about: ControlAPI.Settings.About
     let polls: LongPolls
     let forwarder: Forwarder
@@ -37,6 +37,8 @@ struct ControlHandlers: Sendable {
         addOperationKinds(to: &router)
         addOperations(to: &router)
         addSetAside(to: &router)
+        addUsers(to: &router)
+        addTokens(to: &router)
         addProbes(to: &router)
         return router
     }
@@ -73,6 +75,7 @@ struct ControlHandlers: Sendable {
         router.on(
             .get, "/v1/raft/snapshot", "getSnapshot", choosing: reading(getSnapshot))
         router.on(.get, "/v1/gossip/members", "listGossipMembers", immediate: listGossipMembers)
+        router.on(.get, "/v1/audit", "listAuditRecords", choosing: reading(listAuditRecords))
         router.on(.get, "/v1/events", "watchEvents", immediate: watchEvents)
     }
 
@@ -211,39 +214,22 @@ extension ControlHandlers {
         do { return try call() } catch { throw problem(error) }
     }
 
-    /// Makes a change, or plans it; either only on the state that `If-Match` names.
-    ///
-    /// - Parameter done: The reply to a change that was made.
-    func perform(
-        _ change: ChangeRequest, by request: HTTPRequest, isDryRun: Bool,
-        done: (Reading) throws(Problem) -> HTTPResponse
-    ) async throws(Problem) -> HTTPResponse {
-        let condition = try condition(in: request, of: change.subject)
-        switch try await result(
-            of: await service.perform(change, expecting: condition, isDryRun: isDryRun))
-        {
-        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
-        case .done: return try done(localReading)
-        }
+    /// Makes a change, and returns the state that shows it.
+    func perform(_ change: ChangeRequest) async throws(Problem) -> Reading {
+        try await result(of: await service.perform(change))
+        return localReading
     }
 
-    /// Starts an operation, or plans it, as `dry_run`, `wait` and `Idempotency-Key` ask.
+    /// Starts an operation, and waits for it as long as `wait` asks.
     ///
     /// - Parameter decode: Runs when the query has been checked.
     func submit(
         _ decode: @autoclosure () throws(Problem) -> JobRequest, by request: HTTPRequest
     ) async throws(Problem) -> HTTPResponse {
-        let query = try request.query("dry_run", "wait")
-        let (wait, job, isDryRun) = (try wait(query), try decode(), try query.flag("dry_run"))
-        switch try await result(
-            of: await service.submit(
-                job, createdBy: origin(of: request),
-                idempotencyKey: request.headers["Idempotency-Key"], isDryRun: isDryRun,
-                waiting: wait))
-        {
-        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
-        case .done(let job): return try accepted(job)
-        }
+        let (wait, job) = (try wait(request.query("wait")), try decode())
+        return try accepted(
+            await result(
+                of: await service.submit(job, createdBy: origin(of: request), waiting: wait)))
     }
 
     func problem(_ error: ClusterError) -> Problem { Problem(error).at(service.view) }
@@ -317,14 +303,6 @@ extension ControlHandlers {
     }
 
     var localReading: Reading { service.localReading }
-
-    /// The condition in `If-Match`. The log checks it, so only one of two changes with the same tag
-    /// succeeds.
-    func condition(
-        in request: HTTPRequest, of subject: Precondition.Subject
-    ) throws(Problem) -> Precondition? {
-        try IfMatch(request)?.condition(of: subject, in: service.view.state.id)
-    }
 
     /// The id of an operation out of the path.
     func jobID(in request: HTTPRequest) throws(Problem) -> JobID {

@@ -49,7 +49,10 @@ enum IfMatch: Hashable, Sendable {
 
     /// Nil if the request has no `If-Match`.
     init?(_ request: HTTPRequest) throws(Problem) {
-        guard let text = request.headers["If-Match"] else { return nil }
+        // A list may come in several fields (RFC 9110, section 5.3).
+        let fields = request.headers.fields.filter { $0.name.lowercased() == "if-match" }
+        guard !fields.isEmpty else { return nil }
+        let text = fields.map(\.value).joined(separator: ",")
         if text == "*" {
             self = .any
             return
@@ -77,16 +80,14 @@ enum IfMatch: Hashable, Sendable {
         }
     }
 
-    /// The condition that the log must check; nil if any revision is accepted.
-    func condition(
-        of subject: Precondition.Subject, in cluster: ClusterID
-    ) throws(Problem) -> Precondition? {
-        guard case .tags(let tags) = self else { return nil }
+    /// The revisions that are accepted; empty if any is.
+    func revisions(in cluster: ClusterID) throws(Problem) -> [Revision] {
+        guard case .tags(let tags) = self else { return [] }
         let revisions = tags.filter { $0.isOf(cluster) }.map(\.revision)
         guard !revisions.isEmpty else {
             throw Problem(
                 .preconditionFailed, "If-Match names a state of another cluster; read it again.")
         }
-        return Precondition(cluster: cluster, subject: subject, revisions: revisions)
+        return revisions
     }
 }

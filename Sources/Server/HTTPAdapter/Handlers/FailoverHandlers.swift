@@ -44,15 +44,17 @@ extension ControlHandlers {
                     return PreviewedCandidateDocument(
                         node_id: candidate.node.description, verdict: candidate.verdict.name,
                         promotion_rule: (node?.promotion ?? .neutral).name, zone: node?.zone ?? "")
-                }), from: reading)
+                }), from: reading, taggedBy: shard.revision)
     }
 
     func startFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let body = try request.json(FailoverRequestDocument.self)
-        let order = FailoverOrder(
+        var order = FailoverOrder(
             shard: try shardID(body.shard_id, at: "/shard_id"),
             successor: try nodeID(ifGiven: body.target_node_id, at: "/target_node_id"),
             mode: try body.mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful)
+        order.expectedPrimary = try nodeID(
+            ifGiven: body.expected_primary_id, at: "/expected_primary_id")
         return try await submit(.failover(order), by: request)
     }
 }
@@ -61,7 +63,8 @@ extension FailoverRequestDocument {
     init(_ order: FailoverOrder) {
         self.init(
             shard_id: order.shard.description, mode: order.mode.name,
-            target_node_id: order.successor?.description)
+            target_node_id: order.successor?.description,
+            expected_primary_id: order.expectedPrimary?.description)
     }
 }
 

@@ -58,10 +58,6 @@ final class Forwarder: Sendable {
     func forward(
         _ request: HTTPRequest, as id: String, to node: NodeID, within timeout: Duration
     ) async throws(Problem) -> HTTPResponse {
-        guard let bus = service.view.state.nodes[node]?.address.busAuthority else {
-            throw Problem(
-                service.view.remembered == nil ? ClusterError.unknownNode(node) : .noLeader)
-        }
         var request = request
         if request.parameters["id"] == "self" {
             request.parameters["id"] = "\(service.view.selfID)"
@@ -71,6 +67,7 @@ final class Forwarder: Sendable {
         do { outcome = try await service.forward(forwarded, within: timeout) } catch {
             throw Problem(error)
         }
+        let bus = service.view.state.nodes[node]?.address.busAuthority ?? "its bus port"
         switch outcome {
         case .answered(let reply): return HTTPResponse(reply)
         case .notReached(let failure):
@@ -126,9 +123,39 @@ extension Problem {
 
 // MARK: Between HTTP and the bus
 
+/// The client of a forwarded request, as the first node has admitted it. A change is made and
+/// audited in its name. No header field of the client's own can set this.
+struct ForwardedClient: Sendable {
+    let principal: Principal
+    let address: String
+}
+
+extension ForwardedClient {
+    fileprivate var fields: [ForwardedField] {
+        [
+            ForwardedField("Client-Name", principal.name.utf8),
+            ForwardedField("Client-Role", (principal.role?.name ?? "").utf8),
+            ForwardedField("Client-Address", address.utf8),
+        ]
+    }
+
+    fileprivate init?(_ headers: HTTPRequest.Headers) {
+        guard let name = headers["Client-Name"], let address = headers["Client-Address"] else {
+            return nil
+        }
+        let role = AccessRole.allCases.first { $0.name == headers["Client-Role"] }
+        self.init(principal: Principal(name: name, role: role), address: address)
+    }
+}
+
 extension ForwardedRequest {
     fileprivate init(_ request: HTTPRequest, as id: String, to node: NodeID) throws(Problem) {
         var headers = [ForwardedField("X-Request-Id", request.requestID.description.utf8)]
+        try request.checkSafetyHeaders()
+        if let principal = request.login?.principal {
+            headers +=
+                ForwardedClient(principal: principal, address: "\(request.clientAddress)").fields
+        }
         for name in ["Accept", "If-Match", "Idempotency-Key", "X-Reason"] {
             if let value = request.headers[name] {
                 headers.append(ForwardedField(name, value.utf8))
@@ -163,6 +190,7 @@ extension HTTPRequest {
             parameters: Dictionary(given + [("id", ""), ("slot", "")]) { first, _ in first },
             queryItems: request.query.map { QueryItem(name: $0.name, value: $0.value) },
             headers: headers, requestID: id)
+        identity = ForwardedClient(headers)
     }
 }
 

@@ -18,16 +18,14 @@ extension ControlHandlers {
         let goal = MigrationRequest.Goal.move(
             slots, from: try shardID(ifGiven: order.source_shard_id, at: "/source_shard_id"),
             to: try shardID(order.target_shard_id, at: "/target_shard_id"))
-        return try await submit(migration(to: goal, order.options, in: request), by: request)
+        return try await submit(migration(to: goal, order.options), by: request)
     }
 
-    /// Adds `If-Match` and the options to the goal of a migration or a rebalance.
+    /// Adds the options to the goal of a migration or a rebalance.
     func migration(
-        to goal: MigrationRequest.Goal, _ options: MigrationOptionsDocument?,
-        in request: HTTPRequest
+        to goal: MigrationRequest.Goal, _ options: MigrationOptionsDocument?
     ) throws(Problem) -> JobRequest {
         var migration = MigrationRequest(goal)
-        migration.condition = try condition(in: request, of: .topology)
         migration.options = try options?.change(at: "/options")
         return .migration(migration)
     }

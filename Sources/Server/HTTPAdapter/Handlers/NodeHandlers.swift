@@ -41,32 +41,27 @@ extension ControlHandlers {
     }
 
     func removeNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let id = try nodeID(in: request)
-        return try await perform(.removeNode(id), by: request, isDryRun: isDryRun) {
-            HTTPResponse(status: 204, headers: $0.headers)
-        }
+        return HTTPResponse(status: 204, headers: try await perform(.removeNode(id)).headers)
     }
 
     func setReplication(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let id = try nodeID(in: request)
         let primary = try nodeID(
             request.json(ReplicationDocument.self).primary_id, at: "/primary_id")
-        return try await perform(.replicate(id, primary: primary), by: request, isDryRun: isDryRun)
-        { reading throws(Problem) in try node(id, reading) }
+        return try node(id, await perform(.replicate(id, primary: primary)))
     }
 
     func updateNode(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let id = try nodeID(in: request)
         let document = try request.json(NodeDescriptionDocument.self)
         let rule = try document.promotion_rule?.choice(\PromotionRule.name, at: "/promotion_rule")
         let change = ChangeRequest.describeNode(
             id, NodeDescription(promotion: rule, zone: document.zone))
-        return try await perform(change, by: request, isDryRun: isDryRun) {
-            reading throws(Problem) in try node(id, reading)
-        }
+        return try node(id, await perform(change))
     }
 
     func node(_ id: NodeID, _ reading: Reading) throws(Problem) -> HTTPResponse {

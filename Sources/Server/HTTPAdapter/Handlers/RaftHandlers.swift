@@ -12,7 +12,9 @@ extension ControlHandlers {
     func getRaft(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let reading = localReading
-        return try reply(RaftDocument(reading.view, now: service.now()), from: reading)
+        return try reply(
+            RaftDocument(reading.view, now: service.now()), from: reading,
+            taggedBy: reading.view.state.revision)
     }
 
     func listRaftMembers(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
@@ -39,13 +41,11 @@ extension ControlHandlers {
     }
 
     func setVoting(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let isDryRun = try request.query("dry_run").flag("dry_run")
+        _ = try request.query()
         let id = try nodeID(in: request)
         let wanted = try request.json(VotingDocument.self).voting
             .choice(\VotingPreference.name, at: "/voting")
-        return try await perform(.setVoting(id, wanted), by: request, isDryRun: isDryRun) {
-            reading throws(Problem) in try node(id, reading)
-        }
+        return try node(id, await perform(.setVoting(id, wanted)))
     }
 
     func transferLeadership(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {

@@ -13,7 +13,7 @@ extension ControlHandlers {
         let goal = try order.goal(shard: { text, place throws(Problem) in
             try shardID(text, at: place)
         })
-        return try await submit(migration(to: goal, order.options, in: request), by: request)
+        return try await submit(migration(to: goal, order.options), by: request)
     }
 }
 

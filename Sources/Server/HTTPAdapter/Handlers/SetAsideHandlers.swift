@@ -29,7 +29,7 @@ extension ControlHandlers {
     func removeSetAside(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let id = request.parameter("id")
-        guard try await result(of: await service.persistence?.removeSetAside(id) ?? false) else {
+        guard try await result(of: await service.removeSetAside(id)) else {
             throw Problem(
                 .notFound, "This node has set nothing aside under that id; see GET /v1/set_aside.")
         }

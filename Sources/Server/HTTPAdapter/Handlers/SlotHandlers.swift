@@ -44,7 +44,7 @@ extension ControlHandlers {
         _ = try request.query("consistency")
         let document = SlotDocument(
             slot, reading.view, keyCount: service.keys.keyCount(in: slot))
-        return try reply(document, from: reading)
+        return try reply(document, from: reading, taggedBy: reading.view.state.revision)
     }
 
     func getKeySlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -56,36 +56,23 @@ extension ControlHandlers {
     }
 
     func assignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let query = try request.query("dry_run")
+        _ = try request.query()
         let assignments = try checked(request.json(SlotAssignmentsDocument.self).assignments)
-        let isDryRun = try query.flag("dry_run")
-        let condition = try condition(in: request, of: .topology)
-        let outcome = try await result(
-            of: await service.assignSlots(assignments, expecting: condition, isDryRun: isDryRun))
-        return try reply(to: outcome)
+        return try reply(to: await result(of: await service.assignSlots(assignments)))
     }
 
     func unassignSlots(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let query = try request.query("dry_run", "slots", "shard_id")
+        let query = try request.query("slots", "shard_id")
         let shard = try shardID(ifGiven: query.text("shard_id"), at: "shard_id")
         guard let slots = try query.slots("slots") ?? shard.map({ _ in SlotSet.all }) else {
             throw Problem(parameter: "slots", "is required, or shard_id for all slots of a shard")
         }
-        let condition = try condition(in: request, of: .topology)
-        let isDryRun = try query.flag("dry_run")
-        let outcome = try await result(
-            of: await service.unassignSlots(
-                slots, from: shard, expecting: condition, isDryRun: isDryRun))
-        return try reply(to: outcome)
+        return try reply(to: await result(of: await service.unassignSlots(slots, from: shard)))
     }
 
-    private func reply(to outcome: RequestOutcome<SlotReport>) throws(Problem) -> HTTPResponse {
-        switch outcome {
-        case .planned(let plan, let reading): return try reply(PlanDocument(plan), from: reading)
-        case .done(let report):
-            let after = localReading
-            return try reply(AssignedSlotsDocument(report, after.view.state), from: after)
-        }
+    private func reply(to report: SlotReport) throws(Problem) -> HTTPResponse {
+        let after = localReading
+        return try reply(AssignedSlotsDocument(report, after.view.state), from: after)
     }
 
     func slot(in request: HTTPRequest) throws(Problem) -> HashSlot {

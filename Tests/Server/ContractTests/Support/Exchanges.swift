@@ -63,7 +63,7 @@ enum Exchanges {
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + starts("restoreCluster", "/v1/cluster/restore", restore)
-        + failovers + automation + migrations + imports + setAside
+        + failovers + automation + migrations + imports + setAside + audit + tagged
 
     /// The replies that every operation with a job has.
     private static func starts(
@@ -385,7 +385,15 @@ enum Exchanges {
         ) {
             $0.apply(.raiseLevel(.second, seen: 6))
         },
-        Exchange("withdrawJoin", 204, .delete("/v1/cluster/join")),
+        Exchange("withdrawJoin", 204, .delete("/v1/cluster/join")) { cluster in
+            var state = ClusterState(id: StubCluster.initialState.id)
+            let address = StubCluster.address(0)
+            _ = state.apply(
+                .found(founder: StubCluster.nodeIDs[0], address: address, at: .fourth), at: 1)
+            let target = ClusterID(high: 9, middle: 9, low: 9)
+            _ = state.apply(.seal(ClusterSeal(target: target, contact: address, nonce: 1)), at: 2)
+            cluster.publish { [state] _ in StubCluster.view(state) }
+        },
         Exchange("withdrawJoin", 404, .delete("/v1/cluster/join")) {
             $0.follow { $0.refusal = .notJoining }
         },

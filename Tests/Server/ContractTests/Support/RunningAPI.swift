@@ -8,6 +8,7 @@ import JSONCoding
 /// The API over a stub, on a port of its own.
 struct RunningAPI: Sendable {
     let cluster: StubCluster
+    let persistence: StubPersistence
     let port: UInt16
     let router: Router
     let api: ControlAPI
@@ -19,19 +20,17 @@ struct RunningAPI: Sendable {
     static let about = ControlAPI.Settings.About(version: "1.2.3", commit: "0123abc")
 
     /// Runs while `body` does.
-    static func run(_ body: (RunningAPI) async throws -> Void) async throws {
-        try await run(over: StubCluster(), body)
-    }
-
     static func run(
-        over cluster: StubCluster, imports: any KeyImports = NoImports(),
-        _ body: (RunningAPI) async throws -> Void
+        over cluster: StubCluster = StubCluster(), imports: any KeyImports = NoImports(),
+        hasPublicMetrics: Bool = false, _ body: (RunningAPI) async throws -> Void
     ) async throws {
+        let persistence = StubPersistence()
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
-            persistence: StubPersistence(), imports: imports)
+            persistence: persistence, imports: imports)
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
+        settings.hasPublicMetrics = hasPublicMetrics
         let api = ControlAPI(settings)
         let port = try api.start()
         api.open(service)
@@ -41,8 +40,10 @@ struct RunningAPI: Sendable {
                 try? await Task.sleep(for: .milliseconds(5))
             }
         }
+        let auditing = Task { await service.flushAudit() }
+        defer { auditing.cancel() }
         let running = RunningAPI(
-            cluster: cluster, port: port,
+            cluster: cluster, persistence: persistence, port: port,
             router: ControlAPI.router(service, about: about), api: api)
         let result: Result<Void, any Error>
         do { result = .success(try await body(running)) } catch { result = .failure(error) }

@@ -27,6 +27,7 @@ final class StubCluster: ControlPlane {
         var view: ClusterView
         var history: EventHistory
         var script = Script()
+        var changeCount = 0
     }
 
     static let nodeIDs = (1...4).map { NodeID(high: UInt64($0) << 60, middle: 7, low: 9) }
@@ -72,13 +73,18 @@ final class StubCluster: ControlPlane {
     ) async throws(ClusterError) -> EngineAnswer {
         if let refusal = state.withLock({ $0.script.refusal }) { throw refusal }
         switch call {
+        case .propose(.audit): break
+        case .propose, .transferLeadership, .withdrawJoin: state.withLock { $0.changeCount += 1 }
+        default: break
+        }
+        switch call {
         case .propose(let command): return apply(command)
         case .readIndex:
             return .readable(state.withLock { $0.view.raft.applied.rawValue })
         case .transferLeadership(let target):
             return .leads(target ?? Self.nodeIDs[1], term: Term(3))
         case .withdrawJoin:
-            return .applied(.changed, revision: state.withLock { $0.view.raft.applied.rawValue })
+            return apply(.unseal(nonce: 1))
         case .shareImport, .findImport: return .importAccess(nil)
         case .awaitApplied: return .lagging([Self.nodeIDs[3]])
         case .surveyLevels:
@@ -113,6 +119,9 @@ final class StubCluster: ControlPlane {
     }
 
     // MARK: What tests do to it
+
+    /// The calls that have asked for a change. Entries that only carry the audit do not count.
+    var changeCount: Int { state.withLock { $0.changeCount } }
 
     func follow(_ change: (inout Script) -> Void) {
         state.withLock { change(&$0.script) }

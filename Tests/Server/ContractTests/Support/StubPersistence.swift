@@ -1,10 +1,14 @@
 import ClusterService
 import EmberCluster
+import Synchronization
 
 /// The key files of the stub: it has set the writes of one failover aside.
-struct StubPersistence: KeyPersistence {
+final class StubPersistence: KeyPersistence {
     static let id = "diverged-5be0cd19137e2179"
 
+    private let removals = Atomic(0)
+
+    var removalCount: Int { removals.load(ordering: .relaxed) }
     var status: PersistenceStatus { PersistenceStatus(.everysec) }
     var isDamaged: Bool { false }
 
@@ -15,7 +19,10 @@ struct StubPersistence: KeyPersistence {
         return [SetAsideData(id: Self.id, reason: "diverged", files: [file], byteCount: 1_420)]
     }
 
-    func removeSetAside(_ id: String) async throws(ClusterError) -> Bool { id == Self.id }
+    func removeSetAside(_ id: String) async throws(ClusterError) -> Bool {
+        removals.add(1, ordering: .relaxed)
+        return id == Self.id
+    }
 }
 
 extension Exchanges {

@@ -1,7 +1,5 @@
 // What clients call operations: the jobs of the log, and the failovers that no job has ordered.
 
-package import EmberCluster
-
 extension ClusterState {
     /// The jobs, and an ended job for each failover on record that has none. In no order.
     package var operations: [Job] { Array(jobs) + failoversWithoutJob }

@@ -1,0 +1,49 @@
+// `/v1/audit`: who has changed what, and who was refused.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+
+extension ControlHandlers {
+    func listAuditRecords(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        let query = try request.listQuery(
+            "consistency", "kind", "user", "subject", "after_id")
+        let kind = try query.choice("kind", of: AuditRecordDocument.Kind.self)
+        let (user, subject) = (try query.text("user"), try query.text("subject"))
+        let last = try query.integer("after_id", in: 0...UInt64(Int64.max)) ?? 0
+        let records = try value(of: service.auditRecords(in: reading.view)).filter { record in
+            record.id > last && kind.admits(record.kind.name) && user.admits(record.user)
+                && record.subject.hasPrefix(subject ?? "")
+        }
+        let page = try request.page(of: records, descending: true) { PageKey($0.id) }
+        return try reply(
+            AuditRecordListDocument(
+                records: page.items.map { AuditRecordDocument($0) },
+                next_page_token: page.nextToken), from: reading)
+    }
+}
+
+extension AuditRecord.Kind {
+    fileprivate var name: AuditRecordDocument.Kind {
+        switch self {
+        case .change: .change
+        case .refusal: .refusal
+        }
+    }
+}
+
+extension AuditRecordDocument {
+    fileprivate init(_ record: AuditRecord) {
+        self.init(
+            id: record.id, kind: record.kind.name.rawValue,
+            occurred_at: RFC3339.string(milliseconds: record.time), revision: record.revision,
+            node_id: record.node.description, user: record.user, client_address: record.address,
+            action: record.action, reason: record.reason, subject: record.subject,
+            detail: record.detail, count: record.count)
+    }
+}

@@ -1,0 +1,90 @@
+// A client that sends a safety header relies on it. So one that cannot be honoured is refused, and
+// never ignored.
+
+import APIDocuments
+import EmberCluster
+import HTTPServer
+import JSONCoding
+
+extension HTTPRequest {
+    /// - Throws: A problem that names the first header field that this method does not honour, or
+    ///   that may come only once.
+    func checkSafetyHeaders() throws(Problem) {
+        var seen: Set<String> = []
+        for field in headers.fields {
+            let name = field.name.lowercased()
+            if let fault = fault(ofHeader: name) { throw Problem(parameter: field.name, fault) }
+            if name == "idempotency-key" || name == "x-reason", !seen.insert(name).inserted {
+                throw Problem(parameter: field.name, "may be given once")
+            }
+        }
+    }
+
+    private func fault(ofHeader name: String) -> String? {
+        switch name {
+        case "if-match" where method.isRead:
+            "guards changes only; a read takes If-None-Match"
+        case "idempotency-key" where method != .post:
+            "goes with POST only; guard a repeat of this request with If-Match"
+        case "if-unmodified-since", "if-range":
+            "is not supported; send an ETag as If-Match with a change"
+        // A cache may send these two with any read, and a whole reply is always right.
+        case "if-none-match", "if-modified-since":
+            method.isRead ? nil : "is not supported by changes; send an ETag as If-Match"
+        case "x-idempotency-key": "is called Idempotency-Key here"
+        case "dry-run", "x-dry-run": method.isRead ? nil : "is the query parameter dry_run here"
+        default: nil
+        }
+    }
+
+    /// The text of `X-Reason`; nil without one.
+    var reason: String? {
+        get throws(Problem) {
+            let reason = headers["X-Reason"]
+            guard reason?.utf8.count ?? 0 <= AuditRecord.textByteLimit else {
+                throw Problem(
+                    parameter: "X-Reason", "may have \(AuditRecord.textByteLimit) bytes at most")
+            }
+            return reason
+        }
+    }
+
+    /// `Idempotency-Key`, with a digest of what this user asks for. A repeat may wait for another
+    /// time, and may write the same JSON in another way.
+    func idempotencyKey(of user: String) -> IdempotencyKey? {
+        guard let text = headers["Idempotency-Key"] else { return nil }
+        let query = queryItems.filter { $0.name != "wait" && $0.name != "dry_run" }
+            .map { "\($0.name)=\($0.value ?? [])" }.sorted()
+        let json = try? JSONReader.read(
+            CanonicalJSON.self, from: body, sizeLimit: body.count, unknownFields: .ignored)
+        let parts = [user, path, json?.text ?? "\(body.count)"] + query
+        // FNV-1a. A collision harms only the client that has chosen both requests.
+        let fingerprint = parts.joined(separator: "\0").utf8.reduce(0xCBF2_9CE4_8422_2325 as UInt64)
+        { ($0 ^ UInt64($1)) &* 0x100_0000_01B3 }
+        return IdempotencyKey(text, fingerprint: fingerprint)
+    }
+}
+
+/// Any JSON value as text, with its fields in order. Passwords are left out, because the log keeps
+/// a digest of the text, and anybody who reads it could try guesses against that.
+private struct CanonicalJSON: Decodable {
+    let text: String
+
+    init(from decoder: any Decoder) throws {
+        if let object = try? [String: CanonicalJSON](from: decoder) {
+            let fields = object.filter { !$0.key.hasPrefix("password") }
+            text = "{" + fields.map { "\($0.key):\($0.value.text)," }.sorted().joined() + "}"
+        } else if let array = try? [CanonicalJSON](from: decoder) {
+            text = "[" + array.map { $0.text + "," }.joined() + "]"
+        } else {
+            let value = try decoder.singleValueContainer()
+            if let string = try? value.decode(String.self) {
+                text = "\(string.utf8.count)\"" + string
+            } else if let flag = try? value.decode(Bool.self) {
+                text = "\(flag)"
+            } else {
+                text = (try? value.decode(Double.self))?.description ?? "null"
+            }
+        }
+    }
+}
