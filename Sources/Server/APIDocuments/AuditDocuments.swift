@@ -3,7 +3,7 @@ public struct AuditRecordListDocument: Codable, Hashable, Sendable {
     /// The newest first.
     public var records: [AuditRecordDocument]
     /// The `page_token` of the next page; nil on the last one.
-    public var next_page_token: String?
+    @Nullable public var next_page_token: String?
 
     package init(records: [AuditRecordDocument], next_page_token: String?) {
         self.records = records

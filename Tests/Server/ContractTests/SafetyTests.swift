@@ -24,9 +24,25 @@ import Testing
         try await RunningAPI.run { api in
             api.cluster.follow { $0.holdsJobs = true }
             exchange.setUp(api.cluster)
+            Self.giveWork(to: id, in: api.cluster)
             // Its own request raises the level.
             if id != "setFeatureLevel" { api.cluster.apply(.raiseLevel(.fourth, seen: 1_000)) }
             try await body(api, exchange.request, operation)
+        }
+    }
+
+    /// The exchanges of these operations find nothing to do.
+    private static func giveWork(to id: String, in cluster: StubCluster) {
+        switch id {
+        case "resumeAutomation":
+            let pause = AutomationPause(
+                .failover, reason: "r", createdBy: "test", createdAt: StubCluster.created,
+                expiresAt: StubCluster.created + 1)
+            cluster.apply(.automate(.pause(pause)))
+        case "resumeOperation", "cutOverOperation":
+            let change = MigrationOptionsChange(isPaused: true, cutOver: .manual)
+            cluster.apply(.steerMigration(Exchanges.job, change))
+        default: break
         }
     }
 
@@ -65,7 +81,8 @@ import Testing
             let dryRun = try await send(request, [:], isDryRun: true, to: api, as: operation)
             let plan = try dryRun.json()
             let revision = try #require(plan["based_on_revision"]?.integer, "\(dryRun.text)")
-            #expect(plan["plan"]?.array?.isEmpty == (id == Self.comparison), "\(dryRun.text)")
+            let isEmpty = plan["plan"] == .array([]) && plan["blockers"] == .array([])
+            #expect(isEmpty == (id == Self.comparison), "\(dryRun.text)")
             for isDryRun in [false, true] {
                 let stale = try await send(
                     request, ["If-Match": "\"999\""], isDryRun: isDryRun, to: api, as: operation)
