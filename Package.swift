@@ -202,6 +202,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CContract", "KeyImport",
+            "SecretHashing",
         ]),
     Layer.server.target(
         "RESPAdapter",
@@ -225,6 +226,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", logging, lifecycle, signals, "DataPath", "TransportSecurity",
+            "SecretHashing",
         ], linking: ["mimalloc"]),
 
     Layer.server.tests(
@@ -249,7 +251,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
-            "HTTPAdapter", "RESPAdapter", "KeyImport",
+            "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing",
         ]),
     Layer.server.tests(
         "NodeTests",

@@ -69,7 +69,7 @@ enum ImportRules {
         "HTTPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CContract", "KeyImport",
-            "Glibc",
+            "Glibc", "SecretHashing",
             "Synchronization",
         ],
         "RESPAdapter": [
@@ -92,7 +92,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
             "HostSystem", "NIOCore", "NIOPosix", "Logging", "ServiceLifecycle", "UnixSignals",
-            "Glibc", "Synchronization", "DataPath", "TransportSecurity",
+            "Glibc", "Synchronization", "DataPath", "TransportSecurity", "SecretHashing",
         ],
 
         "CMicrohttpd": [],

@@ -108,6 +108,8 @@ public struct Blocker: Hashable, Sendable {
         case noClusterSecret = "no_cluster_secret"
         /// The cluster has as many users, or tokens, as it takes.
         case limitReached = "limit_reached"
+        /// A token would have a higher role than its user.
+        case roleTooHigh = "role_too_high"
     }
 
     /// For programs; it does not change between releases.

@@ -10,7 +10,7 @@ package struct Caller: Sendable {
     /// Why, in the client's own words.
     package var reason: String?
     /// How the client has proved its name; nil where that cannot be revoked.
-    package private(set) var login: Login?
+    package internal(set) var login: Login?
 
     package init(principal: Principal, address: String, action: String, reason: String? = nil) {
         self.principal = principal

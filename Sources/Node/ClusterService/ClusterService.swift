@@ -44,6 +44,13 @@ package struct ClusterService: Sendable {
         return service
     }
 
+    /// The same service, but the caller keeps the role that it has shown.
+    var pinningCaller: ClusterService {
+        var service = self
+        service.caller.login = nil
+        return service
+    }
+
     func with(_ context: ChangeContext?) -> ClusterService {
         var service = self
         service.context = context

@@ -62,6 +62,8 @@ final class DeadlineWatch: Sendable {
         _ = entry
     }
 
+    var replies: [DeferredReply] { state.withLock { $0.entries.values.map(\.reply) } }
+
     /// Accepts nothing more and hands over what is being watched.
     func shut() -> [DeferredReply] {
         state.withLock { state in

@@ -27,12 +27,14 @@ final class DeferredReply: Sendable {
     private let server: HTTPServerCore
     let requestID: RequestID
     let isRead: Bool
+    private let revocation: HTTPRevocation?
 
     /// - Parameter connection: suspended already.
     init(
         _ connection: SuspendedConnection, server: HTTPServerCore, requestID: RequestID,
-        isRead: Bool
+        isRead: Bool, revocation: HTTPRevocation?
     ) {
+        self.revocation = revocation
         self.state = Mutex(.waiting(connection, nil))
         self.server = server
         self.requestID = requestID
@@ -61,6 +63,15 @@ final class DeferredReply: Sendable {
     /// Answers that the time is up, and cancels the work.
     func expire() {
         abandon(.deadlineExpired(isRead: isRead))
+    }
+
+    /// - Returns: Whether the client has lost its right, and has been answered so.
+    @discardableResult
+    func endIfRevoked() -> Bool {
+        guard let refusal = revocation?() else { return false }
+        server.deadlines.remove(self)
+        abandon(refusal)
+        return true
     }
 
     func abandon(_ refusal: HTTPRefusal) {

@@ -8,15 +8,20 @@ package protocol HTTPApplication: Sendable {
     /// The reply to a request that the server refuses by itself.
     func response(to refusal: HTTPRefusal, _ requestID: RequestID) -> HTTPResponse
 
-    /// Why a request with these fields `Host` and `Origin` must not reach its endpoint; nil if it
-    /// may. Called before the body is read.
-    func refusal(_ method: HTTPMethod, path: String, host: String?, origin: String?) -> HTTPRefusal?
+    /// Decides whether a request may reach its endpoint. Called before the body is read.
+    func admit(_ head: HTTPRequestHead, to endpoint: HTTPEndpoint) -> HTTPAdmission
+
+    /// Called for a request that begins to wait or to stream; nil if nothing ends it early. See
+    /// ``MHDServer/endRevokedRequests()``.
+    func revocation(of request: HTTPRequest) -> HTTPRevocation?
 }
 
 extension HTTPApplication {
-    package func refusal(
-        _ method: HTTPMethod, path: String, host: String?, origin: String?
-    ) -> HTTPRefusal? { nil }
+    package func admit(_ head: HTTPRequestHead, to endpoint: HTTPEndpoint) -> HTTPAdmission {
+        .granted(nil)
+    }
+
+    package func revocation(of request: HTTPRequest) -> HTTPRevocation? { nil }
 }
 
 /// One thing that can be asked for. A class, so that matching a request costs one reference.
@@ -95,6 +100,16 @@ package enum HTTPRefusal: Hashable, Sendable {
     case foreignHost(String)
     /// A web page of this origin asks for a change.
     case foreignOrigin(String)
+    /// The request has no credentials, or a token that is not valid.
+    case unauthenticated(hasToken: Bool)
+    /// The client lacks the role with this name.
+    case forbidden(needs: String)
+    /// The client has sent too many wrong tokens.
+    case throttled(retryAfter: Duration)
+    /// The application cannot check credentials yet.
+    case usersUnknown
+    /// The client has lost its right while it waited. A change may have taken effect.
+    case revoked(isRead: Bool)
     /// The client has shown no certificate, and the path needs one.
     case certificateRequired
     case bodyNotAllowed

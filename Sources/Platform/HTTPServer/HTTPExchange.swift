@@ -29,6 +29,8 @@ final class HTTPExchange {
     private let startedAt: Instant?
 
     private var refusal: HTTPRefusal?
+    private var identity: (any Sendable)?
+    private var revocation: HTTPRevocation?
     private var body: [UInt8] = []
     private var bodyCount = 0
     private var reply: DeferredReply?
@@ -71,17 +73,17 @@ final class HTTPExchange {
         guest?.headerArrived()
         guest?.tls?.noteProgress()
         let framing = header.framing
-        refusal =
-            server.application.refusal(method, path: path, host: header.host, origin: header.origin)
-            ?? refusal(of: framing)
+        let denial = admit()
+        refusal = denial ?? refusal(of: framing)
         if lacksCertificate { refusal = .certificateRequired }
         if isCrowdedOut { refusal = .tooManyConnections }
-        if framing == .ambiguous { return finish() }
+        // A body without a length could be long, and a stranger's is not waited for.
+        if framing == .ambiguous || denial != nil && framing == .chunked { return finish() }
         let isRefused = refusal != nil || match.endpoint.body.isDiscarded
         if isRefused, framing.isLonger(than: Self.discardLimit) || header.expectsContinue {
             return finish()
         }
-        if case .length(let count) = framing, refusal == nil { body.reserveCapacity(count) }
+        if case .length(let count) = framing, !isRefused { body.reserveCapacity(count) }
         return .YES
     }
 
@@ -117,6 +119,19 @@ final class HTTPExchange {
     }
 
     // MARK: The request
+
+    /// - Returns: Why the application refuses the client; nil if it does not.
+    private func admit() -> HTTPRefusal? {
+        let head = HTTPRequestHead(
+            method: method, path: path, host: header.host, origin: header.origin,
+            bearerToken: header.bearerToken, certificateName: guest?.tls?.certificateName,
+            connection: connection)
+        switch server.application.admit(head, to: match.endpoint) {
+        case .granted(let client): identity = client
+        case .refused(let refusal): return refusal
+        }
+        return nil
+    }
 
     private var bodyLimit: Int {
         if case .json(let limit?) = match.endpoint.body { return limit }
@@ -185,8 +200,12 @@ final class HTTPExchange {
                 server.application.response(to: refusal ?? .malformedTarget, requestID))
         }
         switch match.endpoint.work(request) {
-        case .ready(let response): return send(response)
-        case .later(let work): return suspend(for: work)
+        case .ready(let response):
+            if response.stream != nil { revocation = server.application.revocation(of: request) }
+            return send(response)
+        case .later(let work):
+            revocation = server.application.revocation(of: request)
+            return suspend(for: work)
         }
     }
 
@@ -207,6 +226,7 @@ final class HTTPExchange {
             method: method, path: path, parameters: match.parameters, queryItems: queryItems,
             headers: connection.headers, body: body,
             clientAddress: PeerAddress(ember_mhd_client_address(connection)), requestID: requestID)
+        request.identity = identity
         request.certificateName = guest?.tls?.certificateName
         return request
     }
@@ -215,13 +235,15 @@ final class HTTPExchange {
         MHD_suspend_connection(connection)
         let reply = DeferredReply(
             SuspendedConnection(connection), server: server, requestID: requestID,
-            isRead: method.isRead)
+            isRead: method.isRead, revocation: revocation)
         self.reply = reply
         let limit = match.endpoint.deadline ?? server.configuration.deadline
         guard server.deadlines.add(reply, within: limit) else {
             reply.abandon(.shuttingDown(isRead: method.isRead, wasStarted: false))
             return .YES
         }
+        // The client may have lost its right since the header came.
+        if reply.endIfRevoked() { return .YES }
         reply.attach(Task { reply.complete(await work()) })
         return .YES
     }
@@ -234,7 +256,8 @@ final class HTTPExchange {
             response = full.notModified
         }
         if let body = response.stream, method != .head {
-            let stream = HTTPStream(body, on: connection, in: server.streams)
+            let stream = HTTPStream(
+                body, on: connection, in: server.streams, revocation: revocation)
             if let refusal = server.streams.admit(stream) {
                 response = server.application.response(to: refusal, requestID)
             } else {
@@ -252,6 +275,7 @@ final class HTTPExchange {
         sentCount = isBodyless ? 0 : response.body?.count ?? 0
         guest?.replyBegins(isStream: stream != nil)
         let result = MHD_queue_response(connection, UInt32(response.status), reply)
+        stream?.endIfRevoked()
         if result == .YES { stream?.start() }
         return result
     }

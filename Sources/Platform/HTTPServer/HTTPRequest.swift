@@ -40,6 +40,8 @@ package struct HTTPRequest: Sendable {
     package var body: [UInt8]
     package var clientAddress: PeerAddress
     package var requestID: RequestID
+    /// What ``HTTPApplication/admit(_:to:)`` has found out about the client.
+    package var identity: (any Sendable)?
     /// The user that the client's verified certificate names.
     package var certificateName: String?
 

@@ -87,10 +87,15 @@ package final class HTTPStream: Sendable {
     private let body: HTTPStreamBody
     private let connection: SuspendedConnection
     private let streams: HTTPStreams
+    private let revocation: HTTPRevocation?
     private let state: Mutex<State>
 
     /// - Parameter connection: Valid until ``close()``.
-    init(_ body: HTTPStreamBody, on connection: OpaquePointer, in streams: HTTPStreams) {
+    init(
+        _ body: HTTPStreamBody, on connection: OpaquePointer, in streams: HTTPStreams,
+        revocation: HTTPRevocation?
+    ) {
+        self.revocation = revocation
         self.body = body
         self.connection = SuspendedConnection(connection)
         self.streams = streams
@@ -195,6 +200,11 @@ package final class HTTPStream: Sendable {
 
     /// Ends the body behind what is written.
     func finish() { finish(.ending) }
+
+    /// Ends the body if the client has lost its right. It learns why when it connects again.
+    func endIfRevoked() {
+        if revocation?() != nil { finish() }
+    }
 
     /// Ends the body here and now.
     func cut() { finish(.cut) }

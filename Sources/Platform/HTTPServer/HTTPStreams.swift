@@ -58,5 +58,5 @@ final class HTTPStreams: Sendable {
         for stream in all { stream.cut() }
     }
 
-    private var all: [HTTPStream] { state.withLock { Array($0.streams.values) } }
+    var all: [HTTPStream] { state.withLock { Array($0.streams.values) } }
 }

@@ -27,6 +27,8 @@ struct HeaderDigest {
     /// A field that comes twice is joined by a comma, and so names no host.
     private(set) var host: String?
     private(set) var origin: String?
+    /// Of the first `Authorization` with that scheme. It is valid while the request is served.
+    private(set) var bearerToken: UnsafeRawBufferPointer?
 
     /// - Parameter connection: one whose request header has arrived.
     init(_ connection: OpaquePointer) {
@@ -67,6 +69,8 @@ struct HeaderDigest {
             host = host.map { $0 + "," + text(value, valueSize) } ?? text(value, valueSize)
         } else if isNamed("Origin") {
             origin = (origin.map { $0 + "," } ?? "") + text(value, valueSize)
+        } else if isNamed("Authorization") {
+            noteAuthorization(value, valueSize)
         } else if isNamed("Expect") {
             expectsContinue = true
         } else if isNamed("If-Match") || isNamed("If-Unmodified-Since") || isNamed("If-Range")
@@ -74,6 +78,17 @@ struct HeaderDigest {
         {
             needsHandler = true
         }
+    }
+
+    /// `Bearer`, spaces, and the token (RFC 6750, section 2.1). Other schemes are for proxies.
+    private mutating func noteAuthorization(_ value: UnsafePointer<CChar>?, _ size: Int) {
+        guard bearerToken == nil, let value, size >= 6, strncasecmp(value, "Bearer", 6) == 0,
+            size == 6 || value[6] == 0x20
+        else { return }
+        var (start, end) = (6, size)
+        while start < end, value[start] == 0x20 { start += 1 }
+        while start < end, value[end - 1] == 0x20 { end -= 1 }
+        bearerToken = UnsafeRawBufferPointer(start: value + start, count: end - start)
     }
 
     private mutating func noteLength(_ value: String) {

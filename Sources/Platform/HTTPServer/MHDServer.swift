@@ -76,6 +76,12 @@ package final class MHDServer: Sendable {
     /// Connections that the server has closed or refused since its start.
     package var cuts: HTTPCuts { core.listener.cuts }
 
+    /// Ends each wait and each stream whose ``HTTPRevocation`` says so. Any thread may call it.
+    package func endRevokedRequests() {
+        for reply in core.deadlines.replies { reply.endIfRevoked() }
+        for stream in core.streams.all { stream.endIfRevoked() }
+    }
+
     /// Stops without cutting anybody off who can be served in time. New connections are refused at
     /// once; replies say `Connection: close`; requests that are not done within `grace` get a 503.
     /// Does nothing the second time.

@@ -21,6 +21,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case noClusterSecret = "no_cluster_secret"
     /// The cluster has as many users, or tokens, as it takes.
     case limitReached = "limit_reached"
+    /// A token would have a higher role than its user.
+    case roleTooHigh = "role_too_high"
     /// Another token has the name.
     case nameTaken = "name_taken"
     /// The joining node has users of its own, which it would lose.

@@ -195,6 +195,10 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case transferLeadership = "transfer_leadership"
         case withdrawJoin = "withdraw_join"
         case removeSetAside = "remove_set_aside"
+        case putUser = "put_user"
+        case removeUser = "remove_user"
+        case addToken = "add_token"
+        case removeToken = "remove_token"
     }
 
     /// An ``Action``.

@@ -7,11 +7,11 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case invalidArgument = "invalid_argument"
     /// Send one JSON document in UTF-8, with no field twice. `errors` says what is wrong.
     case malformedJSON = "malformed_json"
-    /// Reserved. This version does not send it.
+    /// Send a valid token, as `Authorization: Bearer TOKEN`.
     case unauthenticated
-    /// Reserved. This version does not send it.
+    /// Use a token with the role that `detail` names. `GET /v1/whoami` shows yours.
     case forbidden
-    /// Use the node's address, or start it with the name in `--http-hosts`.
+    /// Send a token, use the node's address, or start it with the name in `--http-hosts`.
     case hostNotAllowed = "host_not_allowed"
     /// Check the path and the id. Only the latest operations and failovers are kept.
     case notFound = "not_found"

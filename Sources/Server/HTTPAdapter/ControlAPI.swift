@@ -37,6 +37,8 @@ package final class ControlAPI: Sendable {
         package var allowedHosts: [String] = []
         /// The names that the node binds to and announces. Requests may have them in `Host`.
         package var ownHosts: [String] = []
+        /// Whether `/metrics` and the checks of the probes are shown without credentials.
+        package var hasPublicMetrics = false
 
         package init(
             about: About, server: HTTPServerConfiguration = HTTPServerConfiguration(),
@@ -50,12 +52,11 @@ package final class ControlAPI: Sendable {
 
     private let settings: Settings
     private let metrics = MetricsCollector()
-    private let gate: ServiceGate
+    private let gate = ServiceGate()
     private let server = Mutex<MHDServer?>(nil)
 
     package init(_ settings: Settings) {
         self.settings = settings
-        gate = ServiceGate(HostPolicy(allowed: settings.allowedHosts, own: settings.ownHosts))
     }
 
     /// Binds the port. Until ``open(_:metrics:)``, every path but `/livez` answers 503.
@@ -91,7 +92,14 @@ package final class ControlAPI: Sendable {
         service.published.answerForwarded(with: forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
-        gate.open(router, service)
+        let policy = AccessPolicy(
+            router.routes, service,
+            hosts: HostPolicy(allowed: settings.allowedHosts, own: settings.ownHosts),
+            hasPublicMetrics: settings.hasPublicMetrics)
+        service.published.access.onChange { [weak self] in
+            self?.server.withLock { $0 }?.endRevokedRequests()
+        }
+        gate.open(router, policy)
     }
 
     /// Lets requests end for at most `grace`, then answers the rest with 503.
@@ -121,26 +129,22 @@ package final class ControlAPI: Sendable {
 private final class ServiceGate: HTTPApplication {
     private final class Opened: Sendable {
         let router: Router
-        let service: ClusterService
+        let policy: AccessPolicy
 
-        init(_ router: Router, _ service: ClusterService) {
+        init(_ router: Router, _ policy: AccessPolicy) {
             self.router = router
-            self.service = service
+            self.policy = policy
         }
     }
-
-    private let hosts: HostPolicy
 
     /// Set once, and then owned by this object. Every request reads it. An `AtomicLazyReference`
     /// would cost 2 % of its time.
     private let opened = Atomic<Unmanaged<Opened>?>(nil)
 
-    init(_ hosts: HostPolicy) { self.hosts = hosts }
-
     deinit { opened.load(ordering: .acquiring)?.release() }
 
-    func open(_ router: Router, _ service: ClusterService) {
-        let new = Unmanaged.passRetained(Opened(router, service))
+    func open(_ router: Router, _ policy: AccessPolicy) {
+        let new = Unmanaged.passRetained(Opened(router, policy))
         let former = opened.exchange(new, ordering: .acquiringAndReleasing)
         precondition(former == nil, "the API was opened twice")
     }
@@ -156,13 +160,13 @@ private final class ServiceGate: HTTPApplication {
         Problem(refusal).response(requestID)
     }
 
-    func refusal(
-        _ method: HTTPMethod, path: String, host: String?, origin: String?
-    ) -> HTTPRefusal? {
-        hosts.refusal(method, path: path, host: host, origin: origin) {
-            let service = opened.load(ordering: .acquiring)?.takeUnretainedValue().service
-            return service?.view.state.nodes.map(\.address.host) ?? []
-        }
+    func admit(_ head: HTTPRequestHead, to endpoint: HTTPEndpoint) -> HTTPAdmission {
+        guard let opened = opened.load(ordering: .acquiring) else { return .granted(nil) }
+        return opened._withUnsafeGuaranteedRef { $0.policy.admit(head, to: endpoint) }
+    }
+
+    func revocation(of request: HTTPRequest) -> HTTPRevocation? {
+        opened.load(ordering: .acquiring)?.takeUnretainedValue().policy.revocation(of: request)
     }
 
     private static let alive = HTTPEndpoint(

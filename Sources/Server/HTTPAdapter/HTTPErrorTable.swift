@@ -18,6 +18,7 @@ extension BlockerCode {
         case .noMemory: self = .noMemory
         case .noClusterSecret: self = .noClusterSecret
         case .limitReached: self = .limitReached
+        case .roleTooHigh: self = .roleTooHigh
         }
     }
 }

@@ -149,6 +149,9 @@ package final class NodeRuntime: ControlPlane {
                 let address = listening.announced(busPort: bus.value.port)
                 let engine = try Self.makeEngine(
                     stored, recovered, at: place, address: address, settings: settings)
+                guard protection?.phase == .required || !engine.knowsCredentials else {
+                    throw Self.missingSecret
+                }
                 let control = ControlLoop(
                     loop: loop, bus: bus.value, engine: engine, published: published,
                     counters: counters, log: log, data: data, witness: witness, mustEnd: mustEnd)
@@ -175,6 +178,10 @@ package final class NodeRuntime: ControlPlane {
             ])
         return started.address
     }
+
+    private static let missingSecret = DataDirectoryError(
+        "the cluster of this node has users, and they need a protected bus; start the node with "
+            + "--cluster-secret-file, in the phase required")
 
     private struct Started: Sendable {
         let control: NIOLoopBound<ControlLoop>

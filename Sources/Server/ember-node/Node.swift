@@ -33,6 +33,7 @@ struct Node: Service {
         let runtime = try NodeRuntime.open(directory, log: log)
         runtime.published.access.configure(
             hasClusterSecret: settings.protection?.phase == .required)
+        let tokens = BootstrapTokens(settings, for: runtime.published.access, log: log)
         runtime.published.requireFullCoverage(settings.requiresFullCoverage)
         runtime.published.serving.allowsReadsWhenDown = settings.allowsReadsWhenDown
         let keyspace = makeKeyspace()
@@ -73,6 +74,8 @@ struct Node: Service {
         let sources = metrics(runtime, resp, service, keyspace, replication)
         api.open(service, metrics: sources + [{ certificates.write(to: &$0) }])
 
+        let tokenWatch = Task { try? await tokens.watch() }
+        defer { tokenWatch.cancel() }
         let imports = Task { await service.resumeImports() }
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
@@ -256,6 +259,7 @@ struct Node: Service {
             about: .init(version: Self.version, commit: BuildCommit.ofThisProgram), server: server,
             observer: observer)
         api.allowedHosts = settings.httpHosts
+        api.hasPublicMetrics = settings.hasPublicMetrics
         api.ownHosts = [settings.bind, settings.announceHost]
         return api
     }

@@ -155,7 +155,7 @@ import Testing
             { try await ann.addSlotsHere(slots(9_000, 9_000)) },
             { try await ann.meet(host: "10.0.0.9", respPort: 7_009) },
             { try await ann.withdrawJoin() }, { _ = try await ann.transferLeadership(to: nil) },
-            { _ = try await ann.perform(.removeNode(node(2)), expecting: nil, isDryRun: true) },
+            { try await ann.removeNode(node(2)) },
         ]
         for change in changes {
             await #expect(throws: ClusterError.forbidden(needs: .operator)) { try await change() }

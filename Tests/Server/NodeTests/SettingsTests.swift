@@ -207,6 +207,35 @@ import Testing
         #expect(read(alone).1.first?.contains("needs --cluster-secret-file") == true)
     }
 
+    @Test func `a bootstrap token needs a cluster secret, and a file that is private`() throws {
+        let path = "/tmp/ember-token-\(UInt64.random(in: 0 ... .max))"
+        defer { for file in [path, path + ".secret"] { unlink(file) } }
+        func write(_ text: String, to file: String, mode: mode_t = 0o600) {
+            unlink(file)
+            let descriptor = open(file, O_CREAT | O_WRONLY, mode)
+            _ = text.withCString { Glibc.write(descriptor, $0, strlen($0)) }
+            close(descriptor)
+        }
+        let (long, bare) = (String(repeating: "t", count: 22), ["--data-dir", "/tmp/d"])
+        write(long, to: path + ".secret")
+        let token = bare + ["--bootstrap-token-file", path]
+        let both = token + ["--cluster-secret-file", path + ".secret"]
+        func problem(_ arguments: [String]) -> String { read(arguments).1.joined() }
+        #expect(problem(both).contains("No such file"))
+        write(long, to: path, mode: 0o644)
+        #expect(problem(both).contains("chmod 600"))
+        write("tiny", to: path)
+        #expect(problem(both).contains("22 characters") && !problem(both).contains("tiny"))
+        write("# \(long)a\n\(long)b\r\n\(long)c\n", to: path)
+        #expect(problem(both) == "")
+        #expect(try BootstrapTokens.read(path).count == 2)
+        for arguments in [token, both + ["--cluster-secret-phase", "sending"]] {
+            #expect(problem(arguments).contains("needs --cluster-secret-file"))
+        }
+        // Without a certificate, tokens would cross the network in clear.
+        #expect(problem(both + ["--bind", "10.0.0.1"]).contains("--insecure-bind"))
+    }
+
     @Test func `timing that contradicts itself is refused`() {
         let (_, problems) = read([
             "--data-dir", "/tmp/d", "--heartbeat-interval-ms", "200", "--lease-ms", "500",

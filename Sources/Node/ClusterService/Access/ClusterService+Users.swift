@@ -11,6 +11,31 @@ package struct AccessOutcome: Hashable, Sendable {
     package let pending: [NodeID]
 }
 
+/// The fields of a user that a request names. The others are nil.
+package struct UserFields: Sendable {
+    /// The inner nil takes the role away.
+    package var role: AccessRole??
+    package var isEnabled: Bool?
+    package var needsNoPassword: Bool?
+    package var passwordHashes: [SecretHash]?
+    /// In their normal form.
+    package var rules: [String]?
+
+    package init() {}
+
+    /// As in Redis, a user has either passwords or `nopass`.
+    fileprivate func apply(to user: inout User) {
+        if let role { user.role = role }
+        if let isEnabled { user.isEnabled = isEnabled }
+        if let rules { user.rules = rules }
+        if let passwordHashes {
+            (user.passwordHashes, user.needsNoPassword) = (passwordHashes, false)
+        }
+        if let needsNoPassword { user.needsNoPassword = needsNoPassword }
+        if user.needsNoPassword { user.passwordHashes = [] }
+    }
+}
+
 extension ClusterService {
     /// Each conflict means that another change of the user has succeeded.
     private static let attemptLimit = 32
@@ -47,6 +72,31 @@ extension ClusterService {
         throw .overloaded
     }
 
+    /// - Parameter isReplacing: The user need not exist. It is enabled, and has nothing but the
+    ///   fields.
+    /// - Throws: ``ClusterError/unknownUser(_:)``.
+    package func setUser(
+        named name: String, to fields: UserFields, isReplacing: Bool
+    ) async throws(ClusterError) -> AccessOutcome {
+        try await changeUser(named: name) { user throws(ClusterError) in
+            if isReplacing {
+                let revision = user.revision
+                user = User(name: name)
+                (user.isEnabled, user.revision) = (true, revision)
+            } else if user.revision == 0, name != User.defaultName {
+                throw .unknownUser(name)
+            }
+            fields.apply(to: &user)
+        }
+    }
+
+    /// Like ``deleteUsers(_:)``, but throws ``ClusterError/unknownUser(_:)``.
+    package func deleteUser(named name: String) async throws(ClusterError) -> AccessOutcome {
+        let outcome = try await deleteUsers([name])
+        guard outcome.count > 0 || receipt != nil else { throw .unknownUser(name) }
+        return outcome
+    }
+
     /// Deletes those of the users that exist, with their tokens.
     ///
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` for the user `default`.
@@ -58,6 +108,12 @@ extension ClusterService {
         let known = Set(names).filter { state.users[$0] != nil }.sorted()
         if !known.isEmpty { try await commit(.changeAccess(.removeUsers(known))) }
         return await outcome(count: known.count)
+    }
+
+    /// All users, with `default`, in no order.
+    package func users(in state: ClusterState) -> [User] {
+        state.users.filter { $0.name != User.defaultName }
+            + [user(named: User.defaultName, in: state)].compactMap(\.self)
     }
 
     /// The user in the log. `default` exists before it is there, as this node has it.
@@ -78,7 +134,7 @@ extension ClusterService {
     }
 
     /// A bus peer can read all keys and write to the log, so users would protect nothing.
-    private func requireClusterSecret() throws(ClusterError) {
+    func requireClusterSecret() throws(ClusterError) {
         guard !published.access.hasClusterSecret else { return }
         let message =
             "users need a protected bus; start every node with --cluster-secret-file, in the "
@@ -89,7 +145,7 @@ extension ClusterService {
     }
 
     /// Waits for the other members. A repeated request does so too, and shows who still lags.
-    private func outcome(count: Int) async -> AccessOutcome {
+    func outcome(count: Int) async -> AccessOutcome {
         let view = view
         let revision = view.state.accessRevision
         guard revision > 0, context?.dryRun == nil else {

@@ -39,7 +39,7 @@ extension ControlHandlers {
     private func change(
         _ request: HTTPRequest, at template: String, by handler: Route.Choosing
     ) async throws(Problem) -> HTTPResponse {
-        var caller = caller(of: request)
+        var caller = try caller(of: request)
         caller.reason = try request.reason
         let terms = try terms(of: request, at: template, by: caller)
         let outcome: RequestOutcome<Result<HTTPResponse, Problem>>
@@ -56,6 +56,15 @@ extension ControlHandlers {
         }
     }
 
+    private func caller(of request: HTTPRequest) throws(Problem) -> Caller {
+        let action = "\(request.method.rawValue) \(request.path)"
+        if let client = request.identity as? ForwardedClient {
+            return Caller(principal: client.principal, address: client.address, action: action)
+        }
+        guard let login = request.login else { throw problem(.unauthenticated) }
+        return Caller(login, address: "\(request.clientAddress)", action: action)
+    }
+
     private func run(
         _ handler: Route.Choosing, _ request: HTTPRequest
     ) async -> Result<HTTPResponse, Problem> {
@@ -67,12 +76,6 @@ extension ControlHandlers {
         } catch {
             return .failure(error)
         }
-    }
-
-    private func caller(of request: HTTPRequest) -> Caller {
-        Caller(
-            principal: .anonymous, address: "\(request.clientAddress)",
-            action: "\(request.method.rawValue) \(request.path)")
     }
 
     private func terms(
@@ -97,6 +100,8 @@ extension ControlHandlers {
         case ("nodes", _?): return .node(try nodeID(in: request))
         case ("shards", _?): return .shard(try shardID(in: request))
         case ("operations", _?), ("failovers", _?): return .job(try jobID(in: request))
+        case ("users", let name?): return .user(name)
+        case ("tokens", let name?): return .token(name)
         case ("failovers", nil):
             let shard = try request.json(FailoverRequestDocument.self).shard_id
             return .shard(try shardID(shard, at: "/shard_id"))

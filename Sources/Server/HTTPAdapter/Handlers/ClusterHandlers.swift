@@ -22,8 +22,12 @@ extension ControlHandlers {
     }
 
     func restoreCluster(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let manifest = try request.json(RestoreRequestDocument.self).manifest(service)
-        return try await submit(.bootstrap(manifest), by: request)
+        let wait = try wait(request.query("wait"))
+        let (state, manifest) = try request.json(RestoreRequestDocument.self).contents(service)
+        return try accepted(
+            await result(
+                of: await service.restore(
+                    state, as: manifest, createdBy: origin(of: request), waiting: wait)))
     }
 
     func getFeatureLevel(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
@@ -64,11 +68,13 @@ extension ClusterManifestDocument {
 }
 
 extension RestoreRequestDocument {
-    fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
+    fileprivate func contents(
+        _ service: ClusterService
+    ) throws(Problem) -> (ClusterState, BootstrapManifest) {
         let targets = try nodes.targets(service)
         let backup = try snapshot.backup
         do throws(ClusterError) {
-            return try ClusterService.manifest(restoring: backup, on: targets)
+            return try (backup.state(), ClusterService.manifest(restoring: backup, on: targets))
         } catch {
             guard case .invalidArgument(let pointer, let message) = error else {
                 throw Problem(error)

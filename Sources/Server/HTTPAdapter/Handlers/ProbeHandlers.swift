@@ -16,7 +16,8 @@ extension ControlHandlers {
         _ = try request.query("verbose").flag("verbose")
         let threads = service.liveness
         if threads.ok { return Self.liveness }
-        return Self.document(HealthReportDocument(status: .failing, checks: [threads]), status: 503)
+        let checks = request.seesMetrics ? [threads] : []
+        return Self.document(HealthReportDocument(status: .failing, checks: checks), status: 503)
     }
 
     static let liveness = document(HealthReportDocument(status: .ok, checks: []), status: 200)
@@ -27,8 +28,8 @@ extension ControlHandlers {
         let checks = service.readiness.filter { !excluded.contains($0.name) }
         let isReady = checks.allSatisfy { $0.ok || $0.advisory }
         let isVerbose = try query.flag("verbose")
-        let report = HealthReportDocument(
-            status: isReady ? .ok : .failing, checks: isVerbose ? checks : checks.filter { !$0.ok })
+        let shown = checks.filter { request.seesMetrics && (isVerbose || !$0.ok) }
+        let report = HealthReportDocument(status: isReady ? .ok : .failing, checks: shown)
         return Self.document(report, status: isReady ? 200 : 503)
     }
 

@@ -36,6 +36,21 @@ extension Problem {
                 .hostNotAllowed,
                 "A web page of \(origin.prefix(300)) may not change anything here. To allow it, "
                     + "start the node with the name of its host in --http-hosts.")
+        case .unauthenticated(hasToken: false):
+            self.init(.unauthenticated, "Send a token, as in 'Authorization: Bearer TOKEN'.")
+        case .unauthenticated(hasToken: true):
+            self.init(.unauthenticated, "The token is unknown, has expired, or has been revoked.")
+        case .forbidden(let role):
+            self.init(.forbidden, "This needs the role \(role); GET /v1/whoami shows yours.")
+        case .throttled(let delay):
+            self.init(.rateLimited, "Too many wrong tokens have come from your address.")
+            retryAfter = delay
+        case .usersUnknown:
+            self.init(.notReady, "This node does not know the users of its cluster yet.")
+            retryAfter = .seconds(1)
+        case .revoked(let isRead):
+            let change = isRead ? "" : " What it has started goes on; see GET /v1/operations."
+            self.init(.unauthenticated, "The right to this request has ended meanwhile." + change)
         case .certificateRequired:
             self.init(
                 .unauthenticated,

@@ -60,6 +60,7 @@ extension Problem {
     package func response(_ requestID: RequestID) -> HTTPResponse {
         var headers: [(name: String, value: String)] = []
         if let allow { headers.append(("Allow", allow)) }
+        if code == .unauthenticated { headers.append(("WWW-Authenticate", "Bearer")) }
         if let retryAfter {
             headers.append(("Retry-After", String(retryAfter.secondsRoundedUp)))
         }

@@ -62,6 +62,9 @@ struct NodeSettings {
     var logLevel = Logger.Level.info
     var logFormat = LogFormat.text
     var secretFile: String?
+    /// An admin token of this node. With the file the user `default` is off.
+    var bootstrapTokenFile: String?
+    var hasPublicMetrics = false
     var secretPhase = BusProtection.Phase.required
     /// Made from ``secretFile`` at the start; nil: the bus is in clear.
     var protection: BusProtection?
@@ -104,15 +107,19 @@ struct SettingsReader {
         completePorts()
         completeHosts()
         readSecret()
+        checkBootstrapToken()
         checkTiming()
     }
 
     private mutating func completeHosts() {
         let isLocal = NodeSettings.isLoopback(settings.bind)
-        if !isLocal, !settings.allowsInsecureBind {
+        // A token file demands a cluster secret.
+        let isSecure = settings.bootstrapTokenFile != nil && !settings.hasPlainPort
+        if !isLocal, !isSecure, !settings.allowsInsecureBind {
             problems.append(
-                "\(origin("bind")): \(settings.bind) is not a loopback address, and there are no "
-                    + "credentials yet; add --insecure-bind yes if the network is trusted")
+                "\(origin("bind")): \(settings.bind) is not a loopback address, so it needs "
+                    + "--cluster-secret-file, --bootstrap-token-file, and --tls-cert-file with no "
+                    + "plain port; or add --insecure-bind yes if the network is trusted")
         }
         if settings.announceHost.isEmpty { settings.announceHost = settings.bind }
         if ["0.0.0.0", "::"].contains(settings.announceHost) {
@@ -226,6 +233,17 @@ struct SettingsReader {
         } catch {
             problems.append("\(origin("cluster-secret-file")): \(error)")
         }
+    }
+
+    private mutating func checkBootstrapToken() {
+        guard let file = settings.bootstrapTokenFile else { return }
+        let origin = origin("bootstrap-token-file")
+        if settings.secretFile == nil || settings.secretPhase != .required {
+            problems.append(
+                "\(origin): needs --cluster-secret-file, in the phase required; without it a "
+                    + "stranger can read all keys over the bus")
+        }
+        do { _ = try BootstrapTokens.read(file) } catch { problems.append("\(origin): \(error)") }
     }
 
     private mutating func checkTiming() {

@@ -1,5 +1,5 @@
-// Reads the secrets of the bus, at the start and at each SIGHUP. They stand in a file, because
-// other users of the machine can see a command line.
+// Reads the secrets of the bus, and bootstrap tokens. They stand in files, because other users of
+// the machine can see a command line.
 
 import BusSecurity
 import Glibc
@@ -17,8 +17,8 @@ enum SecretFile {
 
     private static let byteLimit = 64 << 10
 
-    private static func contents(of file: String) throws(SecretProblem) -> String {
-        let descriptor = open(file, O_RDONLY | O_CLOEXEC)
+    static func contents(of file: String) throws(SecretProblem) -> String {
+        let descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
             throw SecretProblem("\(file): \(String(cString: strerror(errno)))")
         }

@@ -82,6 +82,14 @@ extension Setting {
                 help: "the steps that give a running cluster a secret: sends in clear and takes "
                     + "both, seals and takes both, takes only what is sealed"),
             Setting(
+                "bootstrap-token-file", \.bootstrapTokenFile, .optional(.path("FILE")),
+                default: "none: clients need no credentials until the user default is turned off",
+                help: "admin tokens of this node, one a line, valid while they are there; even an "
+                    + "empty file turns the user default off"),
+            Setting(
+                "public-metrics", \.hasPublicMetrics, .flag,
+                help: "show /metrics and the checks of /readyz to clients without a token"),
+            Setting(
                 "announce-host", \.announceHost, .host, default: "bind address",
                 help: "host that other nodes and clients use to reach this node"),
             Setting(

@@ -1,0 +1,86 @@
+import ClusterEngine
+package import EmberCluster
+
+/// A token that a client asks for.
+package struct TokenRequest: Sendable {
+    let name: String
+    let user: String
+    let role: AccessRole?
+    let expiresAt: Int64?
+    package let hash: SecretHash
+
+    /// - Parameters:
+    ///   - role: Nil for the role of the user.
+    ///   - expiresAt: Milliseconds since 1970; nil for never.
+    package init(
+        name: String, user: String, role: AccessRole?, expiresAt: Int64?, hash: SecretHash
+    ) {
+        self.name = name
+        self.user = user
+        self.role = role
+        self.expiresAt = expiresAt
+        self.hash = hash
+    }
+
+    /// A name stands in a URL as it is.
+    fileprivate var hasValidName: Bool {
+        let isPlain = { (character: Character) in
+            character.isASCII && (character.isLetter || character.isNumber)
+        }
+        return name.utf8.count <= 64 && name.first.map(isPlain) == true
+            && name.allSatisfy { isPlain($0) || "-_.".contains($0) }
+    }
+}
+
+extension ClusterService {
+    /// Makes the token. If the same request has made it before, it keeps its first hash.
+    ///
+    /// - Throws: ``ClusterError/unknownUser(_:)``, ``ClusterError/tokenExists(_:)``, and
+    ///   ``ClusterError/blocked(_:)`` for a role above the user's.
+    package func createToken(_ request: TokenRequest) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        if receipt != nil { return await outcome(count: 0) }
+        guard request.hasValidName else {
+            throw .invalidArgument(
+                pointer: "/name",
+                message: "must be 1 to 64 letters, digits, '-', '_' or '.', and begin with a "
+                    + "letter or a digit")
+        }
+        let now = wallMilliseconds()
+        guard request.expiresAt ?? .max > now else {
+            throw .invalidArgument(pointer: "/expires_at", message: "must be in the future")
+        }
+        guard request.user != User.defaultName else {
+            throw .invalidArgument(
+                pointer: "/user",
+                message: "'default' stands for clients without credentials; make a user first, "
+                    + "with PUT /v1/users/{name}")
+        }
+        guard let user = try await stableState().users[request.user] else {
+            throw .unknownUser(request.user)
+        }
+        // The token of a user without a role is a password for the Redis port.
+        let highest = user.role ?? .viewer
+        guard request.role ?? highest <= highest else {
+            let message = "a token has at most the role of its user; raise that first"
+            throw .blocked([
+                Blocker(code: .roleTooHigh, subject: "user:\(user.name)", message: message)
+            ])
+        }
+        try requireClusterSecret()
+        let token = Token(
+            name: request.name, user: user.name, role: request.role ?? highest, hash: request.hash,
+            createdAt: now, createdBy: caller.principal.name, expiresAt: request.expiresAt)
+        let result = try await commit(.changeAccess(.addToken(token)))
+        return await outcome(count: result == .changed ? 1 : 0)
+    }
+
+    /// - Returns: Nil if there is no such token.
+    package func deleteToken(named name: String) async throws(ClusterError) -> AccessOutcome? {
+        try authorize(.admin)
+        if receipt != nil { return await outcome(count: 0) }
+        guard let token = try await stableState().tokens[name] else { return nil }
+        try await commit(.changeAccess(.removeToken(name, revision: token.revision)))
+        return await outcome(count: 1)
+    }
+}

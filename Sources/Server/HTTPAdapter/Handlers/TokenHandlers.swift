@@ -1,0 +1,94 @@
+// `/v1/tokens`. A secret is drawn here and stands in one reply; the service gets only its hash.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+import SecretHashing
+
+extension ControlHandlers {
+    func addTokens(to router: inout Router) {
+        router.on(.get, "/v1/tokens", "listTokens", choosing: reading(listTokens))
+        router.on(
+            .post, "/v1/tokens", "createToken", body: .json(limit: 4 << 10), deferred: createToken)
+        router.on(.get, "/v1/tokens/{name}", "getToken", choosing: reading(getToken))
+        router.on(.delete, "/v1/tokens/{name}", "deleteToken", deferred: deleteToken)
+    }
+
+    func listTokens(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        let user = try request.listQuery("consistency", "user").text("user")
+        let tokens = reading.view.state.tokens.filter { user.admits($0.user) }
+        let page = try request.page(of: tokens) { PageKey($0.name) }
+        let list = TokenListDocument(
+            tokens: page.items.map { document(of: $0) }, next_page_token: page.nextToken)
+        return try reply(list, from: reading)
+    }
+
+    func getToken(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        _ = try request.query("consistency")
+        let token = try token(named: request.parameter("name"), in: reading)
+        return try reply(document(of: token), from: reading, taggedBy: token.revision)
+    }
+
+    func createToken(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let body = try request.json(TokenRequestDocument.self)
+        let secret = Secrets.newToken()
+        let order = TokenRequest(
+            name: body.name, user: body.user,
+            role: try body.role?.choice(\AccessRole.name, at: "/role"),
+            expiresAt: try body.expiry, hash: SecretHash(hashing: secret.utf8))
+        let outcome = try await result(of: await service.createToken(order))
+        let reading = localReading
+        let token = try token(named: body.name, in: reading)
+        let isNew = token.hash == order.hash
+        let created = TokenResultDocument(
+            token: document(of: token), secret: isNew ? secret : nil,
+            pending_node_ids: outcome.pendingIDs)
+        return try reply(
+            created, status: isNew ? 201 : 200, from: reading,
+            headers: [("Location", "/v1/tokens/\(token.name)"), ("Cache-Control", "no-store")])
+    }
+
+    func deleteToken(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let name = request.parameter("name")
+        guard let outcome = try await result(of: await service.deleteToken(named: name)) else {
+            throw missingToken
+        }
+        return try reply(
+            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+    }
+
+    private func token(named name: String, in reading: Reading) throws(Problem) -> Token {
+        guard let token = reading.view.state.tokens[name] else { throw missingToken }
+        return token
+    }
+
+    private var missingToken: Problem {
+        missing("There is no token of that name; GET /v1/tokens lists them.")
+    }
+
+    private func document(of token: Token) -> TokenDocument {
+        TokenDocument(
+            name: token.name, user: token.user, role: token.role.name, created_by: token.createdBy,
+            created_at: RFC3339.string(milliseconds: token.createdAt),
+            expires_at: token.expiresAt.map { RFC3339.string(milliseconds: $0) },
+            is_expired: token.isExpired(at: service.wallMilliseconds()), revision: token.revision)
+    }
+}
+
+extension TokenRequestDocument {
+    fileprivate var expiry: Int64? {
+        get throws(Problem) {
+            guard let expires_at else { return nil }
+            guard let time = RFC3339.milliseconds(expires_at) else {
+                throw Problem(
+                    fault: "must be a time, as in 2026-10-02T09:14:05Z", at: "/expires_at")
+            }
+            return time
+        }
+    }
+}

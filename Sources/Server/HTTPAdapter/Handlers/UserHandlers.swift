@@ -1,0 +1,162 @@
+// `/v1/users` and `/v1/whoami`. No reply shows a password or its hash.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+import SecretHashing
+
+extension ControlHandlers {
+    /// Enough for the longest rules and all passwords of a user.
+    private static let userBody = HTTPEndpoint.Body.json(limit: 32 << 10)
+
+    func addUsers(to router: inout Router) {
+        router.on(.get, "/v1/whoami", "getIdentity", immediate: getIdentity)
+        router.on(.get, "/v1/users", "listUsers", choosing: reading(listUsers))
+        router.on(.get, "/v1/users/{name}", "getUser", choosing: reading(getUser))
+        router.on(.put, "/v1/users/{name}", "setUser", body: Self.userBody, deferred: setUser)
+        router.on(
+            .patch, "/v1/users/{name}", "updateUser", body: Self.userBody, deferred: updateUser)
+        router.on(.delete, "/v1/users/{name}", "deleteUser", deferred: deleteUser)
+    }
+
+    func getIdentity(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        guard let login = request.login else { throw problem(.unauthenticated) }
+        var (credential, token) = ("none", Token?.none)
+        if login.credential == .certificate { credential = "certificate" }
+        if case .token(let hash) = login.credential {
+            token = service.published.access.table.token(withHash: hash)
+            credential = login.principal.name == User.bootstrapName ? "bootstrap_token" : "token"
+        }
+        let document = IdentityDocument(
+            user: login.principal.name, role: login.principal.role.nameOrNone,
+            credential: credential, token_name: token?.name,
+            expires_at: token?.expiresAt.map { RFC3339.string(milliseconds: $0) })
+        return try reply(document, from: localReading)
+    }
+
+    func listUsers(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        let query = try request.listQuery("consistency", "role")
+        var users = service.users(in: reading.view.state)
+        if let name = try query.text("role") {
+            let role = try name.roleOrNone(at: "role")
+            users.removeAll { $0.role != role }
+        }
+        let page = try request.page(of: users) { PageKey($0.name) }
+        let document = UserListDocument(
+            users: page.items.map { UserDocument($0) }, next_page_token: page.nextToken)
+        return try reply(document, from: reading)
+    }
+
+    func getUser(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        _ = try request.query("consistency")
+        let user = try user(named: request.parameter("name"), in: reading)
+        return try reply(UserDocument(user), from: reading, taggedBy: user.revision)
+    }
+
+    func setUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        try await changeUser(request, isReplacing: true)
+    }
+
+    func updateUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        try await changeUser(request, isReplacing: false)
+    }
+
+    func deleteUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let name = request.parameter("name")
+        let outcome = try await result(of: await service.deleteUser(named: name))
+        return try reply(
+            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+    }
+
+    private func changeUser(
+        _ request: HTTPRequest, isReplacing: Bool
+    ) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let name = request.parameter("name")
+        let fields = try request.json(UserRequestDocument.self).fields
+        let outcome = try await result(
+            of: await service.setUser(named: name, to: fields, isReplacing: isReplacing))
+        let reading = localReading
+        let user = try user(named: name, in: reading)
+        return try reply(
+            UserResultDocument(user: UserDocument(user), pending_node_ids: outcome.pendingIDs),
+            status: outcome.count > 0 ? 201 : 200, from: reading, taggedBy: user.revision)
+    }
+
+    private func user(named name: String, in reading: Reading) throws(Problem) -> User {
+        guard let user = service.user(named: name, in: reading.view.state) else {
+            throw problem(.unknownUser(name))
+        }
+        return user
+    }
+}
+
+extension UserRequestDocument {
+    fileprivate var fields: UserFields {
+        get throws(Problem) {
+            var fields = UserFields()
+            if let role { fields.role = .some(try role.roleOrNone(at: "/role")) }
+            fields.isEnabled = is_enabled
+            fields.needsNoPassword = needs_password.map { !$0 }
+            if passwords != nil || password_hashes != nil { fields.passwordHashes = try hashes }
+            if needs_password == false, fields.passwordHashes?.isEmpty == false {
+                throw Problem(fault: "must not be false beside passwords", at: "/needs_password")
+            }
+            fields.rules = rules
+            return fields
+        }
+    }
+
+    private var hashes: [SecretHash] {
+        get throws(Problem) {
+            var hashes: [SecretHash] = []
+            for (position, password) in (passwords ?? []).enumerated() {
+                guard !password.isEmpty else {
+                    throw Problem(fault: "must not be empty", at: "/passwords/\(position)")
+                }
+                hashes.append(SecretHash(hashing: password.utf8))
+            }
+            for (position, text) in (password_hashes ?? []).enumerated() {
+                guard let hash = SecretHash(hex: text) else {
+                    throw Problem(
+                        fault: "must be 64 hexadecimal digits", at: "/password_hashes/\(position)")
+                }
+                hashes.append(hash)
+            }
+            var seen = Set<SecretHash>()
+            return hashes.filter { seen.insert($0).inserted }
+        }
+    }
+}
+
+extension UserDocument {
+    fileprivate init(_ user: User) {
+        self.init(
+            name: user.name, role: user.role.nameOrNone, is_enabled: user.isEnabled,
+            needs_password: !user.needsNoPassword, password_count: user.passwordHashes.count,
+            rules: user.rules, revision: user.revision)
+    }
+}
+
+extension AccessOutcome {
+    var pendingIDs: [String] { pending.map(\.description) }
+}
+
+extension AccessRole? {
+    fileprivate var nameOrNone: String { self?.name ?? "none" }
+}
+
+extension String {
+    fileprivate func roleOrNone(at place: String) throws(Problem) -> AccessRole? {
+        if let role = AccessRole.allCases.first(where: { $0.name == self }) { return role }
+        guard self == "none" else {
+            throw Problem(fault: "must be one of none, viewer, operator, admin", at: place)
+        }
+        return nil
+    }
+}

@@ -1,0 +1,76 @@
+import ClusterService
+import ClusterEngine
+import EmberCluster
+import SecretHashing
+
+extension StubCluster {
+    /// Makes a user for each role, and one without. Each has a token, and the name of both is also
+    /// the secret. `default` stays as it is.
+    func addUsers() {
+        published.access.configure(hasClusterSecret: true)
+        apply(.raiseLevel(.fourth, seen: 6))
+        for role in [nil] + AccessRole.allCases {
+            var user = User(name: role?.name ?? "none")
+            (user.isEnabled, user.role) = (true, role)
+            apply(.changeAccess(.putUsers([user])))
+            let token = Token(
+                name: user.name, user: user.name, role: role ?? .viewer,
+                hash: SecretHash(hashing: user.name.utf8), createdAt: Self.created,
+                createdBy: "bootstrap", expiresAt: nil)
+            apply(.changeAccess(.addToken(token)))
+        }
+    }
+
+    /// The same, and clients without credentials are refused.
+    func close() {
+        addUsers()
+        published.access.setBootstrapTokens([SecretHash(hashing: "bootstrap".utf8)])
+    }
+}
+
+extension Exchanges {
+    static let access: [Exchange] = {
+        let (user, token) = ("/v1/users/viewer", "/v1/tokens/viewer")
+        let (role, stale) = (#"{"role":"operator"}"#, ["If-Match": "\"1\""])
+        let new = #"{"name":"ci","user":"operator","expires_at":"2099-01-01T00:00:00Z"}"#
+        let application = #"{"passwords":["pw"],"rules":["~app:*","+@read"]}"#
+        let rows: [(String, Int, Request)] = [
+            ("getIdentity", 200, .get("/v1/whoami")),
+            ("listUsers", 200, .get("/v1/users?role=admin")),
+            ("listUsers", 304, .get("/v1/users", ["If-None-Match": "*"])),
+            ("getUser", 200, .get(user)), ("getUser", 404, .get("/v1/users/nobody")),
+            ("getUser", 304, .get(user, ["If-None-Match": "*"])),
+            ("setUser", 200, .put(user, role)),
+            ("setUser", 201, .put("/v1/users/app", application)),
+            ("setUser", 412, .put(user, role, stale)),
+            ("updateUser", 200, .patch(user, role)),
+            ("updateUser", 404, .patch("/v1/users/nobody", role)),
+            ("updateUser", 412, .patch(user, role, stale)),
+            ("deleteUser", 200, .delete(user)), ("deleteUser", 404, .delete("/v1/users/nobody")),
+            ("deleteUser", 412, .delete(user, stale)),
+            ("listTokens", 200, .get("/v1/tokens?user=admin")),
+            ("listTokens", 304, .get("/v1/tokens", ["If-None-Match": "*"])),
+            ("getToken", 200, .get(token)), ("getToken", 404, .get("/v1/tokens/nothing")),
+            ("getToken", 304, .get(token, ["If-None-Match": "*"])),
+            ("createToken", 201, .post("/v1/tokens", new)),
+            ("createToken", 200, .post("/v1/tokens?dry_run=true", new)),
+            ("createToken", 404, .post("/v1/tokens", #"{"name":"ci","user":"nobody"}"#)),
+            ("createToken", 412, .post("/v1/tokens", new, stale)),
+            ("createToken", 422, .post("/v1/tokens", #"{"name":"admin","user":"viewer"}"#)),
+            ("deleteToken", 200, .delete(token)),
+            ("deleteToken", 404, .delete("/v1/tokens/nothing")),
+            ("deleteToken", 412, .delete(token, stale)),
+        ]
+        let refused: [(String, Request)] = [
+            ("setUser", .put(user, role)), ("updateUser", .patch(user, role)),
+            ("deleteUser", .delete(user)), ("deleteToken", .delete(token)),
+        ]
+        return rows.map { Exchange($0, $1, $2) { $0.addUsers() } }
+            + refused.map { operation, request in
+                Exchange(operation, 422, request) { cluster in
+                    cluster.addUsers()
+                    cluster.follow { $0.refusal = .blocked([]) }
+                }
+            }
+    }()
+}
