@@ -135,7 +135,7 @@ extension RealProcesses {
                     holds: {
                         let page = try await clients[0].get("/metrics").text
                         return page.contains("\nember_migration_keys_total 1\n")
-                            && page.contains(#"_count{kind="migration",outcome="succeeded"} 1"#)
+                            && page.contains(#"_count{kind="rebalance",outcome="succeeded"} 1"#)
                     })
             }
         }

@@ -44,8 +44,9 @@ extension RealProcesses {
             }
         }
 
-        @Test func `a generated client lists nodes and assigns slots`() async throws {
-            try await withNodes(1) { nodes in
+        @Test func `a generated client assigns slots, adds a node and applies a plan`() async throws
+        {
+            try await withNodes(2) { nodes in
                 let client = nodes[0].client
                 try await withFolder { folder in
                     let python = try Environment.python
@@ -60,11 +61,14 @@ extension RealProcesses {
                         environment: ["PATH": tools + ":" + path], within: .seconds(120))
                     #expect(generated.succeeded, "\(generated)")
                     let script = try await run(
-                        [python, "-c", Self.listsAndAssigns, "\(client.httpPort)"], in: folder)
+                        [
+                            python, "-c", Self.listsAndAssigns, "\(client.httpPort)",
+                            nodes[1].client.address,
+                        ], in: folder)
                     #expect(script.succeeded, "\(script)")
                     #expect(script.line == "1 node, 16384 slots")
                 }
-                #expect(try await client.redis("set", "foo", "bar") == "OK")
+                #expect(try await client.redisCluster("set", "foo", "bar") == "OK")
             }
         }
 
@@ -205,21 +209,31 @@ extension RealProcesses {
         static let listsAndAssigns = """
             import sys
             from ember_client import Client
-            from ember_client.api.nodes import list_nodes
-            from ember_client.api.slots import assign_slots, list_slots
-            from ember_client.models import SlotAssignment, SlotAssignments, SlotRange
+            from ember_client.api.nodes import add_node, get_node, list_nodes
+            from ember_client.api.slots import assign_slots, list_slots, start_rebalance
+            from ember_client.models import (
+                NodeAddition, RebalanceRequest, SlotAssignment, SlotAssignments, SlotRange)
 
             with Client(base_url=f"http://127.0.0.1:{sys.argv[1]}") as client:
                 nodes = list_nodes.sync(client=client).nodes
                 assert nodes[0].is_self and nodes[0].slot_count == 0, nodes
                 body = SlotAssignments(assignments=[SlotAssignment(
                     shard_id=nodes[0].shard_id,
-                    slots=[SlotRange(start=0, end=16382), "16383"])])
+                    slots=[SlotRange(start=0, end=16381), "16382", 16383])])
                 reply = assign_slots.sync_detailed(client=client, body=body)
                 assert reply.status_code == 200, reply.content
                 assert reply.parsed.slots_assigned == 16384, reply.parsed
                 slots = list_slots.sync(client=client)
                 assert [(r.start, r.end) for r in slots.ranges] == [(0, 16383)], slots
+
+                body = NodeAddition(address=sys.argv[2])
+                assert add_node.sync(client=client, body=body, wait="30s").state == "succeeded"
+                plan = start_rebalance.sync(client=client, body=RebalanceRequest(), dry_run=True)
+                body = RebalanceRequest(plan=plan.plan, based_on_revision=plan.based_on_revision)
+                done = start_rebalance.sync(client=client, body=body, wait="60s")
+                assert (done.kind, done.state) == ("rebalance", "succeeded"), done
+                assert done.request.rebalance.plan == plan.plan, done
+                assert get_node.sync("self", client=client).slot_count == 8192
                 print(f"{len(nodes)} node, {slots.slots_assigned} slots")
             """
     }

@@ -173,13 +173,14 @@ groups:
 
       - alert: MigrationStalled
         expr: >
-          max by (job) (min_over_time(ember_operations{kind="migration",state="running"}[30m])) > 0
+          max by (job) (min_over_time(
+          ember_operations{kind=~"migration|rebalance|drain",state="running"}[30m])) > 0
           and sum by (job) (increase(ember_migration_slots_total[30m])) == 0
         for: 10m
         labels: { severity: ticket }
         annotations:
           summary: "A migration of {{ $labels.job }} has moved no slot for 30 minutes"
-          action: "GET /v1/migrations shows whether it is paused or what it waits for."
+          action: "GET /v1/operations?state=running shows whether it is paused or blocked."
       - alert: MigrationPausesLong
         expr: >
           increase(ember_migration_pause_seconds_total[15m])

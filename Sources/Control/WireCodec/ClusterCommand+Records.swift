@@ -22,6 +22,7 @@ import EmberCluster
 //   51 to 55         users and tokens: `AccessCodecs.swift`
 //   56 requested     change origin, command
 //   57 audit         list of records, each an audit record
+//   59 create job    job record, with a purpose
 //   61 announce TLS  node, optional TLS ports
 
 extension ClusterCommand {
@@ -92,7 +93,7 @@ extension ClusterCommand {
             writer.uint8(43)
             writer.record { $0.varint(pause) }
         case .requested, .audit: encodeAuditRecord(into: &writer)
-        case .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport:
+        case .createJob, .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport:
             encodeJobRecord(into: &writer)
         default: preconditionFailure("\(name) has no record")
         }
@@ -129,6 +130,9 @@ extension ClusterCommand {
                 writer.value(job)
                 writer.varint(UInt64(count))
             }
+        case .createJob(let job):
+            writer.uint8(59)
+            writer.record { $0.value(JobRecord(job)) }
         case .openSlot(let job):
             writer.uint8(46)
             writer.record { $0.value(job) }
@@ -192,6 +196,12 @@ extension ClusterCommand {
         case 56 where reader.level >= FeatureLevel.fourth.number:
             self = .requested(
                 try reader.value(), try reader.change(except: [13, 56], "not bare"))
+        case 59 where reader.level >= FeatureLevel.fourth.number:
+            let job = try reader.value(as: JobRecord.self).job
+            guard job.purpose != nil else {
+                throw reader.error("purpose", .malformed("a job without one has another kind"))
+            }
+            self = .createJob(job)
         case 57 where reader.level >= FeatureLevel.fourth.number:
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))

@@ -38,6 +38,7 @@ extension ClusterCommand: WireCodable {
         case .unseal(let nonce):
             writer.uint8(9)
             writer.uint64(nonce)
+        case .createJob(let job) where job.purpose != nil: encodeRecord(into: &writer)
         case .createJob(let job): writer.kind(10, job)
         case .advanceJob(let id, let phase):
             writer.uint8(11)

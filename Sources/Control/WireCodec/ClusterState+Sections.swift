@@ -7,7 +7,7 @@ import EmberCluster
 // more fields at its end:
 //   1 topology    id, varint revision, nodes, shards, slots as in format 4, tombstones
 //   2 quarantine  list
-//   3 jobs        list; then the obstacles, as in format 4
+//   3 jobs        list of job records; then the obstacles, as in format 4
 //   4 seal        optional seal
 //   5 joining     arrivals; list of u64 spent joins
 //   6 processes   list
@@ -115,7 +115,7 @@ extension ClusterState {
         encodeTopologySection(into: &writer)
         writer.section(Section.quarantine) { $0.records(quarantine) }
         writer.section(Section.jobs) { writer in
-            writer.records(jobs)
+            writer.records(jobs.map { JobRecord($0) })
             writer.obstacles(of: jobs)
         }
         writer.section(Section.seal) { $0.optional(seal) }
@@ -149,7 +149,9 @@ extension ClusterState {
             try reader.records("quarantine", limit: HashSlot.count)
         }
         let jobs = try reader.section(Section.jobs) { (reader) throws(WireError) in
-            var jobs: [Job] = try reader.table("jobs", limit: endedJobLimit + runningJobLimit)
+            let records: [JobRecord] = try reader.table(
+                "jobs", limit: endedJobLimit + runningJobLimit)
+            var jobs = records.map(\.job)
             try reader.obstacles(of: &jobs)
             return jobs
         }

@@ -11,7 +11,7 @@ extension ClusterCommand {
             .second
         case .openSlot, .closeSlot, .steerImport: .third
         case .changeAccess: .fourth
-        case .createJob(let job): job.kind.level
+        case .createJob(let job): job.purpose == nil ? job.kind.level : .fourth
         case .announceTLS: .fourth
         case .admitNode(let admission):
             admission.level > FeatureLevel.first.number ? .second : .first

@@ -274,6 +274,7 @@ extension ClusterState {
     // MARK: Jobs
 
     mutating func create(_ job: Job, _ index: Revision) -> ApplyOutcome {
+        if job.purpose != nil, featureLevel < .fourth { return .refused(.needs(.fourth)) }
         if let key = job.idempotencyKey,
             let earlier = jobs.first(where: { $0.idempotencyKey == key })
         {

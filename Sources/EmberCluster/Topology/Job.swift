@@ -95,6 +95,8 @@ public struct Job: Identifiable, Hashable, Sendable {
     public var obstacles: [JobObstacle]
     /// Revision of the last change to this record.
     public var revision: Revision
+    /// Only for the record. The log takes it from the fourth feature level on.
+    package var purpose: Purpose?
 
     /// With the defaults, a new job for ``ClusterCommand/createJob(_:)``.
     public init(

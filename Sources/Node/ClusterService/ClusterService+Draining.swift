@@ -32,9 +32,11 @@ extension ClusterService {
         case .existing(let job): job
         case .handOver(let order):
             try await startFailover(
-                order, in: view, createdBy: createdBy, idempotencyKey: idempotencyKey)
+                order, for: .drain(node), in: view, createdBy: createdBy,
+                idempotencyKey: idempotencyKey)
         case .migrate(let plan):
-            try await startMigration(plan, createdBy: createdBy, idempotencyKey: idempotencyKey)
+            try await startMigration(
+                plan, for: .drain(node), createdBy: createdBy, idempotencyKey: idempotencyKey)
         }
     }
 

@@ -14,12 +14,13 @@ extension ClusterService {
     }
 
     func startFailover(
-        _ order: FailoverOrder, in view: ClusterView, createdBy: String, idempotencyKey: String?
+        _ order: FailoverOrder, for purpose: Job.Purpose? = nil, in view: ClusterView,
+        createdBy: String, idempotencyKey: String?
     ) async throws(ClusterError) -> Job {
         let plan = try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
         if let refusal = plan.blockers.first { throw refusal }
         return try await start(
-            .failover(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
+            .failover(order), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey)
     }
 
     /// The plan of ``startFailover(_:createdBy:idempotencyKey:)``.

@@ -111,11 +111,13 @@ extension ClusterService {
     }
 
     func start(
-        _ kind: Job.Kind, createdBy: String, idempotencyKey: String?,
+        _ kind: Job.Kind, for purpose: Job.Purpose? = nil, createdBy: String,
+        idempotencyKey: String?,
         expecting condition: Precondition? = nil
     ) async throws(ClusterError) -> Job {
         try Self.check(idempotencyKey)
-        let job = makeJob(kind, createdBy: createdBy, idempotencyKey: idempotencyKey)
+        var job = makeJob(kind, createdBy: createdBy, idempotencyKey: idempotencyKey)
+        if view.state.featureLevel >= .fourth { job.purpose = purpose }
         guard case .job(let id) = try await commit(.createJob(job).expecting(condition)) else {
             throw .internal("a job was made without an id")
         }

@@ -64,9 +64,7 @@ extension ClusterService {
                 message: "this node knows the levels 1 to \(survey.levels.last?.number ?? 1)")
         }
         guard level > present else {
-            throw .invalidArgument(
-                pointer: "/level",
-                message: "the cluster has level \(present.number), and a level never falls")
+            throw .unsupported("the cluster has level \(present.number), and a level never falls")
         }
         return level
     }

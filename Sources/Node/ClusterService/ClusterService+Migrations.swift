@@ -9,7 +9,8 @@ extension ClusterService {
     ///   was made. ``ClusterError/conflictingJob(_:)`` when another job moves some of the slots, or
     ///   brings slots to a shard that the plan drains.
     package func startMigration(
-        _ plan: MigrationPlan, createdBy: String, idempotencyKey: String?,
+        _ plan: MigrationPlan, for purpose: Job.Purpose? = nil, createdBy: String,
+        idempotencyKey: String?,
         expecting condition: Precondition? = nil
     ) async throws(ClusterError) -> Job {
         let state = view.state
@@ -17,7 +18,7 @@ extension ClusterService {
         var plan = plan
         if state.featureLevel < .third { plan.drained = [] }
         return try await start(
-            .migration(plan), createdBy: createdBy, idempotencyKey: idempotencyKey,
+            .migration(plan), for: purpose, createdBy: createdBy, idempotencyKey: idempotencyKey,
             expecting: condition)
     }
 
@@ -30,7 +31,7 @@ extension ClusterService {
         try await commit(.steerMigration(id, change))
     }
 
-    /// The plan of ``startMigration(_:createdBy:idempotencyKey:expecting:)``. It asks the
+    /// The plan of ``startMigration(_:for:createdBy:idempotencyKey:expecting:)``. It asks the
     /// primaries whether the keys fit.
     package func planMigration(
         _ migration: MigrationPlan, idempotencyKey: String?, in view: ClusterView
@@ -71,9 +72,11 @@ extension ClusterService {
         }
         let takers = state.shards.filter { !excluded.union(absent).contains($0.id) }
         guard takers.contains(where: { weights[$0.id] != 0 }) else {
-            throw .invalidArgument(
-                pointer: takers.isEmpty ? "/excluded_shard_ids" : "/weights",
-                message: "no shard is left to take the slots")
+            throw .blocked([
+                Blocker(
+                    code: .lastNode, subject: "cluster:\(state.id)",
+                    message: "no shard is left to take the slots")
+            ])
         }
         if let load {
             let silent = state.shards.first { shard in

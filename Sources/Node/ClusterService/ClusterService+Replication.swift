@@ -19,7 +19,7 @@ extension ClusterService {
 
     /// The plan of ``replicate(_:from:)``.
     ///
-    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` when the other node is no
+    /// - Throws: ``ClusterError/unsupported(_:)`` when the other node is no
     ///   primary.
     package static func planReplication(
         of node: NodeID, from primary: NodeID, in view: ClusterView
@@ -35,9 +35,7 @@ extension ClusterService {
     ) throws(ClusterError) -> ShardID {
         guard let node = state.nodes[primary] else { throw .unknownNode(primary) }
         guard let shard = state.shards[node.shard], shard.primary == primary else {
-            throw .invalidArgument(
-                pointer: "/primary_id",
-                message: "node \(primary) is a replica; name the primary of its shard")
+            throw .unsupported("node \(primary) is a replica; name the primary of its shard")
         }
         return shard.id
     }

@@ -5,22 +5,11 @@ package import EmberCluster
 
 /// A migration or a rebalance that a client asks for.
 package struct MigrationRequest: Sendable {
-    package enum Goal: Sendable {
-        /// The slots go to one shard. With a source, they must be there or at the target.
-        case move(SlotSet, from: ShardID?, to: ShardID)
-        /// See ``ClusterService/balance(by:of:excluding:tolerance:in:)``. Without a measure the
-        /// number of slots counts.
-        case balance(
-            weights: [ShardID: Int], measure: SlotMeasure?, excluded: Set<ShardID>, tolerance: Int)
-        /// The moves of a dry run, by target. The topology must still have that revision.
-        case reviewed([ShardID: SlotSet], basedOn: Revision)
-    }
-
-    package var goal: Goal
+    package var goal: MigrationGoal
     /// What differs from the default options.
     package var options: MigrationOptionsChange?
 
-    package init(_ goal: Goal) { self.goal = goal }
+    package init(_ goal: MigrationGoal) { self.goal = goal }
 
     /// All slots that the request may move.
     fileprivate var slots: SlotSet {
@@ -38,7 +27,7 @@ extension ClusterService {
     ///
     /// - Throws: ``ClusterError/idempotencyKeyReused(_:)`` when that job is of another request,
     ///   ``ClusterError/preconditionFailed(expected:actual:)``, and what
-    ///   ``startMigration(_:createdBy:idempotencyKey:expecting:)`` throws.
+    ///   ``startMigration(_:for:createdBy:idempotencyKey:expecting:)`` throws.
     package func migrate(
         _ request: MigrationRequest, createdBy author: String, idempotencyKey key: String? = nil
     ) async throws(ClusterError) -> Job {
@@ -49,7 +38,8 @@ extension ClusterService {
         }
         let plan = try await moves(for: request, in: view)
         return try await startMigration(
-            plan, createdBy: author, idempotencyKey: key, expecting: condition(of: request))
+            plan, for: .migration(request.goal), createdBy: author, idempotencyKey: key,
+            expecting: condition(of: request))
     }
 
     /// The plan of ``migrate(_:createdBy:idempotencyKey:)``.

@@ -5,6 +5,8 @@ public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case join
     case failover
     case migration
+    case rebalance
+    case drain
     case keyImport = "import"
 }
 
@@ -92,11 +94,16 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var migration: MigrationRequestDocument?
     /// The body of `POST /v1/imports`, without credentials.
     public var `import`: ImportRequestDocument?
+    /// The body of `POST /v1/rebalances`.
+    public var rebalance: RebalanceRequestDocument?
+    /// The body of `POST /v1/drains`.
+    public var drain: DrainRequestDocument?
 
     package init(
         bootstrap: ClusterManifestDocument? = nil, restore: ClusterManifestDocument? = nil,
         join: NodeAdditionDocument? = nil, failover: FailoverRequestDocument? = nil,
-        migration: MigrationRequestDocument? = nil, keyImport: ImportRequestDocument? = nil
+        migration: MigrationRequestDocument? = nil, keyImport: ImportRequestDocument? = nil,
+        rebalance: RebalanceRequestDocument? = nil, drain: DrainRequestDocument? = nil
     ) {
         self.bootstrap = bootstrap
         self.restore = restore
@@ -104,6 +111,8 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
         self.failover = failover
         self.migration = migration
         self.`import` = keyImport
+        self.rebalance = rebalance
+        self.drain = drain
     }
 }
 

@@ -69,6 +69,20 @@ import WireSpecimens
         #expect(throws: Never.self) { try messages(in: peer.greeting + frame, readAt: 2) }
     }
 
+    @Test func `the purpose of a job needs the fourth level, and is in snapshots`() throws {
+        let node = NodeID(high: 1, middle: 0, low: 7)
+        var job = Job(
+            id: JobID(high: 1, low: 1), kind: .migration(MigrationPlan([])), createdAt: 0,
+            createdBy: "test")
+        job.purpose = .drain(node)
+        var state = ClusterState(id: cluster)
+        _ = state.apply(.found(founder: node, address: peer.address, at: .third), at: 1)
+        #expect(state.apply(.createJob(job), at: 2) == .refused(.needs(.fourth)))
+        _ = state.apply(.raiseLevel(.fourth, seen: 2), at: 3)
+        #expect(state.apply(.createJob(job), at: 4) == .job(job.id))
+        #expect(try ClusterState(wireBytes: state.wireBytes).jobs[job.id]?.purpose == .drain(node))
+    }
+
     @Test func `fields at the end of a record are skipped`() throws {
         let raise = ClusterCommand.raiseLevel(.second, seen: 1)
         var bytes = raise.wireBytes + [1, 2, 3]

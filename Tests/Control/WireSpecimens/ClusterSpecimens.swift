@@ -203,7 +203,7 @@ extension Draw {
     }
 
     package mutating func commands() -> [ClusterCommand] {
-        let changes = changes() + accessChanges()
+        let changes = changes() + accessChanges() + purposefulJobs()
         let guarded = ClusterCommand.guarded(
             condition(), changes.randomElement(using: &generator)!)
         return changes + [

@@ -54,6 +54,63 @@ import Testing
         }
     }
 
+    @Test func `an operation has its kind and its request, and is read where it was made`()
+        async throws
+    {
+        let kinds = [
+            "bootstrapCluster": "bootstrap", "restoreCluster": "restore", "addNode": "join",
+            "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
+            "startRebalance": "rebalance", "startImport": "import",
+        ]
+        #expect(Set(kinds.values) == contract.enumeration("OperationKind"))
+        for (name, kind) in kinds {
+            let exchange = try #require(running.first { $0.operation == name })
+            let sent = try JSONValue(parsing: (exchange.request.body ?? "").utf8).object ?? [:]
+            try await RunningAPI.run { api in
+                exchange.setUp(api.cluster)
+                api.cluster.apply(.raiseLevel(.fourth, seen: 6))
+                let reply = try await api.send(exchange.request)
+                let made = try reply.json()
+                #expect(made["kind"]?.string == kind, "\(reply.text)")
+                for (field, value) in sent {
+                    let kept = made["request"]?[kind]?[field]
+                    switch field {
+                    case "password", "snapshot": #expect(kept == nil)
+                    // The record names the bus port of each.
+                    case "nodes": #expect(kept?.array?.count == value.array?.count)
+                    default: #expect(kept == value, "\(name) \(field)")
+                    }
+                }
+                let own = "\(exchange.request.target)/\(made["id"]?.string ?? "")"
+                guard exchange.request.target == "/v1/\(kind)s" else { return }
+                #expect(reply.fields["location"] == own)
+                for path in [own, "/v1/operations/\(made["id"]?.string ?? "")"] {
+                    let read = try await api.send(.get(path)).json()
+                    for field in ["id", "kind", "phase", "subject", "request"] {
+                        #expect(read[field] == made[field], "\(path) \(field)")
+                    }
+                }
+                for list in [exchange.request.target, "/v1/operations?kind=\(kind)"] {
+                    #expect(try await api.send(.get(list)).json()["operations"] == .array([made]))
+                }
+            }
+        }
+    }
+
+    @Test(arguments: [(FeatureLevel.third, "failover", "shard"), (.fourth, "drain", "node")])
+    func `a drain is one from feature level 4 on, also if a replica takes over`(
+        level: FeatureLevel, kind: String, subject: String
+    ) async throws {
+        try await RunningAPI.run { api in
+            Exchanges.replicate(api.cluster)
+            api.cluster.apply(.raiseLevel(level, seen: 6))
+            let reply = try await api.send(.post("/v1/drains", #"{"node_id":"self"}"#))
+            #expect(try reply.json()["kind"]?.string == kind, "\(reply.text)")
+            #expect(try reply.json()["subject"]?.string?.hasPrefix(subject) == true)
+            #expect(try await api.send(.get(reply.fields["location"] ?? "")).status == 200)
+        }
+    }
+
     @Test func `a cancelled operation is no success`() async throws {
         try await RunningAPI.run { api in
             Exchanges.start(.join(JoinTarget(host: "h", respPort: 1, busPort: 2)), api.cluster)

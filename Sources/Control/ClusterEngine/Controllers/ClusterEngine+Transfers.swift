@@ -86,9 +86,7 @@ extension ClusterEngine {
         guard let record = state.nodes[node] else { return .failure(.unknownNode(node)) }
         guard raft.configuration.voters.contains(RaftID(record.raftID)) else {
             return .failure(
-                .invalidArgument(
-                    pointer: "/target_node_id",
-                    message: "node \(node) has no vote; promote it first, and wait"))
+                .unsupported("node \(node) has no vote; promote it first, and wait"))
         }
         guard isAlive(node) else {
             return .failure(.unreachable(address: record.address.respAuthority))

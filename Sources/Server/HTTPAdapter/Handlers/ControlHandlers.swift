@@ -159,6 +159,14 @@ struct ControlHandlers: Sendable {
         router.on(
             .post, "/v1/imports", "startImport", body: Self.smallBody, deadline: Self.waitDeadline,
             deferred: startImport)
+        router.on(.get, "/v1/rebalances", "listRebalances", choosing: reading(listRebalances))
+        router.on(
+            .get, "/v1/rebalances/{id}", "getRebalance", deadline: Self.waitDeadline,
+            choosing: reading(getRebalance))
+        router.on(.get, "/v1/drains", "listDrains", choosing: reading(listDrains))
+        router.on(
+            .get, "/v1/drains/{id}", "getDrain", deadline: Self.waitDeadline,
+            choosing: reading(getDrain))
         router.on(.get, "/v1/imports", "listImports", choosing: reading(listImports))
         router.on(
             .get, "/v1/imports/{id}", "getImport", deadline: Self.waitDeadline,

@@ -15,7 +15,7 @@ extension ControlHandlers {
             throw Problem(fault: "names at least one range", at: "/slots")
         }
         let slots = SlotSet(order.slots.map(\.range))
-        let goal = MigrationRequest.Goal.move(
+        let goal = MigrationGoal.move(
             slots, from: try shardID(ifGiven: order.source_shard_id, at: "/source_shard_id"),
             to: try shardID(order.target_shard_id, at: "/target_shard_id"))
         return try await submit(migration(to: goal, order.options), by: request)
@@ -23,7 +23,7 @@ extension ControlHandlers {
 
     /// Adds the options to the goal of a migration or a rebalance.
     func migration(
-        to goal: MigrationRequest.Goal, _ options: MigrationOptionsDocument?
+        to goal: MigrationGoal, _ options: MigrationOptionsDocument?
     ) throws(Problem) -> JobRequest {
         var migration = MigrationRequest(goal)
         migration.options = try options?.change(at: "/options")
@@ -43,6 +43,14 @@ extension ControlHandlers {
     func startDrain(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let node = try nodeID(request.json(DrainRequestDocument.self).node_id, at: "/node_id")
         return try await submit(.drain(node), by: request)
+    }
+
+    func listDrains(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        try list(.drain, request, reading)
+    }
+
+    func getDrain(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
+        try read(.drain, request, reading)
     }
 
     func listOperationSlots(_ request: HTTPRequest, _ reading: Reading) throws(Problem)

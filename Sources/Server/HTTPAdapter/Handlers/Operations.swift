@@ -41,8 +41,15 @@ extension ControlHandlers {
 }
 
 extension Job {
+    /// Below feature level 4 the log has no purposes. A drain or a rebalance is then called what it
+    /// is made of.
     var kindName: OperationKind {
-        switch kind {
+        switch purpose {
+        case .drain: return .drain
+        case .migration(.balance), .migration(.reviewed): return .rebalance
+        case .migration(.move), nil: break
+        }
+        return switch kind {
         case .bootstrap(let manifest): manifest.layout.isEmpty ? .bootstrap : .restore
         case .join: .join
         case .failover: .failover
@@ -55,7 +62,8 @@ extension Job {
     var location: String {
         switch kindName {
         case .bootstrap, .restore, .join: "/v1/operations/\(id)"
-        case .failover, .migration, .keyImport: "/v1/\(kindName.rawValue)s/\(id)"
+        case .failover, .migration, .rebalance, .drain, .keyImport:
+            "/v1/\(kindName.rawValue)s/\(id)"
         }
     }
 
@@ -65,7 +73,10 @@ extension Job {
     }
 
     fileprivate func subject(in state: ClusterState) -> String {
-        switch kind {
+        if case .drain(let node) = purpose { return "node:\(node)" }
+        if case .migration(.move(_, _, let target)) = purpose { return "shard:\(target)" }
+        if kindName == .rebalance { return "cluster:\(state.id)" }
+        return switch kind {
         case .bootstrap: "cluster:\(state.id)"
         case .join(let target): "address:\(target.respAuthority)"
         case .failover(let order): "shard:\(order.shard)"
@@ -75,6 +86,9 @@ extension Job {
     }
 
     fileprivate var request: OperationRequestDocument? {
+        if case .drain(let node) = purpose {
+            return .init(drain: DrainRequestDocument(node_id: node.description))
+        }
         switch kind {
         case .bootstrap(let manifest):
             let body = ClusterManifestDocument(nodes: manifest.nodes.map(NodeTargetDocument.init))
@@ -88,13 +102,41 @@ extension Job {
             guard createdBy != Self.automaticAuthor else { return nil }
             return .init(failover: FailoverRequestDocument(order))
         case .migration(let plan):
+            if case .migration(let goal) = purpose { return .init(goal, plan.options) }
             guard let target = plan.onlyTarget else { return nil }
-            return .init(
-                migration: MigrationRequestDocument(
-                    slots: plan.slots.ranges.map { SlotRangeInput($0) },
-                    target_shard_id: target.description,
-                    options: MigrationOptionsDocument(plan.options)))
+            return .init(.move(plan.slots, from: nil, to: target), plan.options)
         case .keyImport(let order): return .init(keyImport: ImportRequestDocument(order))
+        }
+    }
+}
+
+extension OperationRequestDocument {
+    fileprivate init(_ goal: MigrationGoal, _ options: MigrationOptions) {
+        let options = MigrationOptionsDocument(options)
+        switch goal {
+        case .move(let slots, let source, let target):
+            self.init(
+                migration: MigrationRequestDocument(
+                    slots: slots.ranges.map { SlotRangeInput($0) },
+                    target_shard_id: target.description, source_shard_id: source?.description,
+                    options: options))
+        case .balance(let weights, let measure, let excluded, let tolerance):
+            self.init(
+                rebalance: RebalanceRequestDocument(
+                    strategy: RebalanceStrategy.allCases.first { $0.measure == measure }?.rawValue,
+                    excluded_shard_ids: excluded.sorted().map(\.description),
+                    weights: weights.sorted { $0.key < $1.key }.map {
+                        ShardWeightDocument(shard_id: $0.key.description, weight: $0.value)
+                    }, threshold_percent: tolerance, options: options))
+        case .reviewed(let slots, let revision):
+            let steps = slots.sorted { $0.key < $1.key }.map {
+                PlanStepDocument(
+                    action: PlanStepDocument.Action.moveSlots.rawValue, subject: "shard:\($0.key)",
+                    slots: $0.value.ranges.map(SlotRangeDocument.init))
+            }
+            self.init(
+                rebalance: RebalanceRequestDocument(
+                    plan: steps, based_on_revision: revision, options: options))
         }
     }
 }

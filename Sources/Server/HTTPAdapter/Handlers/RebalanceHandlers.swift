@@ -8,6 +8,15 @@ import EmberCluster
 import HTTPServer
 
 extension ControlHandlers {
+    func listRebalances(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse
+    {
+        try list(.rebalance, request, reading)
+    }
+
+    func getRebalance(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
+        try read(.rebalance, request, reading)
+    }
+
     func startRebalance(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let order = try request.json(RebalanceRequestDocument.self)
         let goal = try order.goal(shard: { text, place throws(Problem) in
@@ -21,7 +30,7 @@ extension RebalanceRequestDocument {
     /// Finds the shard that a text at a place of the request names.
     fileprivate typealias Lookup = (String, String) throws(Problem) -> ShardID
 
-    fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationRequest.Goal {
+    fileprivate func goal(shard: Lookup) throws(Problem) -> MigrationGoal {
         if let plan { return try reviewed(plan) }
         guard based_on_revision == nil else {
             throw Problem(fault: "goes with plan", at: "/based_on_revision")
@@ -39,7 +48,7 @@ extension RebalanceRequestDocument {
             tolerance: tolerance ?? (strategy == .slots ? 0 : 5))
     }
 
-    private func reviewed(_ steps: [PlanStepDocument]) throws(Problem) -> MigrationRequest.Goal {
+    private func reviewed(_ steps: [PlanStepDocument]) throws(Problem) -> MigrationGoal {
         guard strategy == nil, weights == nil, excluded_shard_ids == nil, threshold_percent == nil
         else { throw Problem(fault: "goes with based_on_revision and options only", at: "/plan") }
         guard let revision = based_on_revision else {
@@ -97,7 +106,7 @@ extension PlanStepDocument {
 
 extension RebalanceStrategy {
     /// Nil where the number of slots counts.
-    fileprivate var measure: SlotMeasure? {
+    var measure: SlotMeasure? {
         switch self {
         case .slots: nil
         case .keys: .keys

@@ -38,6 +38,8 @@ extension Exchanges {
 
     static let steering =
         readsOfJob("Migration", "/v1/migrations", migrate)
+        + readsOfJob("Drain", "/v1/drains", serving(.drain(StubCluster.nodeIDs[0])))
+        + readsOfJob("Rebalance", "/v1/rebalances", serving(.migration(.reviewed([:], basedOn: 6))))
         + steers("pauseOperation", .post("/v1/operations/\(job)/pause", ""))
         + steers("resumeOperation", .post("/v1/operations/\(job)/resume", ""))
         + steers(
@@ -83,13 +85,20 @@ extension Exchanges {
     }
 
     /// The job runs for ever.
-    static func start(_ kind: Job.Kind, _ cluster: StubCluster) {
+    static func start(_ kind: Job.Kind, for purpose: Job.Purpose? = nil, _ cluster: StubCluster) {
         cluster.follow { $0.holdsJobs = true }
-        cluster.apply(
-            .createJob(
-                Job(
-                    id: job, kind: kind, createdAt: StubCluster.created, createdBy: "rest:127.0.0.1"
-                )))
+        var record = Job(
+            id: job, kind: kind, createdAt: StubCluster.created, createdBy: "rest:127.0.0.1")
+        record.purpose = purpose
+        cluster.apply(.createJob(record))
+    }
+
+    /// A migration with this purpose is under way.
+    private static func serving(_ purpose: Job.Purpose) -> @Sendable (StubCluster) -> Void {
+        { cluster in
+            cluster.apply(.raiseLevel(.fourth, seen: 6))
+            start(.migration(MigrationPlan([])), for: purpose, cluster)
+        }
     }
 
     /// A migration is under way.
@@ -108,7 +117,8 @@ extension Exchanges {
         [
             ("listNodes", "nodes"), ("listSlots", "slots"), ("listOperations", "operations"),
             ("listSlotAssignments", "slots/assignments"), ("listFailovers", "failovers"),
-            ("listMigrations", "migrations"), ("listImports", "imports"),
+            ("listMigrations", "migrations"), ("listImports", "imports"), ("listDrains", "drains"),
+            ("listRebalances", "rebalances"),
         ].map { Exchange($0.0, 404, .get("/v1/\($0.1)?shard_id=eeee")) }
         + [Exchange("listShards", 404, .get("/v1/shards?node_id=eeee"))]
 

@@ -83,7 +83,7 @@ enum Exchanges {
     }
 
     /// The fourth node comes back, and is a replica of the first.
-    private static func replicate(_ cluster: StubCluster) {
+    static func replicate(_ cluster: StubCluster) {
         cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }
         cluster.apply(.raiseLevel(.second, seen: 6))
         cluster.apply(
