@@ -195,13 +195,13 @@ let node: [Target] = [
 /// The real ports: sockets, disks, threads and clocks.
 let server: [Target] = [
     Layer.server.target("APIDocuments", ["EmberCluster"]),
-    // Embeds openapi/openapi.json.
-    Layer.server.cTarget("CContract"),
+    // Embeds the contract and the files of /docs.
+    Layer.server.cTarget("CStaticFiles"),
     Layer.server.target(
         "HTTPAdapter",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
-            "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CContract", "KeyImport",
+            "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
             "SecretHashing",
         ]),
     Layer.server.target(

@@ -22,6 +22,40 @@ extension RealProcesses {
             }
         }
 
+        @Test func `replicas go to other zones, and any node reports a full one`() async throws {
+            try await withFolder { folder in
+                let base = try Ports.base(for: 4)
+                let nodes = ["a", "b", "a", "b"].enumerated().map { position, zone in
+                    let limit = position == 3 ? ["--max-memory", "1048576"] : []
+                    return TestNode(
+                        port: base + position, in: folder, options: ["--zone", zone] + limit)
+                }
+                defer { nodes.forEach { $0.destroy() } }
+                for node in nodes { try await node.start() }
+                let clients = nodes.map(\.client)
+                let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
+                let path = "/v1/cluster/bootstrap"
+                let plan = try await clients[0].send("POST", path + "?dry_run=true", "\(manifest)")
+                let zones = try plan.json["plan"].list.compactMap { $0["zone"].string }
+                #expect(zones == ["b", "a", "a", "b"], "\(plan.text)")
+                let done = try await clients[0].send("POST", path + "?wait=30s", "\(manifest)")
+                #expect(try done.json["state"].string == "succeeded", "\(done.text)")
+                try await Cluster.waitUntilHealthy(clients)
+                let list = "/v1/cluster/problems"
+                try await eventually(
+                    "nothing is wrong with the replicas",
+                    holds: { try await !clients[1].get(list).text.contains("replica") })
+
+                // The last node is the second primary, and `foo` is in the second half.
+                let fill = "for i in $(seq 400); do printf 'SET {foo}%d %04096d\\n' $i 0; done"
+                _ = try await run(["bash", "-c", "\(fill) | redis-cli -p \(clients[3].port)"])
+                let id = "memory_nearly_full:node:\(try await clients[3].id)"
+                try await eventually(
+                    "another node knows of the memory",
+                    holds: { try await clients[1].get(list).text.contains(id) })
+            }
+        }
+
         @Test func `the same manifest again is the same operation`() async throws {
             try await withNodes(3) { nodes in
                 let clients = nodes.map(\.client)

@@ -27,6 +27,20 @@ extension RealProcesses {
             #expect(check.succeeded, "\(check)")
         }
 
+        @Test func `each alert rule has a case that expects it to fire`() throws {
+            func names(_ pattern: Regex<(Substring, Substring)>, in path: String) throws -> [String]
+            {
+                let text = try String(
+                    contentsOfFile: Environment.repository + path, encoding: .utf8)
+                return Set(text.matches(of: pattern).map { String($0.1) }).sorted()
+            }
+            let rules = try names(/- alert: (\w+)/, in: "/deploy/prometheus/alerts.yml")
+            let cases = try names(
+                /\n +- \{ labels: '\{alertname="(\w+)"/,
+                in: "/Tests/IntegrationTests/Fixtures/alerts-test.yml")
+            #expect(rules == cases && rules.count > 20)
+        }
+
         @Test func `alert rules ask for metrics that exist`() async throws {
             let rules = try String(
                 contentsOfFile: Environment.repository + "/deploy/prometheus/alerts.yml",

@@ -68,7 +68,7 @@ enum ImportRules {
         // that the service's view is written in.
         "HTTPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
-            "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CContract", "KeyImport",
+            "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
             "Glibc", "SecretHashing",
             "Synchronization",
         ],
@@ -100,7 +100,7 @@ enum ImportRules {
         "CIsal": [],
         "CGnuTLS": [],
         "CJansson": [],
-        "CContract": [],
+        "CStaticFiles": [],
         "CCycles": [],
         "CWitness": ["CSodium", "CIsal"],
     ]

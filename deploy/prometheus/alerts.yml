@@ -6,6 +6,31 @@
 groups:
   - name: ember-cluster
     rules:
+      # These three read no value of a node, so they fire when the nodes cannot report. A job is a
+      # cluster if it had the metrics of one within a day. Its targets may be gone from discovery.
+      - alert: ClusterDown
+        expr: >
+          group by (job) (last_over_time(ember_build_info[1d])) unless on (job) (up == 1)
+        for: 30s
+        labels: { severity: page }
+        annotations:
+          summary: "No node of {{ $labels.job }} answers"
+          action: "Start the nodes. If they run, check the network and the credentials of Prometheus."
+      - alert: NoClusterScraped
+        expr: absent_over_time(ember_build_info[1d])
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "Prometheus has no metrics of any node"
+          action: "Start the nodes, or mend the scrape configuration and its discovery."
+      - alert: NodeNotScraped
+        expr: up == 0 and on (job) ember_build_info
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} does not answer Prometheus"
+          action: "GET /v1/cluster/problems on another node says whether it is down."
+
       - alert: SlotsNotServed
         expr: >
           max by (job) (ember_cluster_slots{state=~"dead|unassigned"}

@@ -58,6 +58,7 @@ extension ClusterEngine {
         case .reply(let id, .refused(let error)):
             endForward(id, of: peer, with: .failure(error))
             answered(id, with: .refused(error), at: now)
+        case .reply(let id, .report(let report)): reportCame(report, to: id, from: peer, at: now)
         case .reply(_, .superseded(let later)):
             if local.boot.isOutdated(by: later) { superseded(by: later, at: now) }
         case .reply(let id, let reply): answered(id, with: reply, at: now)
@@ -84,6 +85,7 @@ extension ClusterEngine {
         case .standing: standingAsked(as: id, by: peer, at: now)
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
         case .findClone: break
+        case .report: reportAsked(as: id, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .quiesce(let quiesce): quiesceRequested(quiesce, as: id, by: peer, at: now)
         case .resume(let shard): resumeAsked(shard, at: now)
@@ -96,7 +98,7 @@ extension ClusterEngine {
         }
     }
 
-    /// From another cluster only the steps of a join are heard.
+    /// From another cluster only the steps of a join, and reports, are heard.
     private mutating func dispatchForeign(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
     ) {
@@ -108,6 +110,8 @@ extension ClusterEngine {
             admissionAsked(admission, into: cluster, request: id, from: peer, at: now)
         case .reply(let id, .introduced(let introduction)):
             introduced(introduction.withLevel(by: peer), answering: id, at: now)
+        case .request(let id, .report): reportAsked(as: id, by: peer, at: now)
+        case .reply(let id, .report(let report)): reportCame(report, to: id, from: peer, at: now)
         case .reply(_, .joined(let acceptance)): joinAccepted(acceptance, from: peer, at: now)
         case .reply(_, .withdrawn(let nonce)): joinWithdrawn(with: nonce, from: peer, at: now)
         case .reply(let id, .refused(let error)):

@@ -18,7 +18,7 @@ extension ClusterEngine {
         outbox.checkInvariants(
             waiting: calls.servicedCalls.count + transfers.servicedCallers.count
                 + meetings.servicedCount + levels.callers.count + queries.count + applyWatch.count
-                + forwards.count)
+                + forwards.count + reports.callerCount)
         guard !local.isAdopting else { return }
         addresses.checkInvariants(against: state.nodes)
         checkState()

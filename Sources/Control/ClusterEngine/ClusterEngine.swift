@@ -42,6 +42,7 @@ package struct ClusterEngine: Sendable {
     // MARK: Calls
 
     var calls: CallBook
+    var reports = ReportBook()
     var meetings = MeetingBook()
     var transfers: LeadershipTransfers
     var queries = QueryBook()
@@ -321,6 +322,7 @@ package struct ClusterEngine: Sendable {
     }
 
     private mutating func endLateWaits(at now: Instant) {
+        endReportRounds(at: now)
         if levels.deadline <= now { endSurvey(at: now) }
         endQueries(lateAt: now)
         endForwards(lateAt: now)

@@ -107,6 +107,7 @@ extension BusRequest: WireCodable {
             writer.varint(index)
         case .forward(let request): writer.kind(22, request)
         case .query(.statistics): writer.uint8(23)
+        case .report: writer.uint8(30)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
         case .query(.room): writer.uint8(13)
@@ -130,6 +131,7 @@ extension BusRequest: WireCodable {
         case 8: self = .findClone(of: try reader.value(), try reader.value())
         case 9: self = .quiesce(try reader.value())
         case 10: self = .resume(try reader.value())
+        case 30: self = .report
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)
         case 13: self = .query(.room)
@@ -171,6 +173,7 @@ extension BusReply: WireCodable {
             writer.uint8(11)
             writer.uint64(nonce)
         case .quiesced(let member): writer.kind(12, member)
+        case .report(let report): writer.kind(30, report)
         case .queried(.weights(let weights)): writer.kind(13, weights)
         case .queried(.moves(let moves)):
             writer.uint8(14)
@@ -202,6 +205,7 @@ extension BusReply: WireCodable {
         case 10: self = .clone(try reader.value())
         case 11: self = .withdrawn(nonce: try reader.uint64("nonce"))
         case 12: self = .quiesced(try reader.value())
+        case 30: self = .report(try reader.value())
         case 13: self = .queried(.weights(try reader.value()))
         case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // A primary speaks for its own shard only.

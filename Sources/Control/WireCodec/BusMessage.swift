@@ -80,6 +80,8 @@ package enum BusRequest: Equatable, Sendable {
     /// A client's request that only the receiver can answer. It is sent once: if it is lost, the
     /// client gets an error that it may retry.
     case forward(ForwardedRequest)
+    /// "How are you?", to any node. It is sent once; if it is lost, the node counts as silent.
+    case report
 }
 
 /// The answer to the ``BusRequest`` with the same id. Any request may get ``refused(_:)``.
@@ -105,6 +107,7 @@ package enum BusReply: Equatable, Sendable {
     case queried(PrimaryAnswer)
     case caughtUp
     case forwarded(ForwardedReply)
+    case report(NodeReport)
 }
 
 /// The facts about a cluster that another one needs to see whether, and which way, one joins the
@@ -199,11 +202,12 @@ package struct LeaseRequest: Hashable, Sendable {
 }
 
 extension BusMessage {
-    /// The steps of a join pass between clusters; everything else stays within one.
+    /// The steps of a join, and reports, pass between clusters; everything else stays within one.
     package var frameKind: FrameKind {
         switch self {
         case .hello, .request(_, .introduce), .request(_, .join), .reply(_, .introduced),
-            .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn):
+            .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn), .request(_, .report),
+            .reply(_, .report):
             .join
         case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: .message
         }

@@ -347,6 +347,10 @@ extension Job: WireCodable {
 extension Job.Kind: WireCodable {
     package func encode(into writer: inout WireWriter) {
         switch self {
+        case .bootstrap(let manifest) where manifest.replicasPerShard > 0:
+            writer.uint8(63)
+            writer.list(manifest.nodes)
+            writer.varint(UInt64(manifest.replicasPerShard))
         case .bootstrap(let manifest):
             writer.uint8(0)
             writer.list(manifest.nodes)
@@ -393,6 +397,13 @@ extension Job.Kind: WireCodable {
             var order: FailoverOrder = try reader.value()
             order.expectedPrimary = try reader.value(as: NodeID.self)
             self = .failover(order)
+        case 63:
+            let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
+            let replicas = try reader.number("replicas", limit: Shard.replicaLimit)
+            guard replicas > 0, nodes.count % (replicas + 1) == 0 else {
+                throw reader.error("replicas", .malformed("the nodes make no whole shards"))
+            }
+            self = .bootstrap(BootstrapManifest(nodes: nodes, replicasPerShard: replicas))
         case let kind: throw reader.error("job kind", .unknownKind(UInt64(kind)))
         }
     }

@@ -29,6 +29,7 @@ extension ClusterCommand {
 extension Job.Kind {
     fileprivate var level: FeatureLevel {
         switch self {
+        case .bootstrap(let manifest) where manifest.replicasPerShard > 0: .fourth
         case .bootstrap, .join: .first
         case .failover(let order) where order.expectedPrimary != nil: .fourth
         case .migration(let plan) where !plan.drained.isEmpty: .third

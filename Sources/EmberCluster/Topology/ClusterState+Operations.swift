@@ -35,7 +35,7 @@ extension JobID {
 }
 
 extension FailoverRecord {
-    fileprivate var operationID: JobID { account.job ?? JobID(at: account.beganAt, revision: id) }
+    var operationID: JobID { account.job ?? JobID(at: account.beganAt, revision: id) }
 
     fileprivate var job: Job {
         let time = account.fencingMilliseconds &+ account.collectingMilliseconds

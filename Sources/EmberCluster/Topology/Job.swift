@@ -162,8 +162,11 @@ public struct JobObstacle: Hashable, Sendable {
 
 /// The nodes that make a cluster, by address.
 public struct BootstrapManifest: Hashable, Sendable {
-    /// Each becomes the primary of a shard.
+    /// Each becomes the primary of a shard, or a replica.
     public let nodes: [JoinTarget]
+
+    /// How many replicas each primary gets. ``placement(zones:)`` chooses them.
+    public let replicasPerShard: Int
 
     /// The slots for each node, in the order of the nodes; empty for an even split.
     public let layout: [SlotSet]
@@ -173,17 +176,25 @@ public struct BootstrapManifest: Hashable, Sendable {
     public static let nodeLimit = 1_000
 
     /// `layout` must have one set for each node and no slot twice, or be empty for an even split.
-    public init(nodes: [JoinTarget], layout: [SlotSet] = []) {
+    /// With replicas it must be empty, and the nodes must make whole shards.
+    public init(nodes: [JoinTarget], layout: [SlotSet] = [], replicasPerShard: Int = 0) {
+        precondition(
+            replicasPerShard == 0 || layout.isEmpty && nodes.count % (replicasPerShard + 1) == 0,
+            "\(nodes.count) nodes with \(replicasPerShard) replicas for each shard")
         precondition(
             layout.isEmpty || layout.count == nodes.count,
             "a layout of \(layout.count) sets for \(nodes.count) nodes")
         self.nodes = nodes
         self.layout = layout
+        self.replicasPerShard = replicasPerShard
     }
 
-    /// The slots for the nodes, one set for each.
+    /// How many of the nodes become primaries.
+    public var shardCount: Int { nodes.count / (replicasPerShard + 1) }
+
+    /// The slots for the shards, one set for each.
     public var slots: [SlotSet] {
-        layout.isEmpty ? Self.evenSplit(over: nodes.count).map { SlotSet([$0]) } : layout
+        layout.isEmpty ? Self.evenSplit(over: shardCount).map { SlotSet([$0]) } : layout
     }
 
     /// Divides all slots into `count` consecutive ranges, whose sizes differ by at most one.
@@ -225,6 +236,11 @@ public struct JoinTarget: Hashable, Sendable {
     /// The same target, with permission to take over an address at which a member is listed.
     package var takingOverAddress: JoinTarget {
         JoinTarget(host: host, respPort: respPort, busPort: busPort, takesOverAddress: true)
+    }
+
+    /// Where to send messages. The HTTP port is not known.
+    package var address: NodeAddress {
+        NodeAddress(host: host, respPort: respPort, httpPort: 0, busPort: busPort)
     }
 
     /// `host:port` of the RESP listener.

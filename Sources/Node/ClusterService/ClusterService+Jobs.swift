@@ -38,6 +38,37 @@ extension ClusterService {
         }
     }
 
+    /// The manifest for an even split of the slots.
+    ///
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the nodes make whole
+    ///   shards.
+    package static func manifest(
+        of nodes: [JoinTarget], replicasPerShard replicas: Int
+    ) throws(ClusterError) -> BootstrapManifest {
+        guard (0...Shard.replicaLimit).contains(replicas) else {
+            throw .invalidArgument(
+                pointer: "/replicas_per_shard", message: "must be 0 to \(Shard.replicaLimit)")
+        }
+        guard nodes.count.isMultiple(of: replicas + 1) else {
+            throw .invalidArgument(
+                pointer: "/nodes",
+                message: "a shard takes \(replicas + 1) nodes, so name a multiple of that")
+        }
+        return BootstrapManifest(nodes: nodes, replicasPerShard: replicas)
+    }
+
+    /// The zones of the manifest's nodes. A node that does not answer is left out.
+    func zones(of manifest: BootstrapManifest, in view: ClusterView) async -> [JoinTarget: String] {
+        guard manifest.replicasPerShard > 0 else { return [:] }
+        var zones: [JoinTarget: String] = [:]
+        for target in manifest.nodes { zones[target] = view.state.member(at: target)?.zone }
+        let others = manifest.nodes.filter { zones[$0] == nil }
+        for (target, answer) in zip(others, await reports(of: others.map(\.address))) {
+            zones[target] = answer?.report.zone
+        }
+        return zones
+    }
+
     /// The manifest that gives a new cluster the layout of an old one: each shard that served slots
     /// has one of the nodes as its primary.
     ///

@@ -19,6 +19,8 @@ package struct ChangePlan: Hashable, Sendable {
         case setVoting(NodeID)
         case raiseLevel(ClusterID)
         case replicate(NodeID, ShardID)
+        /// Neither node needs to be a member yet.
+        case addReplica(JoinTarget, primary: JoinTarget)
         case failOver(ShardID)
         case configure(ClusterID)
         case describeNode(NodeID)
@@ -42,6 +44,10 @@ package struct ChangePlan: Hashable, Sendable {
         case targetsNotAsked
         case isMember(JoinTarget)
         case survivesNoFailure
+        /// So many nodes have not said in which zone they are; this is the first.
+        case zonesUnknown(JoinTarget, count: Int)
+        /// So many shards would have two members in one zone.
+        case sharesZones(shardCount: Int)
         case everySlotIsAssigned
         case removesThisNode
         case nodeIsAbsent
@@ -80,6 +86,8 @@ package struct ChangePlan: Hashable, Sendable {
     package var blockers: [ClusterError] = []
     package var importBlockers: [ImportBlocker] = []
     package var warnings: [Warning] = []
+    /// The zones by which a bootstrap with replicas has placed its nodes.
+    package var zones: [JoinTarget: String] = [:]
     package var revision: Revision
 }
 
@@ -91,7 +99,7 @@ extension ClusterService {
         _ target: JoinTarget, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.join(target), idempotencyKey, in: view)
-        if view.state.hasMember(at: target) {
+        if view.state.member(at: target) != nil {
             plan.warnings = [.isMember(target)]
         } else {
             plan.steps = [.addNode(target)]
@@ -104,10 +112,11 @@ extension ClusterService {
     ///
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planBootstrap(
-        _ manifest: BootstrapManifest, idempotencyKey: String?, in view: ClusterView
+        _ manifest: BootstrapManifest, zones: [JoinTarget: String] = [:], idempotencyKey: String?,
+        in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.bootstrap(manifest), idempotencyKey, in: view)
-        plan.steps = manifest.nodes.filter { !view.state.hasMember(at: $0) }
+        plan.steps = manifest.nodes.filter { view.state.member(at: $0) == nil }
             .map(ChangePlan.Step.addNode)
         if !plan.steps.isEmpty { plan.warnings.append(.targetsNotAsked) }
         if manifest.nodes.count < 3 { plan.warnings.append(.survivesNoFailure) }
@@ -117,9 +126,7 @@ extension ClusterService {
             // The job would find this out when it comes to the slots.
             plan.blockers.append(.slotBusy(run.range.start, owner: run.shard))
         } else {
-            plan.steps += zip(manifest.nodes, manifest.slots).filter { !$1.isEmpty }.map {
-                .assignSlots($1.ranges, to: .node(at: $0))
-            }
+            plan.place(manifest, in: zones)
         }
         return plan
     }
@@ -208,6 +215,29 @@ extension ClusterService {
     }
 }
 
+extension ChangePlan {
+    /// Adds the steps that make shards of the nodes.
+    fileprivate mutating func place(_ manifest: BootstrapManifest, in known: [JoinTarget: String]) {
+        let shards = manifest.placement(zones: manifest.nodes.map { known[$0] ?? "" })
+            .map { $0.map { manifest.nodes[$0] } }
+        for members in shards {
+            steps += members.dropFirst().map { .addReplica($0, primary: members[0]) }
+        }
+        steps += zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
+            .assignSlots($1.ranges, to: .node(at: $0[0]))
+        }
+        guard manifest.replicasPerShard > 0 else { return }
+        zones = known
+        let silent = manifest.nodes.filter { known[$0] == nil }
+        if let first = silent.first { warnings.append(.zonesUnknown(first, count: silent.count)) }
+        let crowded = shards.count { members in
+            let labels = members.compactMap { known[$0] }.filter { !$0.isEmpty }
+            return Set(labels).count < labels.count
+        }
+        if crowded > 0 { warnings.append(.sharesZones(shardCount: crowded)) }
+    }
+}
+
 extension ClusterError {
     /// Whether the state of the cluster is in the way of a request that is right in itself.
     fileprivate var isInTheWay: Bool {
@@ -227,7 +257,7 @@ extension ClusterError {
 
 extension ClusterState {
     /// By the address that the request gives.
-    fileprivate func hasMember(at target: JoinTarget) -> Bool {
-        nodes.contains { $0.listens(at: target.host, port: target.respPort) }
+    func member(at target: JoinTarget) -> ClusterNode? {
+        nodes.first { $0.listens(at: target.host, port: target.respPort) }
     }
 }

@@ -64,7 +64,8 @@ extension ClusterService {
     ) async throws(ClusterError) -> ChangePlan {
         switch request {
         case .bootstrap(let manifest):
-            try Self.planBootstrap(manifest, idempotencyKey: key, in: view)
+            try Self.planBootstrap(
+                manifest, zones: await zones(of: manifest, in: view), idempotencyKey: key, in: view)
         case .join(let target): try Self.planJoin(target, idempotencyKey: key, in: view)
         case .failover(let order): try Self.planFailover(order, idempotencyKey: key, in: view)
         case .drain(let node): try await planDrain(of: node, idempotencyKey: key, in: view)

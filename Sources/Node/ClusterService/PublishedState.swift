@@ -33,6 +33,8 @@ package final class PublishedState: Sendable {
     private let forwardHandler = Mutex<Handler?>(nil)
     /// Counts the views with new content; see ``ClusterView/hasSameContent(as:)``.
     package let content = ChangeSignal()
+    /// Since when this node sees each finding.
+    let findings = FindingHistory()
     /// The changes from view to view.
     package let events = EventJournal()
     /// Who may log in.

@@ -7,7 +7,7 @@ import RaftConsensus
 
 /// A reason why clients should or should not use this node, or a notice for its operator.
 package struct ReadinessCheck: Sendable {
-    private enum Name: String, CaseIterable {
+    enum Name: String, CaseIterable {
         case joined
         case leaderKnown = "leader_known"
         case caughtUp = "caught_up"

@@ -240,12 +240,15 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
 
 /// Request: the nodes of a cluster to be.
 public struct ClusterManifestDocument: Codable, Hashable, Sendable {
-    /// At least one, and none twice. The slots are split evenly over them.
+    /// At least one, and none twice. The slots are split evenly over their shards.
     public var nodes: [NodeTargetDocument]
+    /// Nil for none. The number of nodes must be a multiple of one more than this.
+    public var replicas_per_shard: Int?
 
     /// The body of `POST /v1/cluster/bootstrap`.
-    public init(nodes: [NodeTargetDocument]) {
+    public init(nodes: [NodeTargetDocument], replicas_per_shard: Int? = nil) {
         self.nodes = nodes
+        self.replicas_per_shard = replicas_per_shard
     }
 }
 

@@ -216,6 +216,10 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
     public var subject: String
     /// Empty unless the action is about slots.
     public var slots: [SlotRangeDocument]
+    /// In a bootstrap: the primary of a new replica, as `host:port`.
+    public var primary_address: String?
+    /// In a bootstrap with replicas: the zone of the subject, if it is known. Empty if it has none.
+    public var zone: String?
 
     /// An item of `plan` in a rebalance.
     public init(action: String, subject: String, slots: [SlotRangeDocument]) {

@@ -54,6 +54,7 @@ package final class ControlAPI: Sendable {
     private let metrics = MetricsCollector()
     private let gate = ServiceGate()
     private let server = Mutex<MHDServer?>(nil)
+    private let tracker = Mutex<Task<Void, Never>?>(nil)
 
     package init(_ settings: Settings) {
         self.settings = settings
@@ -100,10 +101,18 @@ package final class ControlAPI: Sendable {
             self?.server.withLock { $0 }?.endRevokedRequests()
         }
         gate.open(router, policy)
+        let task = Task { [release = settings.about.version] in
+            var report: NodeReport?
+            repeat {
+                report = await service.trackFindings(release: release, after: report)
+            } while (try? await Task.sleep(for: .seconds(1))) != nil
+        }
+        tracker.withLock { $0 = task }
     }
 
     /// Lets requests end for at most `grace`, then answers the rest with 503.
     package func stop(draining grace: Duration) async {
+        tracker.withLock { $0.take() }?.cancel()
         guard let server = server.withLock({ $0.take() }) else { return }
         await server.stop(draining: grace)
     }

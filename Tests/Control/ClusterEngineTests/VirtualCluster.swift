@@ -454,7 +454,8 @@ extension BusMessage {
     fileprivate var staysInside: Bool {
         switch self {
         case .hello, .request(_, .introduce), .request(_, .join), .reply(_, .introduced),
-            .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn):
+            .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn), .request(_, .report),
+            .reply(_, .report):
             false
         case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: true
         }

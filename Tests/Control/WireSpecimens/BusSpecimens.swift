@@ -31,6 +31,7 @@ extension Draw {
             ("propose", .propose(command())), ("read index", .readIndex), ("lease", .lease(lease)),
             ("standing", .standing), ("transfer", .transfer(to: optional { $0.node() })),
             ("topology", .topology(topologyRequest())), ("twin", .findClone(of: node(), boot())),
+            ("report", .report),
             ("share import", .shareImport(importAccess())), ("find import", .findImport(jobID())),
             ("settle", .quiesce(quiesceRequest())), ("resume", .resume(shardID())),
             ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),
@@ -56,6 +57,16 @@ extension Draw {
             load: SlotLoad(
                 keyCount: int(0...1_000), memoryBytes: int(0...1 << 40), receivedBytes: counter(),
                 sentBytes: counter(), bytesPerSecond: counter()))
+    }
+
+    private mutating func nodeReport() -> NodeReport {
+        var report = NodeReport()
+        (report.release, report.zone) = ("0.4.0", "zone-\(int(0...9))")
+        report.wallTime = Int64(counter())
+        report.failures = list(0...2) {
+            NodeReport.Failure(check: "memory", message: "full", since: Int64($0.counter()))
+        }
+        return report
     }
 
     private mutating func quiesceRequest() -> QuiesceRequest {
@@ -127,6 +138,7 @@ extension Draw {
             ("superseded", .superseded(by: boot())), ("no twin", .clone(.unknown)),
             ("perhaps a twin", .clone(.unsure)), ("heard a twin", .clone(.heard)),
             ("twin", .clone(.alive(boot(), at: address()))),
+            ("report", .report(nodeReport())),
             ("withdrawn", .withdrawn(nonce: generator.next())),
             ("settled", .quiesced(quiescedMember())),
             ("room", .queried(.rooms([MemoryRoom(of: shardID(), byteCount: counter())]))),

@@ -165,6 +165,10 @@ extension Draw {
             order.expectedPrimary = optional { $0.node() }
             return .failover(order)
         }
+        if int(0...3) == 0 {
+            return .bootstrap(
+                BootstrapManifest(nodes: [joinTarget(), joinTarget()], replicasPerShard: 1))
+        }
         return bool()
             ? .join(bool() ? joinTarget() : joinTarget().takingOverAddress)
             : .bootstrap(BootstrapManifest(nodes: list(0...3) { $0.joinTarget() }))

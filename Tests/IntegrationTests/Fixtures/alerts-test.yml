@@ -1,5 +1,5 @@
 # Unit tests of deploy/prometheus/alerts.yml, for `promtool test rules`. A rule that is new there
-# needs its trouble here.
+# needs its trouble here; MetricsTests fails until it has one.
 
 rule_files: [../../../deploy/prometheus/alerts.yml]
 evaluation_interval: 1m
@@ -7,6 +7,10 @@ tests:
   - name: no alert while slots move, a node joins, and another one is cut off
     interval: 1m
     input_series:
+      - series: 'up{job="c",instance="a"}'
+        values: '1x400'
+      - series: 'up{job="other",instance="x"}'
+        values: '0x400'
       - series: 'ember_cluster_slots{state="served",job="c",instance="a"}'
         values: '16384x400'
       - series: 'ember_cluster_slots{state="dead",job="c",instance="a"}'
@@ -105,9 +109,13 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 390m
         exp_samples: []
-  - name: a cluster with every trouble raises every alert
+  - name: a cluster with every trouble raises their alerts
     interval: 1m
     input_series:
+      - series: 'up{job="c",instance="a"}'
+        values: '1x400'
+      - series: 'up{job="c",instance="e"}'
+        values: '0x400'
       - series: 'ember_cluster_slots{state="served",job="c",instance="a"}'
         values: '10000x400'
       - series: 'ember_cluster_slots{state="dead",job="c",instance="a"}'
@@ -223,3 +231,39 @@ tests:
           - { labels: '{alertname="ClientsRejected"}', value: 1 }
           - { labels: '{alertname="ApiFailing"}', value: 1 }
           - { labels: '{alertname="VersionsMixed"}', value: 1 }
+          - { labels: '{alertname="NodeNotScraped"}', value: 1 }
+  - name: all nodes of two clusters die, and discovery lists those of one no more
+    interval: 1m
+    input_series:
+      - series: 'ember_build_info{job="listed",instance="a"}'
+        values: '1x9 stale'
+      - series: 'up{job="listed",instance="a"}'
+        values: '1x9 0x200'
+      - series: 'ember_build_info{job="gone",instance="b"}'
+        values: '1x9 stale'
+      - series: 'up{job="gone",instance="b"}'
+        values: '1x9 stale'
+      - series: 'ember_build_info{job="well",instance="c"}'
+        values: '1x210'
+      - series: 'up{job="well",instance="c"}'
+        values: '1x210'
+    promql_expr_test:
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 9m
+        exp_samples: []
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 11m
+        exp_samples: &down
+          - { labels: '{alertname="ClusterDown",job="listed"}', value: 1 }
+          - { labels: '{alertname="ClusterDown",job="gone"}', value: 1 }
+      - expr: count by (alertname, job) (ALERTS{alertstate="firing"})
+        eval_time: 200m
+        exp_samples: *down
+  - name: Prometheus starts while all nodes are dead, and discovery finds nothing
+    interval: 1m
+    input_series: []
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 6m
+        exp_samples:
+          - { labels: '{alertname="NoClusterScraped"}', value: 1 }

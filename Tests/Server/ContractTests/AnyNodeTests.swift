@@ -52,7 +52,9 @@ private struct StubImports: KeyImports {
         if let items = value.array { return .array(items.map(content)) }
         guard let fields = value.object else { return value }
         return .object(
-            fields.filter { !$0.key.hasSuffix("_age_ms") && $0.key != "is_self" }.mapValues(content)
+            fields.filter {
+                !$0.key.hasSuffix("_age_ms") && !["is_self", "began_at"].contains($0.key)
+            }.mapValues(content)
         )
     }
 

@@ -18,6 +18,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "Operation": OperationDocument.self, "Plan": PlanDocument.self,
     "HealthReport": HealthReportDocument.self, "Version": VersionDocument.self,
     "Event": EventDocument.self, "Problem": ProblemDocument.self,
+    "FindingList": FindingListDocument.self, "Index": IndexDocument.self,
     "NodeAddition": NodeAdditionDocument.self,
     "ClusterManifest": ClusterManifestDocument.self, "RestoreRequest": RestoreRequestDocument.self,
     "SlotAssignments": SlotAssignmentsDocument.self, "Voting": VotingDocument.self,

@@ -35,6 +35,37 @@ struct PlanTests {
         #expect(plan.warnings == [.targetsNotAsked, .survivesNoFailure])
     }
 
+    @Test func `a dry run asks for the zones, and shows the shards`() async throws {
+        var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
+        _ = state.apply(.form(founder: nodes[0], address: StubCluster.address(0)), at: 1)
+        _ = state.apply(.raiseLevel(.highest, seen: 1), at: 2)
+        func request(_ ports: [Int]) -> Request {
+            let nodes = ports.map { #"{"address":"127.0.0.1:\#($0)"}"# }.joined(separator: ",")
+            return .post(
+                "/v1/cluster/bootstrap?dry_run=true",
+                #"{"nodes":[\#(nodes)],"replicas_per_shard":1}"#)
+        }
+        try await RunningAPI.run { [state] api in
+            api.cluster.publish { _ in StubCluster.view(state, applied: 2) }
+            let steps = try await api.send(request([7_011, 7_012, 7_013, 7_014])).json()["plan"]
+            let lines = (steps?.array ?? []).dropFirst(4).map { step in
+                ["action", "subject", "zone", "primary_address"].compactMap { step[$0]?.string }
+                    .joined(separator: " ").replacing(/(address:)?127.0.0.1:/, with: "")
+            }
+            #expect(
+                lines == [
+                    "replicate 7012 b 7011", "replicate 7013 a 7014", "assign_slots 7011 a",
+                    "assign_slots 7014 b",
+                ])
+            let silent = JoinTarget(host: "127.0.0.1", respPort: 7_017, busPort: 17_017).address
+            api.cluster.follow { $0.reports[silent] = .some(nil) }
+            let crowded = try await api.send(request([7_011, 7_013, 7_015, 7_017])).text
+            #expect(crowded.contains("1 shards get two members in one zone"))
+            #expect(crowded.contains("not named their zone, such as 127.0.0.1:7017"))
+            #expect(try await api.send(request([7_011, 7_012, 7_013])).status == 400)
+        }
+    }
+
     @Test func `a bootstrap of a new cluster spreads the slots`() throws {
         var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
         let form = ClusterCommand.form(founder: nodes[0], address: StubCluster.address(0))

@@ -1,4 +1,5 @@
 import APIDocuments
+import ClusterService
 import EmberCluster
 @testable import HTTPAdapter
 import RESPAdapter
@@ -8,12 +9,16 @@ import Testing
 struct ProblemReferenceTests {
     /// The docstring of each case of the enum, by its raw value.
     private static func docstrings(of type: String) throws -> [String: String] {
+        try docstrings(in: "Sources/Server/APIDocuments/\(type).swift")
+    }
+
+    private static func docstrings(in path: String) throws -> [String: String] {
         var found: [String: String] = [:]
         var lines: [Substring] = []
-        let source = try ReferencePage.source("Sources/Server/APIDocuments/\(type).swift")
+        let source = try ReferencePage.source(path)
         for line in source.split(separator: "\n") {
-            if line.hasPrefix("    /// ") {
-                lines.append(line.dropFirst(8))
+            if let comment = line.wholeMatch(of: /\s+\/\/\/ (.*)/) {
+                lines.append(comment.1)
                 continue
             }
             if !lines.isEmpty, let match = line.wholeMatch(of: /\s+case (\w+)(?: = "(\w+)")?/) {
@@ -51,6 +56,36 @@ struct ProblemReferenceTests {
             return ["`\(code.rawValue)`", meaning]
         }
         return ReferencePage.table([["code", "meaning"]] + rows)
+    }
+
+    @Test func `the reference of the findings is current, and explains every code`() throws {
+        let source = "Sources/Node/ClusterService/Findings/Finding.swift"
+        let meanings = try Self.docstrings(in: source)
+        func table(_ head: [String], _ rows: [[String]]) throws -> String {
+            ReferencePage.table(
+                [head]
+                    + (try rows.map { ["`\($0[0])`"] + $0[1...] + [try #require(meanings[$0[0]])] })
+            )
+        }
+        let severities = try table(
+            ["severity", "meaning"], Finding.Severity.allCases.map { [$0.rawValue] })
+        let codes = try table(
+            ["code", "severity", "meaning"],
+            Finding.Code.allCases.map { [$0.rawValue, $0.severity.rawValue] })
+        try ReferencePage(name: "findings.md").expect(
+            """
+            # Findings
+
+            <!-- Made from the code by ProblemReferenceTests. Do not edit. -->
+
+            [`GET /v1/cluster/problems`](../monitoring.md#what-is-wrong) reports these. Each comes
+            with its evidence, its remedy and the commands for it.
+
+            \(codes)
+
+            \(severities)
+
+            """)
     }
 
     @Test func `the reference of the problems is current, and explains every code`() throws {

@@ -16,6 +16,10 @@ extension ClusterEngine {
         case .transferLeadership(let node): transfer(to: node, for: .service(caller), at: now)
         case .withdrawJoin: withdrawJoin(for: caller, at: now)
         case .surveyLevels: if levels.add(caller) { beginSurvey(at: now) }
+        case .setReport(let report):
+            reports.own = report
+            outbox.answer(caller, .success(.reports([])))
+        case .collectReports(let addresses): collectReports(of: addresses, for: caller, at: now)
         case .shareImport(let access): shareImport(access, for: caller)
         case .findImport(let job): findImport(job, for: caller)
         case .query(let question, let shards):
@@ -190,7 +194,7 @@ extension ClusterEngine {
             meetingRefused(id, error)
         case .introduced(let introduction): introduced(introduction, answering: id, at: now)
         case .joined, .leased, .standing, .topology, .superseded, .clone, .withdrawn, .quiesced,
-            .queried, .caughtUp, .forwarded:
+            .queried, .caughtUp, .forwarded, .report:
             break
         }
     }
@@ -227,7 +231,7 @@ extension ClusterEngine {
         case (_, .success(.readable(let revision))): .readIndex(revision)
         case (_, .success(.met)), (_, .success(.leads)), (_, .success(.levels)),
             (_, .success(.primaries)), (_, .success(.importAccess)), (_, .success(.lagging)),
-            (_, .success(.forwarded)):
+            (_, .success(.forwarded)), (_, .success(.reports)):
             preconditionFailure("\(result) is no answer to a change or a read")
         }
     }

@@ -27,6 +27,10 @@ package enum EngineCall: Equatable, Sendable {
     case withdrawJoin
     /// Ask every member for the highest feature level that its binary knows.
     case surveyLevels
+    /// Answer with this report from now on. The engine adds the zone and the time.
+    case setReport(NodeReport)
+    /// Ask the nodes at these addresses for their reports. They need not be members.
+    case collectReports([NodeAddress])
     /// Give some members the access of the import that this process runs.
     case shareImport(ImportAccess)
     /// Get the access of an import that this process has taken over.
@@ -50,6 +54,8 @@ package enum EngineAnswer: Equatable, Sendable {
     /// The node leads now.
     case leads(NodeID, term: Term)
     case levels(LevelSurvey)
+    /// One for each address that was asked; nil where no answer has come in time.
+    case reports([ReportAnswer?])
     /// Nil if this node does not have it yet.
     case importAccess(ImportAccess?)
     /// All that primaries have answered in time.

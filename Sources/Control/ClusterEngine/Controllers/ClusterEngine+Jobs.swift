@@ -60,6 +60,8 @@ extension ClusterEngine {
             if job.phase != phase { proposeInternally(.advanceJob(job.id, phase: phase), at: now) }
         case .meet(let target, let position):
             meet(target, .invite, for: .job(job.id, target: position), at: now)
+        case .replicate(let node, let shard):
+            proposeInternally(.replicate(node, shard, expecting: nil), at: now)
         case .assign(let assignments): proposeInternally(.assignSlots(assignments), at: now)
         case .end(let status):
             proposeInternally(.endJob(job.id, status, at: clock.wallTime(at: now)), at: now)

@@ -7,6 +7,7 @@ enum JobStep: Equatable, Sendable {
     case obstruct([JobObstacle])
     case setPhase(String)
     case meet(JoinTarget, position: Int)
+    case replicate(NodeID, ShardID)
     case assign([SlotAssignment])
     case end(Job.Status)
 }
@@ -102,12 +103,18 @@ struct JobController: Sendable {
             let meetings = run.gathering.beginMeetings(limit: concurrentJoinLimit)
             return [.setPhase(gathering.phase)] + meetings
         }
-        if case .bootstrap(let manifest) = job.kind,
-            let steps = slotSteps(of: manifest, for: gathering.nodes, in: view.state)
-        {
-            return steps
+        var lagging = view.lagging
+        if case .bootstrap(let manifest) = job.kind {
+            let (nodes, state) = (gathering.nodes, view.state)
+            let placed = manifest.replicasPerShard > 0 ? nodes : []
+            // A node reports its zone before it arrives.
+            if let late = placed.first(where: { state.arrivals[$0] != nil }) {
+                return wait(for: late, in: state, isLate: isLate)
+            }
+            if let steps = slotSteps(of: manifest, for: nodes, in: state) { return steps }
+            lagging = lagging ?? placed.first { state.isReplicaBehind($0) }
         }
-        return waitForService(in: view, isLate: isLate)
+        return wait(for: lagging, in: view.state, isLate: isLate)
     }
 
     /// Nil when every slot of the manifest has an owner. The owner may be another node than the
@@ -120,18 +127,46 @@ struct JobController: Sendable {
         if let run = state.slots.runs.first {
             return [.end(.failed(.slotBusy(run.range.start, owner: run.shard)))]
         }
-        let shards = nodes.compactMap { state.nodes[$0]?.shard }
+        let members = nodes.compactMap { state.nodes[$0] }
+        let groups = manifest.placement(zones: members.map(\.zone)).map { $0.map { members[$0] } }
+        let shards = groups.map { $0[0].shard }
+        if manifest.replicasPerShard > 0, let steps = replicaSteps(for: groups, in: state) {
+            return steps
+        }
         let assignments = zip(shards, manifest.slots).filter { !$1.isEmpty }.map {
             SlotAssignment(shard: $0, slots: $1)
         }
         return [.setPhase("assigning slots"), .assign(assignments)]
     }
 
-    /// The job ends when every node has applied the changes and every primary has a lease.
-    private func waitForService(in view: View, isLate: Bool) -> [JobStep] {
-        guard let lagging = view.lagging else { return [.end(.succeeded)] }
+    /// Nil when each group of nodes is in the shard of its first one.
+    private func replicaSteps(for groups: [[ClusterNode]], in state: ClusterState) -> [JobStep]? {
+        guard Set(groups.map { $0[0].shard }).count == groups.count else {
+            let message = "some of the nodes are replicas already; reset them with CLUSTER RESET"
+            return [.end(.failed(.invalidArgument(pointer: "/nodes", message: message)))]
+        }
+        var steps: [JobStep] = []
+        var trial = state
+        for group in groups {
+            let shard = group[0].shard
+            for node in group where node.shard != shard {
+                // Nobody hears the refusal of an entry that the engine proposes.
+                let command = ClusterCommand.replicate(node.id, shard, expecting: nil)
+                if case .refused(let error) = trial.apply(command, at: trial.revision + 1) {
+                    return [.end(.failed(error))]
+                }
+                steps.append(.replicate(node.id, shard))
+            }
+        }
+        return steps.isEmpty ? nil : [.setPhase("attaching replicas")] + steps
+    }
+
+    /// The job ends when every node has applied the changes, every primary has a lease, and the
+    /// replicas that it has made are in sync.
+    private func wait(for lagging: NodeID?, in state: ClusterState, isLate: Bool) -> [JobStep] {
+        guard let lagging else { return [.end(.succeeded)] }
         guard isLate else { return [.setPhase("waiting for node \(lagging.short) to serve")] }
-        let address = view.state.nodes[lagging]?.address.resp ?? lagging.description
+        let address = state.nodes[lagging]?.address.resp ?? lagging.description
         return [.end(.failed(.unreachable(address: address)))]
     }
 
@@ -165,5 +200,12 @@ extension Job.Kind {
         case .join(let target): [target]
         case .failover, .migration, .keyImport: nil
         }
+    }
+}
+
+extension ClusterState {
+    fileprivate func isReplicaBehind(_ id: NodeID) -> Bool {
+        guard let shard = nodes[id].flatMap({ shards[$0.shard] }) else { return false }
+        return shard.primary != id && !shard.inSync.contains { $0.node == id }
     }
 }

@@ -38,11 +38,8 @@ extension ClusterEngine {
             return clock.wake(by: now.advanced(by: .milliseconds(5)))
         }
         meetings.update(meeting.id) { $0.askedAt = now }
-        let target = meeting.target
-        let address = NodeAddress(
-            host: target.host, respPort: target.respPort, httpPort: 0, busPort: target.busPort)
         let introduction = introduction(meeting.intent, at: now)
-        outbox.ask(.introduce(introduction), as: meeting.id, to: address)
+        outbox.ask(.introduce(introduction), as: meeting.id, to: meeting.target.address)
     }
 
     /// The node at the address of a meeting has introduced itself.

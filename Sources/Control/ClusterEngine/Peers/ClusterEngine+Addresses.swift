@@ -13,14 +13,15 @@ extension ClusterEngine {
         guard let node = state.nodes[local.id], state.seal == nil,
             !calls.hasEngineChange
         else { return }
-        if let arrival = state.arrivals[node.id], node.raftID == local.raftID.rawValue {
+        // The zone comes first: a bootstrap places the nodes as soon as they have arrived.
+        if !node.hasFixedZone, node.zone != settings.zone {
+            proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
+        } else if let arrival = state.arrivals[node.id], node.raftID == local.raftID.rawValue {
             proposeInternally(.arriveNode(node.id, nonce: arrival.nonce), at: now)
         } else if node.address != local.address, !isTaken(local.address, from: node.id) {
             proposeInternally(.updateNode(local.id, local.address), at: now)
         } else if node.tls != settings.tlsPorts, state.featureLevel >= .fourth {
             proposeInternally(.announceTLS(local.id, settings.tlsPorts), at: now)
-        } else if !node.hasFixedZone, node.zone != settings.zone {
-            proposeInternally(.labelNode(local.id, zone: settings.zone), at: now)
         }
     }
 

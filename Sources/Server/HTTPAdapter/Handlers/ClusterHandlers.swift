@@ -63,7 +63,13 @@ extension FeatureLevelDocument {
 
 extension ClusterManifestDocument {
     fileprivate func manifest(_ service: ClusterService) throws(Problem) -> BootstrapManifest {
-        BootstrapManifest(nodes: try nodes.targets(service))
+        let targets = try nodes.targets(service)
+        do throws(ClusterError) {
+            return try ClusterService.manifest(
+                of: targets, replicasPerShard: replicas_per_shard ?? 0)
+        } catch {
+            throw Problem(error)
+        }
     }
 }
 

@@ -40,6 +40,8 @@ struct ControlHandlers: Sendable {
         addUsers(to: &router)
         addTokens(to: &router)
         addProbes(to: &router)
+        addMonitoring(to: &router)
+        addPages(to: &router)
         return router
     }
 
@@ -201,6 +203,19 @@ struct ControlHandlers: Sendable {
         router.on(.get, "/role/leader", "getLeaderRole", immediate: getLeaderRole)
         router.on(.get, "/version", "getVersion", immediate: getVersion)
         router.on(.get, "/metrics", "getMetrics", immediate: getMetrics)
+    }
+
+    private func addMonitoring(to router: inout Router) {
+        router.on(.get, "/v1/cluster/problems", "listProblems", deferred: listProblems)
+        router.on(
+            .get, "/v1/discovery/prometheus", "getScrapeTargets",
+            immediate: getScrapeTargets)
+    }
+
+    private func addPages(to router: inout Router) {
+        router.on(.get, "/", "getIndex", immediate: getIndex)
+        router.on(.get, "/docs", "getDocs", immediate: getDocs)
+        router.on(.get, "/docs/{file}", "getDocsFile", immediate: getDocsFile)
         router.on(.get, "/openapi.json", "getOpenAPI", immediate: getOpenAPI)
     }
 }

@@ -91,7 +91,9 @@ extension Job {
         }
         switch kind {
         case .bootstrap(let manifest):
-            let body = ClusterManifestDocument(nodes: manifest.nodes.map(NodeTargetDocument.init))
+            let body = ClusterManifestDocument(
+                nodes: manifest.nodes.map(NodeTargetDocument.init),
+                replicas_per_shard: manifest.replicasPerShard > 0 ? manifest.replicasPerShard : nil)
             return kindName == .restore ? .init(restore: body) : .init(bootstrap: body)
         case .join(let target):
             return .init(

@@ -7,7 +7,7 @@ import EmberCluster
 extension PlanDocument {
     init(_ change: ChangePlan) {
         self.init(
-            plan: change.steps.map(PlanStepDocument.init),
+            plan: change.steps.map { PlanStepDocument($0, zones: change.zones) },
             blockers: change.blockers.flatMap { Problem($0).blockers }
                 + change.importBlockers.map(BlockerDocument.init),
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
@@ -15,8 +15,11 @@ extension PlanDocument {
 }
 
 extension PlanStepDocument {
-    fileprivate init(_ step: ChangePlan.Step) {
+    fileprivate init(_ step: ChangePlan.Step, zones: [JoinTarget: String]) {
         switch step {
+        case .addReplica(let target, let primary):
+            self.init(.replicate, "address:\(target.respAuthority)")
+            (primary_address, zone) = (primary.respAuthority, zones[target])
         case .addNode(let target): self.init(.addNode, "address:\(target.respAuthority)")
         case .removeNode(let id): self.init(.removeNode, "node:\(id)")
         case .setVoting(let id): self.init(.setVoting, "node:\(id)")
@@ -30,6 +33,7 @@ extension PlanStepDocument {
             self.init(.assignSlots, "shard:\(id)", slots)
         case .assignSlots(let slots, to: .node(at: let target)):
             self.init(.assignSlots, "address:\(target.respAuthority)", slots)
+            zone = zones[target]
         case .change(let change): self.init(action: change.name, subject: change.subject, slots: [])
         case .importKeys(let source): self.init(.importKeys, "address:\(source)")
         case .moveSlots(let slots, to: let id): self.init(.moveSlots, "shard:\(id)", slots)
@@ -48,7 +52,13 @@ extension ChangePlan.Warning {
     fileprivate var message: String {
         switch self {
         case .targetNotAsked: "the node was not asked; it may refuse, or bring slots along"
-        case .targetsNotAsked: "the nodes were not asked; they may refuse"
+        case .targetsNotAsked: "the nodes were not asked to join; they may refuse"
+        case .zonesUnknown(let first, let count):
+            "\(count) nodes have not named their zone, such as \(first.respAuthority); the "
+                + "operation may place the nodes differently"
+        case .sharesZones(let count):
+            "\(count) shards get two members in one zone, because a zone has more nodes than "
+                + "there are shards"
         case .isMember(let target): "\(target.respAuthority) is a member already"
         case .survivesNoFailure: "fewer than three nodes survive no failure"
         case .everySlotIsAssigned: "every slot has an owner already; none would be assigned"

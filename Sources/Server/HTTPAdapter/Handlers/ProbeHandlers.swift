@@ -2,7 +2,6 @@
 // answer without a quorum.
 
 import APIDocuments
-import CContract
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -77,19 +76,6 @@ extension ControlHandlers {
             status: 200, contentType: "text/plain; version=0.0.4; charset=utf-8",
             body: metrics.scrape(service, about))
     }
-
-    func getOpenAPI(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        _ = try request.query()
-        return Self.contract
-    }
-
-    private static let contract: HTTPResponse = {
-        let body = ByteBlock(
-            constant: ember_contract_start(), count: ember_contract_size)
-        return HTTPResponse(
-            status: 200, contentType: "application/json",
-            etag: EntityTag(revision: 1, of: nil, body: body).description, body: body)
-    }()
 
     /// Without the headers of a reading: these speak of the node, not of the cluster.
     static func document(_ value: some Encodable, status: Int) -> HTTPResponse {

@@ -114,6 +114,7 @@ extension EngineCall {
     fileprivate var command: ClusterCommand? {
         switch self {
         case .propose(let command): command
+        case .setReport, .collectReports: nil
         case .readIndex, .meet, .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport,
             .findImport, .query, .awaitApplied, .forward:
             nil

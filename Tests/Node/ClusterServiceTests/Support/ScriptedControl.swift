@@ -52,6 +52,7 @@ final class ScriptedControl: ControlPlane {
         }
         if let scripted { return try scripted.get() }
         switch call {
+        case .setReport, .collectReports: return .reports([])
         case .propose(let command): return decide(command)
         case .readIndex: return .readable(state.withLock { $0.draft.applied })
         case .awaitApplied: return .lagging([])

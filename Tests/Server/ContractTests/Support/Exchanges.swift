@@ -438,6 +438,15 @@ enum Exchanges {
         Exchange("getReadiness", 503, .get("/readyz")) { cluster in
             cluster.publish { $0.with { $0.leader = nil } }
         },
+        Exchange("listProblems", 200, .get("/v1/cluster/problems")),
+        Exchange("getScrapeTargets", 200, .get("/v1/discovery/prometheus")),
+        Exchange("getIndex", 200, .get("/")),
+        Exchange("getIndex", 302, .get("/", ["Accept": "text/html,*/*;q=0.8"])),
+        Exchange("getDocs", 200, .get("/docs")),
+        Exchange("getDocs", 304, .get("/docs", ["If-None-Match": "*"])),
+        Exchange("getDocsFile", 200, .get("/docs/main.js")),
+        Exchange("getDocsFile", 304, .get("/docs/main.js", ["If-None-Match": "*"])),
+        Exchange("getDocsFile", 404, .get("/docs/..%2Fopenapi.json")),
         Exchange("getVersion", 200, .get("/version")),
         Exchange("getMetrics", 200, .get("/metrics")),
         Exchange("getOpenAPI", 200, .get("/openapi.json")),

@@ -21,6 +21,8 @@ final class StubCluster: ControlPlane {
         var silence = ForwardOutcome.silent
         /// The slots whose statistics the primaries report.
         var reportedSlots = SlotSet.all
+        /// Nodes that report something else than that they are well, or nothing.
+        var reports: [NodeAddress: ReportAnswer?] = [:]
     }
 
     private struct State {
@@ -81,6 +83,10 @@ final class StubCluster: ControlPlane {
         case .propose(let command): return apply(command)
         case .readIndex:
             return .readable(state.withLock { $0.view.raft.applied.rawValue })
+        case .setReport: return .reports([])
+        case .collectReports(let addresses):
+            let scripted = state.withLock { $0.script.reports }
+            return .reports(addresses.map { scripted[$0] ?? Self.answer(from: $0) })
         case .transferLeadership(let target):
             return .leads(target ?? Self.nodeIDs[1], term: Term(3))
         case .withdrawJoin:
@@ -175,6 +181,16 @@ extension StubCluster {
         NodeAddress(
             host: "127.0.0.1", respPort: UInt16(7_001 + position),
             httpPort: UInt16(8_001 + position), busPort: UInt16(17_001 + position))
+    }
+
+    /// The report of a node that is well, and open to all. The zones are `a` and `b`, by turns.
+    static func answer(from address: NodeAddress) -> ReportAnswer {
+        var report = NodeReport()
+        (report.release, report.wallTime) = ("1.2.3", created)
+        report.zone = address.respPort.isMultiple(of: 2) ? "b" : "a"
+        report.failures = [NodeReport.Failure(check: "credentials", message: "", since: created)]
+        let node = nodeIDs[(Int(address.respPort) + 3) % nodeIDs.count]
+        return ReportAnswer(node: node, report: report, clockOffset: 0...1)
     }
 
     /// Three shards share the slots; the last 384 have no owner, and 16300-16383 were just taken

@@ -43,6 +43,7 @@ final class ScriptedControlPlane: ControlPlane {
         case .propose: .applied(.changed, revision: 0)
         case .readIndex: .readable(0)
         case .meet: .met(ClusterFixture.second)
+        case .setReport, .collectReports: .reports([])
         case .awaitApplied: .lagging([])
         case .transferLeadership, .withdrawJoin, .surveyLevels, .shareImport, .findImport, .query,
             .forward:

@@ -1,0 +1,35 @@
+/// What only a node itself knows about its state. Other nodes ask for it; the log does not have it.
+package struct NodeReport: Hashable, Sendable {
+    /// A check of the node that fails.
+    package struct Failure: Hashable, Sendable {
+        /// Its name in `/readyz`.
+        package let check: String
+        package let message: String
+        /// Milliseconds since 1970, on the clock of that node.
+        package let since: Int64
+
+        /// Cuts a message that is too long.
+        package init(check: String, message: String, since: Int64) {
+            self.check = check
+            self.since = since
+            self.message =
+                message.utf8.count <= NodeReport.textByteLimit
+                ? message : String(message.unicodeScalars.prefix(NodeReport.textByteLimit / 4))
+        }
+    }
+
+    /// As `ember-node --version` prints it; empty just after the start.
+    package var release = ""
+    /// The value of `--zone`.
+    package var zone = ""
+    /// The node's clock when it answered, in milliseconds since 1970.
+    package var wallTime: Int64 = 0
+    package var failures: [Failure] = []
+
+    /// A node has about 20 checks.
+    package static let failureLimit = 64
+    /// A message is one sentence.
+    package static let textByteLimit = 1_024
+
+    package init() {}
+}

@@ -1,0 +1,68 @@
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+
+extension ClusterService {
+    /// The problems of the whole cluster. Each has its ``Finding/since``.
+    ///
+    /// The members that are alive are asked for their reports. That takes at most a second, and
+    /// needs no leader. A member that does not answer is a finding itself.
+    package func findings(in view: ClusterView) async -> [Finding] {
+        let others = view.state.nodes.filter {
+            $0.id != view.selfID && $0.address != .none && view.health(of: $0.id) == .alive
+        }
+        // Another node may have taken the address of a member.
+        let answers = zip(others, await reports(of: others.map(\.address))).compactMap {
+            $1?.node == $0.id ? $1 : nil
+        }
+        var levels: [NodeID: Int] = [:]
+        if answers.count < others.count, view.state.featureLevel < .fourth,
+            case .levels(let survey)? = try? await control.call(.surveyLevels)
+        {
+            for member in survey.members { levels[member.node] = member.level }
+        }
+        var rules = rules(for: view)
+        var own = ownReport(release: nil)
+        own.wallTime = rules.wallTime
+        rules.answers = answers + [ReportAnswer(node: view.selfID, report: own, clockOffset: 0...0)]
+        rules.levels = levels
+        return published.findings.date(rules.all, hasReports: true, at: rules.wallTime)
+    }
+
+    /// Notes when findings begin, and keeps this node's report for the others current. It sends
+    /// nothing. To be called about once a second.
+    ///
+    /// - Parameters:
+    ///   - release: The version of this program.
+    ///   - former: The result of the call before.
+    package func trackFindings(release: String, after former: NodeReport?) async -> NodeReport? {
+        let view = view.lastKnown
+        if published.findings.isNew(view) {
+            let rules = rules(for: view)
+            published.findings.date(rules.all, hasReports: false, at: rules.wallTime)
+        }
+        let report = ownReport(release: release)
+        guard report != former else { return former }
+        return (try? await control.call(.setReport(report))) == nil ? nil : report
+    }
+
+    /// One answer for each address, or none at all if the engine cannot ask now.
+    func reports(of addresses: [NodeAddress]) async -> [ReportAnswer?] {
+        guard !addresses.isEmpty,
+            case .reports(let answers)? = try? await control.call(.collectReports(addresses))
+        else { return [] }
+        return answers
+    }
+
+    private func rules(for view: ClusterView) -> FindingRules {
+        FindingRules(view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())
+    }
+
+    private func ownReport(release: String?) -> NodeReport {
+        var failing = readiness.filter { !$0.ok }.map { (name: $0.name, message: $0.message) }
+        if published.access.table.anonymous != nil {
+            failing.append((FindingRules.credentialsCheck, "clients need no credentials"))
+        }
+        return published.findings.report(failing, release: release, at: wallMilliseconds())
+    }
+}

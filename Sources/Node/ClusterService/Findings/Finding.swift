@@ -1,0 +1,138 @@
+package import EmberCluster
+
+/// Something in the cluster that an operator should know or mend.
+package struct Finding: Hashable, Sendable {
+    /// From the worst to the least.
+    package enum Severity: String, CaseIterable, Sendable {
+        /// Clients are affected now, or will be without further warning.
+        case critical
+        /// Clients are served, but the next failure or some more time may end that.
+        case warning
+        /// It may be intended, or pass by itself.
+        case info
+
+        /// 0 for the worst.
+        package var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
+    }
+
+    /// The docstrings are the text of `deploy/docs/reference/findings.md`.
+    package enum Code: String, CaseIterable, Sendable {
+        /// The answering node knows no leader. Nothing can be decided, and leases run out.
+        case noLeader = "no_leader"
+        /// Two nodes lead the cluster, each with a log of its own.
+        case secondLeader = "second_leader"
+        /// Some slots have no owner. Commands on their keys fail.
+        case slotsUnassigned = "slots_unassigned"
+        /// A shard does not serve its slots. Only a warning while that is a suspicion.
+        case slotsUnserved = "slots_unserved"
+        /// A shard serves reads only, because its disk is full or no replica is in sync.
+        case writesRefused = "writes_refused"
+        /// A shard has had too many failovers, and gets no other by itself for a time.
+        case failoverBlocked = "failover_blocked"
+        /// A member is suspect or dead, or has been stopped.
+        case nodeDown = "node_down"
+        /// One more lost voter would leave the cluster without a leader.
+        case lowFailureTolerance = "low_failure_tolerance"
+        /// No replica could take over a shard that has slots.
+        case noPromotableReplica = "no_promotable_replica"
+        /// A replica lacks data of its primary.
+        case replicaBehind = "replica_behind"
+        /// A replica is in the zone of its primary. Only `info` if the shard also has a replica in
+        /// another zone.
+        case replicaInPrimaryZone = "replica_in_primary_zone"
+        /// The keys of a slot are split between two shards. Only `info` for the first ten minutes.
+        case openSlot = "open_slot"
+        /// Automatic failovers are turned off in the cluster's settings.
+        case failoverDisabled = "failover_disabled"
+        /// An operator has paused automatic failovers.
+        case failoverPaused = "failover_paused"
+        /// The answering node is on its way into another cluster.
+        case joining
+        /// The check `disk_space` of a node fails.
+        case diskNearlyFull = "disk_nearly_full"
+        /// The check `memory` of a node fails: its keys take 98 % of `--max-memory`.
+        case memoryNearlyFull = "memory_nearly_full"
+        /// The check `certificate` of a node fails: a certificate expires soon or has expired, or
+        /// its renewal cannot be loaded.
+        case certificateExpiring = "certificate_expiring"
+        /// Some nodes serve clients that have no credentials.
+        case noCredentials = "no_credentials"
+        /// Another check of a node's `/readyz` has failed for five seconds.
+        case nodeCheckFailed = "node_check_failed"
+        /// The clock of a node is more than a second away from the median of all clocks. Keys and
+        /// tokens expire by these clocks.
+        case clockSkew = "clock_skew"
+        /// The members run different releases.
+        case mixedVersions = "mixed_versions"
+        /// Members that are alive have sent no report, so their findings are missing.
+        case reportsMissing = "reports_missing"
+
+        /// Whether the rule reads the reports of the members.
+        var needsReports: Bool {
+            [
+                .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .noCredentials,
+                .nodeCheckFailed, .clockSkew, .mixedVersions,
+                .reportsMissing,
+            ].contains(self)
+        }
+
+        /// The severity of most findings with this code.
+        package var severity: Severity {
+            switch self {
+            case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
+                .failoverBlocked:
+                .critical
+            case .nodeDown, .lowFailureTolerance, .noPromotableReplica, .replicaBehind,
+                .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
+                .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
+                .clockSkew:
+                .warning
+            case .failoverPaused, .joining, .mixedVersions, .reportsMissing: .info
+            }
+        }
+    }
+
+    /// A step of a remedy. Words in capitals stand for what only the operator knows.
+    package enum Command: Hashable, Sendable {
+        /// A request to the REST API of any node, or of the node `to`. The body is JSON.
+        case request(method: String, path: String, body: String? = nil, to: NodeID? = nil)
+        /// A command line for the machine of the subject.
+        case shell(String)
+    }
+
+    package let code: Code
+    package var severity: Severity
+    /// `cluster:`, `node:`, `shard:` or `slot:`, and the id.
+    package let subject: String
+    /// The same for as long as the finding lasts, and on every node.
+    package var id: String
+    /// Wall-clock milliseconds since 1970. Nil if nothing has recorded the beginning, until
+    /// ``FindingHistory`` has filled it in.
+    package var since: Int64?
+    /// What was observed, as a clause.
+    package let evidence: String
+    /// What to do, as a clause.
+    package let remedy: String
+    /// Carry out the remedy, in this order. Where no command can, they show more of the cause.
+    package let commands: [Command]
+
+    init(
+        _ code: Code, of subject: String, since: Int64? = nil, _ evidence: String, remedy: String,
+        _ commands: [Command] = []
+    ) {
+        self.code = code
+        severity = code.severity
+        self.subject = subject
+        id = "\(code.rawValue):\(subject)"
+        self.since = since
+        self.evidence = evidence
+        self.remedy = remedy
+        self.commands = commands
+    }
+
+    func lowered(to severity: Severity, if condition: Bool) -> Finding {
+        var finding = self
+        if condition { finding.severity = severity }
+        return finding
+    }
+}

@@ -1,0 +1,78 @@
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import Synchronization
+
+/// Remembers when this node first saw each finding, and each failure of its own checks. Any thread
+/// may call it. Times are wall-clock milliseconds since 1970.
+final class FindingHistory: Sendable {
+    /// The parts of a view from which findings follow.
+    private struct Inputs: Equatable {
+        let topology: TopologyVersion
+        let applied: LogIndex
+        let leader: RaftID?
+        let secondLeader: NodeID?
+        let health: [MemberHealth]
+        let boots: [Boot]
+    }
+
+    private struct State {
+        var inputs: Inputs?
+        var ofView: [String: Int64] = [:]
+        var ofReports: [String: Int64] = [:]
+        var report = NodeReport()
+    }
+
+    private let state = Mutex(State())
+
+    /// Whether the view may have other findings than the one of the last call.
+    func isNew(_ view: ClusterView) -> Bool {
+        let inputs = Inputs(
+            topology: view.topologyVersion, applied: view.raft.applied, leader: view.raft.leader,
+            secondLeader: view.condition.secondLeader, health: view.members.map(\.health),
+            boots: view.members.map(\.boot))
+        return state.withLock { state in
+            defer { state.inputs = inputs }
+            return state.inputs != inputs
+        }
+    }
+
+    /// Fills in the missing dates, and forgets the findings that have ended.
+    ///
+    /// - Parameter hasReports: If false, findings that need reports are not among them, and stay.
+    @discardableResult
+    func date(_ findings: [Finding], hasReports: Bool, at now: Int64) -> [Finding] {
+        state.withLock { state in
+            var (ofView, ofReports): ([String: Int64], [String: Int64]) = ([:], [:])
+            var dated = findings
+            for (index, finding) in findings.enumerated() {
+                let id = finding.id
+                // The first date stays. But reports come seldom, so their own dates are better.
+                let since = state.ofView[id] ?? finding.since ?? state.ofReports[id] ?? now
+                dated[index].since = since
+                if finding.code.needsReports { ofReports[id] = since } else { ofView[id] = since }
+            }
+            state.ofView = ofView
+            if hasReports { state.ofReports = ofReports }
+            return dated
+        }
+    }
+
+    /// Makes this node's report.
+    ///
+    /// - Parameter release: Nil to keep it.
+    func report(_ failing: [(name: String, message: String)], release: String?, at now: Int64)
+        -> NodeReport
+    {
+        state.withLock { state in
+            let former = state.report.failures
+            state.report.release = release ?? state.report.release
+            state.report.failures = failing.map { check in
+                let since = former.first { $0.check == check.name }?.since ?? now
+                return NodeReport.Failure(check: check.name, message: check.message, since: since)
+            }
+            return state.report
+        }
+    }
+}

@@ -1,0 +1,147 @@
+// The rules that need the reports of the members. Each node judges its own disk, memory and so on
+// in its `ReadinessCheck`s; these rules only name the failures and their remedies.
+
+import ClusterEngine
+import EmberCluster
+import GossipProtocol
+
+extension FindingRules {
+    /// In milliseconds. NTP keeps clocks a hundred times closer.
+    private static let skewLimit: Int64 = 1_000
+    /// In milliseconds. Checks fail for a moment at each start and each change of roles.
+    private static let checkGrace: Int64 = 5_000
+
+    /// Fails in the report of a node that serves anybody. It is no check of `/readyz`, where it
+    /// would raise an alert for each node.
+    static let credentialsCheck = "credentials"
+
+    func failedChecks(_ code: Finding.Code) -> [Finding] {
+        (answers ?? []).flatMap { answer in
+            answer.report.failures.compactMap { finding(for: $0, in: answer) }
+        }.filter { $0.code == code }
+    }
+
+    private func finding(for failure: NodeReport.Failure, in answer: ReportAnswer) -> Finding? {
+        let (node, subject) = (answer.node, "node:\(answer.node)")
+        let age = max(0, answer.report.wallTime - failure.since)
+        // On this node's clock, if the other one is wrong.
+        let offset = answer.clockOffset.lowerBound
+        let begin = min(failure.since, answer.report.wallTime)
+        let since = max(0, min(wallTime, abs(offset) > Self.skewLimit ? begin - offset : begin))
+        let evidence = "\(name(node)): \(failure.message)"
+        switch HostCondition.Name(rawValue: failure.check) {
+        case .diskSpace:
+            return Finding(
+                .diskNearlyFull, of: subject, since: since, evidence,
+                remedy: "make room on its disk, or drain it", [Self.drain(node)])
+        case .memory:
+            let body = #"{"strategy": "memory"}"#
+            return Finding(
+                .memoryNearlyFull, of: subject, since: since, evidence,
+                remedy: "raise its --max-memory, or spread the keys by their size",
+                [.request(method: "POST", path: "/v1/rebalances", body: body)])
+        case .certificate:
+            return Finding(
+                .certificateExpiring, of: subject, since: since, evidence,
+                remedy: "replace its files; the node loads them without a restart",
+                [.shell("cp NEW_KEY KEY_FILE && cp NEW_CERTIFICATE CERTIFICATE_FILE")])
+        default:
+            guard age >= Self.checkGrace, !isFoundElsewhere(failure.check) else { return nil }
+            var finding = Finding(
+                .nodeCheckFailed, of: subject, since: since, evidence,
+                remedy: "see the check \(failure.check) and the log of that node",
+                [.request(method: "GET", path: "/readyz?verbose", to: node)])
+            finding.id += ":\(failure.check)"
+            return finding
+        }
+    }
+
+    /// Whether a rule about the whole cluster reports the same.
+    private func isFoundElsewhere(_ check: String) -> Bool {
+        switch ReadinessCheck.Name(rawValue: check) {
+        case .inSync, .takesWrites: true
+        case .leaderKnown, .lease: view.raft.leader == nil
+        default: check == Self.credentialsCheck
+        }
+    }
+
+    var noCredentials: [Finding] {
+        let open = (answers ?? []).filter { answer in
+            answer.report.failures.contains { $0.check == Self.credentialsCheck }
+        }
+        guard !open.isEmpty else { return [] }
+        return [
+            Finding(
+                .noCredentials, of: cluster,
+                "clients need no credentials at \(names(open.map(\.node).sorted()))",
+                remedy: "restart these nodes with a cluster secret and a bootstrap token; if the "
+                    + "user default was turned on, give it a password",
+                [
+                    .shell(
+                        "ember-node --cluster-secret-file FILE --bootstrap-token-file FILE OPTIONS")
+                ]
+            )
+        ]
+    }
+
+    /// The median decides which clock is wrong, so all nodes name the same one. A slow answer
+    /// proves no skew: the whole range of its offset must be beyond the limit.
+    var clockSkew: [Finding] {
+        guard let answers, answers.count > 1 else { return [] }
+        let offsets = answers.map(\.clockOffset).sorted { $0.lowerBound < $1.lowerBound }
+        let median = offsets[offsets.count / 2]
+        return answers.compactMap { answer in
+            let ahead = answer.clockOffset.lowerBound - median.upperBound
+            let behind = median.lowerBound - answer.clockOffset.upperBound
+            guard max(ahead, behind) > Self.skewLimit else { return nil }
+            return Finding(
+                .clockSkew, of: "node:\(answer.node)",
+                "the clock of \(name(answer.node)) is at least \(max(ahead, behind) / 1_000) s "
+                    + (ahead > behind ? "ahead of" : "behind") + " the others",
+                remedy: "synchronise the clock of its machine with NTP",
+                [.shell("timedatectl set-ntp true")])
+        }
+    }
+
+    var mixedVersions: [Finding] {
+        // A release that sends no report is known by its feature level.
+        let older = FeatureLevel.all.filter { $0 < .fourth }
+        var releases = (answers ?? []).map { (node: $0.node, release: $0.report.release) }
+        for (node, number) in levels {
+            guard let level = older.first(where: { $0.number == number }) else { continue }
+            releases.append((node, level.release))
+        }
+        let groups = Dictionary(grouping: releases.filter { !$0.release.isEmpty }, by: \.release)
+        guard groups.count > 1 else { return [] }
+        let parts = groups.sorted { $0.key < $1.key }.map { release, members in
+            "\(release) on \(names(members.map(\.node).sorted()))"
+        }
+        return [
+            Finding(
+                .mixedVersions, of: cluster, "the members run \(parts.joined(separator: "; "))",
+                remedy: "finish the upgrade, one node at a time",
+                [.request(method: "GET", path: "/v1/cluster/feature_level")])
+        ]
+    }
+
+    var reportsMissing: [Finding] {
+        guard let answers else { return [] }
+        let answered = Set(answers.map(\.node))
+        let silent = state.nodes.map(\.id).filter {
+            !answered.contains($0) && view.health(of: $0) == .alive
+        }
+        guard let first = silent.first else { return [] }
+        return [
+            Finding(
+                .reportsMissing, of: cluster, "no report has come in time from \(names(silent))",
+                remedy: "ask these nodes themselves; releases before "
+                    + "\(FeatureLevel.fourth.release) send none",
+                [.request(method: "GET", path: "/readyz?verbose", to: first)])
+        ]
+    }
+
+    private func names(_ nodes: [NodeID]) -> String {
+        nodes.prefix(3).map(name).joined(separator: ", ")
+            + (nodes.count > 3 ? " and \(nodes.count - 3) more" : "")
+    }
+}

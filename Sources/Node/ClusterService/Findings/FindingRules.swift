@@ -1,0 +1,285 @@
+// The rules that find problems. They are pure functions of what this node knows. The conditions of
+// `/v1/cluster` are made from the same findings.
+
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+/// The knowledge that the rules judge.
+package struct FindingRules: Sendable {
+    let view: ClusterView
+    let summary: ClusterSummary
+    /// Wall-clock milliseconds since 1970.
+    let wallTime: Int64
+    /// The same moment on the clock of the view; nil if dates do not matter.
+    let instant: Instant?
+    /// The reports of the members, this node's included. Nil if they were not asked.
+    package var answers: [ReportAnswer]?
+    /// The highest feature level of the members that sent no report, as far as it is known.
+    package var levels: [NodeID: Int] = [:]
+
+    /// A move of one slot by hand takes less time, in milliseconds.
+    private static let openSlotGrace: Int64 = 600_000
+
+    package init(
+        _ view: ClusterView, _ summary: ClusterSummary, wallTime: Int64, instant: Instant? = nil
+    ) {
+        self.view = view
+        self.summary = summary
+        self.wallTime = wallTime
+        self.instant = instant
+    }
+
+    package var all: [Finding] { Finding.Code.allCases.flatMap(findings) }
+
+    package func findings(_ code: Finding.Code) -> [Finding] {
+        switch code {
+        case .noLeader: noLeader
+        case .secondLeader: secondLeader
+        case .slotsUnassigned: slotsUnassigned
+        case .slotsUnserved: servingShards.compactMap(slotsUnserved)
+        case .writesRefused: summary.readOnlyShards.compactMap(writesRefused)
+        case .failoverBlocked: state.shards.compactMap(failoverBlocked)
+        case .nodeDown: state.nodes.compactMap(nodeDown)
+        case .lowFailureTolerance: lowFailureTolerance
+        case .noPromotableReplica: noPromotableReplica
+        case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)
+        case .replicaInPrimaryZone: state.shards.flatMap(replicasInPrimaryZone)
+        case .openSlot: state.openSlots.map(openSlot)
+        case .failoverDisabled: failoverDisabled
+        case .failoverPaused: failoverPaused
+        case .joining: joining
+        case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
+            failedChecks(code)
+        case .noCredentials: noCredentials
+        case .clockSkew: clockSkew
+        case .mixedVersions: mixedVersions
+        case .reportsMissing: reportsMissing
+        }
+    }
+
+    // MARK: Words
+
+    var state: ClusterState { view.state }
+    var cluster: String { "cluster:\(state.id)" }
+
+    var servingShards: [Shard] {
+        let owners = Set(state.slots.runs.map(\.shard))
+        return state.shards.filter { owners.contains($0.id) }
+    }
+
+    func name(_ node: NodeID) -> String {
+        "node \(node.short)" + (state.nodes[node].map { " at \($0.address.respAuthority)" } ?? "")
+    }
+
+    /// When gossip gave the node its present health.
+    func healthChange(of node: NodeID) -> Int64? {
+        guard let instant, let report = view.members[node] else { return nil }
+        return wallTime - report.since.duration(to: instant).wholeMilliseconds
+    }
+
+    static let addNode = Finding.Command.request(
+        method: "POST", path: "/v1/nodes?wait=60s", body: #"{"address": "HOST:PORT"}"#)
+
+    // MARK: Leader and members
+
+    private var noLeader: [Finding] {
+        guard view.raft.leader == nil else { return [] }
+        let missing = -view.raft.autopilot.failureTolerance
+        var (evidence, remedy) = ("no leader is known", "check that the voters reach each other")
+        if view.isStale {
+            evidence =
+                "this node has restarted and waits for a leader; what it shows is the last state "
+                + "on its disk"
+            remedy = "start the other voters"
+        } else if missing > 0 {
+            evidence += ", because most voters are not alive"
+            remedy = "start \(missing) of them, or see --force-new-configuration if they are lost"
+        }
+        let raft = Finding.Command.request(method: "GET", path: "/v1/raft")
+        return [Finding(.noLeader, of: cluster, evidence, remedy: remedy, [raft])]
+    }
+
+    private var secondLeader: [Finding] {
+        guard let other = view.condition.secondLeader else { return [] }
+        return [
+            Finding(
+                .secondLeader, of: "node:\(other)",
+                "\(name(other)) leads this cluster, too, with a log of its own",
+                remedy: ClusterEngine.secondLeaderRemedy)
+        ]
+    }
+
+    private func nodeDown(_ node: ClusterNode) -> Finding? {
+        let health = view.health(of: node.id)
+        guard health != .alive else { return nil }
+        let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
+        return Finding(
+            .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id),
+            "\(name(node.id)) is \(word)",
+            remedy: "start it again, or mend its network; remove it only if it is lost for good",
+            health.isPresent ? [] : [.request(method: "DELETE", path: "/v1/nodes/\(node.id)")])
+    }
+
+    private var lowFailureTolerance: [Finding] {
+        guard summary.failureTolerance == 0 else { return [] }
+        let voters = view.raft.members.count(where: \.isVoter)
+        let isSmall = state.nodes.count < 3
+        return [
+            Finding(
+                .lowFailureTolerance, of: cluster,
+                "no voter may be lost: the cluster has \(voters), and \(summary.nodeCount(.alive)) "
+                    + "of its \(state.nodes.count) nodes are alive",
+                remedy: isSmall
+                    ? "add nodes until there are three"
+                    : "start the voters that are down, or add nodes that can replace them",
+                [Self.addNode])
+        ]
+    }
+
+    private var joining: [Finding] {
+        guard let seal = state.seal else { return [] }
+        return [
+            Finding(
+                .joining, of: "node:\(view.selfID)",
+                "this node is on its way into cluster \(seal.target)",
+                remedy: "wait, or withdraw the join",
+                [.request(method: "DELETE", path: "/v1/cluster/join", to: view.selfID)])
+        ]
+    }
+
+    // MARK: Slots
+
+    private var slotsUnassigned: [Finding] {
+        let free = state.slots.unassigned
+        guard !free.isEmpty else { return [] }
+        let evidence = "\(free.count) slots have no owner"
+        let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
+        guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
+            let nodes = state.nodes.map { #"{"address": "\#($0.address.respAuthority)"}"# }
+            let bootstrap = Finding.Command.request(
+                method: "POST", path: "/v1/cluster/bootstrap?wait=60s",
+                body: #"{"nodes": [\#(nodes.joined(separator: ", "))]}"#)
+            let remedy = "bootstrap the cluster, and name all its nodes"
+            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [bootstrap])]
+        }
+        let ranges = free.ranges.map {
+            #"{"start": \#($0.start.rawValue), "end": \#($0.end.rawValue)}"#
+        }.joined(separator: ", ")
+        let assignment = Finding.Command.request(
+            method: "PUT", path: "/v1/slots/assignments",
+            body: #"{"assignments": [{"shard_id": "\#(smallest.id)", "slots": [\#(ranges)]}]}"#)
+        let remedy =
+            "assign them to the shard that has their keys, or else to the one with the fewest slots"
+        return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [assignment])]
+    }
+
+    private func slotsUnserved(_ shard: Shard) -> Finding? {
+        let service = view.service(of: shard)
+        guard service != .alive else { return nil }
+        let slots = "\(state.slots.slots(of: shard.id).count) slots of shard \(shard.id.short)"
+        let (subject, primary) = ("shard:\(shard.id)", name(shard.primary))
+        let preview = Finding.Command.request(
+            method: "GET", path: "/v1/shards/\(shard.id)/failover_preview")
+        if service == .suspect {
+            return Finding(
+                .slotsUnserved, of: subject,
+                "\(slots) may not be served: "
+                    + (view.raft.leader == nil
+                        ? "no leader renews the lease of \(primary)" : "\(primary) is suspect"),
+                remedy: "check the network of the primary and of the voters", [preview]
+            ).lowered(to: .warning, if: true)
+        }
+        let isAlive = view.health(of: shard.primary).isPresent
+        let failover = Finding.Command.request(
+            method: "POST", path: "/v1/failovers?wait=60s",
+            body: #"{"shard_id": "\#(shard.id)", "mode": "forced"}"#)
+        let hasSuccessor = FailoverPreview(shard, in: view).successor != nil
+        return Finding(
+            .slotsUnserved, of: subject,
+            since: isAlive ? state.outage(of: shard)?.noticedAt : healthChange(of: shard.primary),
+            "\(slots) are not served: \(primary) is "
+                + (isAlive ? "alive and has no lease" : "down"),
+            remedy: (isAlive ? "see /readyz?verbose of that node" : "start that node")
+                + (hasSuccessor ? ", or let a replica take over" : "; no replica can take over"),
+            [hasSuccessor ? failover : preview])
+    }
+
+    private func writesRefused(_ id: ShardID) -> Finding? {
+        guard let shard = state.shards[id], let refusal = state.writeRefusal(of: shard) else {
+            return nil
+        }
+        let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)"
+        switch refusal {
+        case .noReplica:
+            let body = #"{"sync_without_replicas": "degrade"}"#
+            return Finding(
+                .writesRefused, of: "shard:\(id)", evidence,
+                remedy: "bring a replica back, or let shards go on without one",
+                [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
+        case .diskFull:
+            return Finding(
+                .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,
+                evidence, remedy: "make room on \(name(shard.primary)), or drain it",
+                [Self.drain(shard.primary)])
+        }
+    }
+
+    static func drain(_ node: NodeID) -> Finding.Command {
+        .request(method: "POST", path: "/v1/drains?wait=60s", body: #"{"node_id": "\#(node)"}"#)
+    }
+
+    private func openSlot(_ open: OpenSlot) -> Finding {
+        let since = state.jobs[open.job]?.createdAt
+        let (slot, source, target) = (open.slot.rawValue, open.source.short, open.target.short)
+        let move = Finding.Command.request(
+            method: "POST", path: "/v1/migrations?wait=60s",
+            body: #"{"slots": ["\#(slot)"], "target_shard_id": "\#(open.target)"}"#)
+        return Finding(
+            .openSlot, of: "slot:\(slot)", since: since,
+            open.isReturning
+                ? "the keys of slot \(slot) return from shard \(target) to shard \(source)"
+                : "slot \(slot) is open from shard \(source) to shard \(target)",
+            remedy: open.isReturning
+                ? "wait; both primaries must be up"
+                : "move the rest of its keys, or cancel operation \(open.job) to bring them back",
+            [open.isReturning ? .request(method: "GET", path: "/v1/operations/\(open.job)") : move]
+        ).lowered(to: .info, if: since ?? 0 > wallTime - Self.openSlotGrace)
+    }
+
+    // MARK: Automation
+
+    private func failoverBlocked(_ shard: Shard) -> Finding? {
+        guard let block = state.failoverBlock(of: shard.id, at: wallTime),
+            let last = state.failovers[block.failover]?.operationID
+        else { return nil }
+        return Finding(
+            .failoverBlocked, of: "shard:\(shard.id)",
+            "shard \(shard.id.short) has had too many failovers, and gets no other by itself",
+            remedy: "find the cause, then acknowledge the last one",
+            [.request(method: "POST", path: "/v1/failovers/\(last)/acknowledge")])
+    }
+
+    private var failoverDisabled: [Finding] {
+        guard !state.settings.failsOver else { return [] }
+        let body = #"{"automatic_failover": true}"#
+        return [
+            Finding(
+                .failoverDisabled, of: cluster, "automatic failovers are turned off",
+                remedy: "turn them on in the cluster's settings",
+                [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
+        ]
+    }
+
+    private var failoverPaused: [Finding] {
+        guard let pause = state.pause(of: .failover, at: wallTime) else { return [] }
+        return [
+            Finding(
+                .failoverPaused, of: cluster, since: pause.createdAt,
+                "failovers are paused by \(pause.createdBy): \(pause.reason)",
+                remedy: "end the pause when the work is done",
+                [.request(method: "DELETE", path: "/v1/cluster/pauses/failover")])
+        ]
+    }
+}

@@ -1,0 +1,77 @@
+// What monitoring asks any one node about the whole cluster: its problems, and its scrape targets.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import HostSystem
+
+extension ControlHandlers {
+    func listProblems(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let query = try request.listQuery("severity", "code")
+        let severity = try query.choice("severity", of: Finding.Severity.self)
+        let code = try query.choice("code", of: Finding.Code.self)
+        let reading = localReading
+        let findings = await service.findings(in: reading.view).filter {
+            severity.admits($0.severity) && code.admits($0.code)
+        }
+        let page = try request.page(of: findings) { PageKey("\($0.severity.rank)\($0.id)") }
+        return try reply(
+            FindingListDocument(
+                problems: page.items.map { FindingDocument($0, reading.view) },
+                next_page_token: page.nextToken), from: reading)
+    }
+
+    func getScrapeTargets(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let reading = localReading
+        let state = reading.view.state
+        // After an error Prometheus keeps the targets that it has. After a wrong list it does not.
+        guard reading.view.selfNode != nil, state.nodes.count > 1 || state.slots.assignedCount > 0
+        else { throw problem(.notReady("this node is alone and has no slots")) }
+        // Dead members stay in the list, so that their `up` is 0.
+        let groups = state.nodes.filter { $0.address != .none }.map { node in
+            let url = node.baseURL.split(separator: "/")
+            return TargetGroupDocument(
+                targets: [String(url[1])],
+                labels: [
+                    "__scheme__": String(url[0].dropLast()),
+                    "__meta_ember_cluster_id": state.id.description,
+                    "__meta_ember_node_id": node.id.description,
+                    "__meta_ember_address": node.address.respAuthority,
+                    "__meta_ember_shard_id": node.shard.description,
+                    "__meta_ember_role": state.role(of: node.id)?.rawValue ?? "",
+                    "__meta_ember_zone": node.zone,
+                ])
+        }
+        return try reply(groups, from: reading)
+    }
+}
+
+extension FindingDocument {
+    fileprivate init(_ finding: Finding, _ view: ClusterView) {
+        self.init(
+            id: finding.id, code: finding.code.rawValue, severity: finding.severity.rawValue,
+            subject: finding.subject, began_at: RFC3339.string(milliseconds: finding.since ?? 0),
+            evidence: finding.evidence, remedy: finding.remedy,
+            commands: finding.commands.map { $0.line(in: view) })
+    }
+}
+
+extension Finding.Command {
+    /// For a shell. Paths and bodies consist of ids, numbers and checked host names, so they
+    /// contain no quote.
+    fileprivate func line(in view: ClusterView) -> String {
+        switch self {
+        case .shell(let line): return line
+        case .request(let method, let path, let body, let node):
+            // Any node would do. With the leader, all nodes propose the same line.
+            let base =
+                view.state.nodes[node ?? view.leader?.id ?? view.selfID]?.baseURL
+                ?? "http://HOST:PORT"
+            return "curl -s " + (method == "GET" ? "" : "-X \(method) ") + "'\(base)\(path)'"
+                + (body.map { " --json '\($0)'" } ?? "")
+        }
+    }
+}

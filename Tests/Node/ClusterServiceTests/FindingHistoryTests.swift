@@ -1,0 +1,41 @@
+import ClusterEngine
+@testable import ClusterService
+import EmberCluster
+import Testing
+
+/// The rules themselves are provoked through the API, in `MonitoringTests`.
+struct FindingHistoryTests {
+    @Test func `a finding keeps its first date until it has ended`() {
+        let history = FindingHistory()
+        let down = Finding(.noLeader, of: "cluster:c", "none", remedy: "wait")
+        let skew = Finding(.clockSkew, of: "node:n", "ahead", remedy: "wait")
+        history.date([down], hasReports: false, at: 1)
+        #expect(history.date([down, skew], hasReports: true, at: 2).map(\.since) == [1, 2])
+        // Without reports, nothing says that the skew has ended.
+        history.date([], hasReports: false, at: 3)
+        #expect(history.date([down, skew], hasReports: true, at: 4).map(\.since) == [4, 2])
+    }
+
+    @Test func `findings are dated while nobody asks`() async {
+        let control = ScriptedControl(.three)
+        let service = ClusterService(control)
+        control.publish { $0.leader = nil }
+        _ = await service.trackFindings(release: "1.0", after: nil)
+        let found = FindingRules(service.view, ClusterSummary(service.view), wallTime: 0)
+            .findings(.noLeader)
+        let dated = control.published.findings.date(found, hasReports: false, at: .max)
+        #expect(dated.map(\.since) == [ScriptedControl.wallTime])
+    }
+
+    @Test func `the engine gets the report only when it has changed`() async {
+        let control = ScriptedControl(.three)
+        let service = ClusterService(control)
+        var report = await service.trackFindings(release: "1.0", after: nil)
+        report = await service.trackFindings(release: "1.0", after: report)
+        #expect(control.calls.count == 1)
+        control.published.report(HostCondition(.diskSpace, isWell: false, "full"))
+        report = await service.trackFindings(release: "1.0", after: report)
+        #expect(control.calls.count == 2)
+        #expect(report?.failures.contains { $0.check == "disk_space" } == true)
+    }
+}

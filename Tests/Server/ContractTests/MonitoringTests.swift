@@ -1,0 +1,175 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Testing
+
+/// `/v1/cluster/problems` and `/v1/discovery/prometheus`.
+@Suite(.serialized) struct MonitoringTests {
+    private let nodes = StubCluster.nodeIDs
+
+    private func problems(_ api: RunningAPI, _ query: String = "") async throws -> [JSONValue] {
+        let reply = try await api.send(.get("/v1/cluster/problems?\(query)"))
+        let contract = try Contract.load()
+        let operation = try #require(contract.operation("listProblems"))
+        #expect(contract.issues(reply, to: operation) == [])
+        return try reply.json()["problems"]?.array ?? []
+    }
+
+    private func subjects(_ api: RunningAPI, _ code: Finding.Code) async throws -> [String] {
+        try await problems(api, "code=\(code.rawValue)").compactMap { $0["subject"]?.string }
+    }
+
+    /// Sends the requests among the commands of a finding. The API must understand each.
+    private func runCommands(of finding: JSONValue, _ api: RunningAPI) async throws {
+        let form = /curl -s (?:-X (\w+) )?'http:\/\/[^\/]+([^']+)'(?: --json '([^']+)')?/
+        for line in finding["commands"]?.strings ?? [] where line.hasPrefix("curl") {
+            let filled = line.replacing("HOST:PORT", with: "127.0.0.1:7003")
+                .replacing("wait=60s", with: "wait=0s")
+            let match = try #require(filled.wholeMatch(of: form), "\(line)")
+            let reply = try await api.send(
+                Request(
+                    method: String(match.1 ?? "GET"), target: String(match.2),
+                    fields: ["Content-Type": "application/json"], body: match.3.map(String.init)))
+            #expect(![400, 404, 405, 500].contains(reply.status), "\(line): \(reply.text)")
+        }
+    }
+
+    @Test(arguments: Finding.Code.allCases)
+    func `a finding appears with its cause, and the API takes its commands`(code: Finding.Code)
+        async throws
+    {
+        try await RunningAPI.run { api in
+            let provocation = Provocation(api.cluster)
+            let before = try await subjects(api, code)
+            let (subject, isMended) = provocation.provoke(code)
+            #expect(!before.contains(subject) || code == .noCredentials)
+            let found = try await problems(api, "code=\(code.rawValue)")
+            let finding = try #require(found.first { $0["subject"]?.string == subject }, "\(found)")
+            #expect(finding["severity"]?.string == code.severity.rawValue)
+            try await runCommands(of: finding, api)
+            let after = try await subjects(api, code)
+            #expect(!isMended || !after.contains(subject))
+        }
+    }
+
+    @Test func `the contract has all codes and severities`() throws {
+        let contract = try Contract.load()
+        #expect(contract.enumeration("FindingCode") == Set(Finding.Code.allCases.map(\.rawValue)))
+        #expect(
+            contract.enumeration("FindingSeverity")
+                == Set(Finding.Severity.allCases.map(\.rawValue)))
+    }
+
+    @Test func `the worst come first, and the conditions of the cluster agree`() async throws {
+        try await RunningAPI.run { api in
+            let found = try await problems(api)
+            let severities = found.compactMap { $0["severity"]?.string }
+            #expect(severities.first == "critical" && severities.last == "warning")
+            #expect(try await problems(api, "severity=critical") == [found[0]])
+            let evidence = try #require(found[0]["evidence"]?.string)
+            #expect(evidence == "384 slots have no owner")
+            #expect(try await api.send(.get("/v1/cluster")).text.contains(evidence))
+        }
+    }
+
+    @Test func `a finding is dated by the node that has it, or by the log`() async throws {
+        try await RunningAPI.run { api in
+            let provocation = Provocation(api.cluster)
+            for code in [Finding.Code.diskNearlyFull, .failoverPaused] {
+                _ = provocation.provoke(code)
+                let found = try await problems(api, "code=\(code.rawValue)")
+                #expect(found.map { $0["began_at"]?.string } == ["2026-10-02T09:13:05.120Z"])
+            }
+        }
+    }
+
+    @Test func `one open node is found among those that need credentials`() async {
+        let cluster = StubCluster()
+        let provocation = Provocation(cluster)
+        let service = ClusterService(control: cluster, keys: StubKeys())
+        func evidence() async -> [String] {
+            await service.findings(in: service.view).filter { $0.code == .noCredentials }
+                .map(\.evidence)
+        }
+        cluster.published.access.setBootstrapTokens([])
+        for position in 1...2 { provocation.report(of: position) { $0.failures = [] } }
+        let one = await evidence()
+        #expect(one == ["clients need no credentials at node 40000000 at 127.0.0.1:7004"])
+        provocation.report(of: 3) { $0.failures = [] }
+        let none = await evidence()
+        #expect(none == [])
+    }
+
+    @Test func `a check that has failed for a moment is no finding`() async throws {
+        try await RunningAPI.run { api in
+            Provocation(api.cluster).fail(["lease"], for: 4_000)
+            let found = try await subjects(api, .nodeCheckFailed)
+            #expect(found == [])
+        }
+    }
+
+    @Test func `a slow answer is no skew, and the majority's clock is right`() async throws {
+        try await RunningAPI.run { api in
+            let provocation = Provocation(api.cluster)
+            provocation.report(of: 1, clockOffset: -1_400...(-200))
+            let found = try await subjects(api, .clockSkew)
+            #expect(found == [])
+            for position in 1...3 { provocation.report(of: position, clockOffset: 5_000...5_001) }
+            #expect(try await subjects(api, .clockSkew) == ["node:\(nodes[0])"])
+        }
+    }
+
+    @Test func `a release that sends no report is known by its level`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
+            let found = try await problems(api, "code=mixed_versions")
+            #expect(found.first?["evidence"]?.string?.contains("0.2.0 on node") == true)
+        }
+    }
+
+    @Test func `a spare node is offered to one shard, and becomes its replica`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.publish { $0.reviving(StubCluster.nodeIDs[3]) }
+            api.cluster.apply(.raiseLevel(.highest, seen: 6))
+            let found = try await problems(api, "code=no_promotable_replica")
+            let offers = found.filter { $0["commands"]?.strings.count == 1 }
+            #expect(found.count == 3 && offers.count == 1)
+            try await runCommands(of: try #require(offers.first), api)
+            #expect(api.cluster.published.view.state.role(of: nodes[3]) == .replica)
+        }
+    }
+
+    @Test func `two replicas in the zones of their primaries are exchanged`() async throws {
+        try await RunningAPI.run { api in
+            _ = Provocation(api.cluster)
+            let shards = StubCluster.shardIDs
+            let freed = SlotSet([StubCluster.range(10_923, 16_383)])
+            api.cluster.apply(.unassignSlots(freed, from: nil))
+            api.cluster.apply(.replicate(nodes[2], shards[1], expecting: nil))
+            for (node, zone) in zip(nodes, ["a", "b", "b", "a"]) {
+                api.cluster.apply(.labelNode(node, zone: zone))
+            }
+            let found = try await problems(api, "code=replica_in_primary_zone")
+            #expect(found.count == 2)
+            try await runCommands(of: try #require(found.first), api)
+            #expect(try await subjects(api, .replicaInPrimaryZone) == [])
+            #expect(api.cluster.published.view.state.shards.map(\.replicas.count) == [1, 1])
+        }
+    }
+
+    @Test func `discovery lists dead members too, and a lone blank node lists none`() async throws {
+        try await RunningAPI.run { api in
+            let groups = try await api.send(.get("/v1/discovery/prometheus")).json().array ?? []
+            #expect(
+                groups.map { $0["targets"]?.strings } == (1...4).map { ["127.0.0.1:800\($0)"] })
+            #expect(groups.first?["labels"]?["__scheme__"]?.string == "http")
+            let provocation = Provocation(api.cluster)
+            api.cluster.apply(.announceTLS(nodes[0], TLSPorts(resp: 7_101, http: 8_101)))
+            let secure = try await api.send(.get("/v1/discovery/prometheus")).json()[0]
+            #expect(secure?["targets"]?.strings == ["127.0.0.1:8101"])
+            #expect(secure?["labels"]?["__scheme__"]?.string == "https")
+            _ = provocation.provoke(.joining)
+            #expect(try await api.send(.get("/v1/discovery/prometheus")).status == 503)
+        }
+    }
+}

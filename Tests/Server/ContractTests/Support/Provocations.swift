@@ -1,0 +1,150 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import GossipProtocol
+
+/// Brings a stub cluster into each state that `/v1/cluster/problems` reports.
+struct Provocation {
+    let cluster: StubCluster
+
+    private let nodes = StubCluster.nodeIDs
+    private let shards = StubCluster.shardIDs
+    private var state: ClusterState { cluster.published.view.state }
+
+    /// All nodes are alive, all slots are served, and the last node is a replica of the first.
+    init(_ cluster: StubCluster) {
+        self.cluster = cluster
+        cluster.follow { $0.holdsJobs = true }
+        cluster.publish { $0.reviving(StubCluster.nodeIDs[2]).reviving(StubCluster.nodeIDs[3]) }
+        cluster.apply(.raiseLevel(.highest, seen: 6))
+        cluster.apply(.assignSlots([StubCluster.assignment(2, 16_000, 16_383)]))
+        cluster.apply(.replicate(nodes[3], shards[0], expecting: nil))
+        setInSync([InSyncMember(node: nodes[3], boot: 2)])
+    }
+
+    /// - Returns: The subject of the finding, and whether its commands end it at once.
+    func provoke(_ code: Finding.Code) -> (subject: String, isMended: Bool) {
+        let whole = "cluster:\(state.id)"
+        let (shard, peer, replica) = ("shard:\(shards[0])", "node:\(nodes[1])", "node:\(nodes[3])")
+        switch code {
+        case .noLeader: cluster.publish { $0.with { $0.leader = nil } }
+        case .secondLeader:
+            cluster.publish { view in
+                var view = view
+                view.condition.secondLeader = StubCluster.nodeIDs[1]
+                return view
+            }
+            return (peer, false)
+        case .slotsUnassigned:
+            let range = StubCluster.range(16_000, 16_383)
+            cluster.apply(.unassignSlots(SlotSet([range]), from: nil))
+            cluster.apply(.releaseSlots(shards[2], upTo: state.revision))
+            return (whole, true)
+        case .slotsUnserved, .nodeDown, .lowFailureTolerance:
+            cluster.publish { $0.losing(StubCluster.nodeIDs[1]) }
+            if code != .lowFailureTolerance {
+                return (code == .nodeDown ? peer : "shard:\(shards[1])", false)
+            }
+        case .writesRefused, .replicaBehind:
+            configure(SettingsChange(durability: .sync))
+            setInSync([])
+            return code == .writesRefused ? (shard, true) : (replica, false)
+        case .failoverBlocked:
+            for _ in 0..<FailoverBlock.countLimit { failOver() }
+            return (shard, true)
+        case .noPromotableReplica:
+            cluster.apply(.describeNode(nodes[3], NodeDescription(promotion: .mustNot)))
+            return (shard, true)
+        case .replicaInPrimaryZone:
+            for node in [nodes[0], nodes[3]] { cluster.apply(.labelNode(node, zone: "a")) }
+            return (replica, false)
+        case .openSlot:
+            openSlot()
+            return ("slot:7", false)
+        case .failoverDisabled, .failoverPaused:
+            configure(SettingsChange(failsOver: false))
+            let time = StubCluster.created
+            let pause = AutomationPause(
+                .failover, reason: "work", createdBy: "me", createdAt: time - 60_000,
+                expiresAt: time + 60_000)
+            cluster.apply(.automate(.pause(pause)))
+            return (whole, true)
+        case .joining:
+            seal()
+            return ("node:\(nodes[0])", false)
+        case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
+            fail(["disk_space", "memory", "certificate", "witness"], for: 60_000)
+            return (peer, false)
+        // The stub is open from its start.
+        case .noCredentials: break
+        case .clockSkew:
+            report(of: 1, clockOffset: 1_500...1_510)
+            return (peer, false)
+        case .mixedVersions: report(of: 1) { $0.release = "1.2.4" }
+        case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
+        }
+        return (whole, false)
+    }
+
+    /// Changes what the member at this position reports.
+    func report(
+        of position: Int, clockOffset: ClosedRange<Int64> = 0...1,
+        _ change: (inout NodeReport) -> Void = { _ in }
+    ) {
+        let address = StubCluster.address(position)
+        var report = StubCluster.answer(from: address).report
+        report.wallTime += clockOffset.lowerBound
+        change(&report)
+        let answer = ReportAnswer(node: nodes[position], report: report, clockOffset: clockOffset)
+        cluster.follow { $0.reports[address] = answer }
+    }
+
+    /// These checks of the second node have failed for so many milliseconds.
+    func fail(_ checks: [String], for age: Int64) {
+        report(of: 1) { report in
+            report.failures = checks.map {
+                NodeReport.Failure(check: $0, message: "it fails", since: StubCluster.created - age)
+            }
+        }
+    }
+
+    private func configure(_ change: SettingsChange) { cluster.apply(.configure(change)) }
+
+    private func setInSync(_ replicas: [InSyncMember]) {
+        guard let shard = state.shards[shards[0]] else { return }
+        let members = shard.inSync.filter { $0.node == shard.primary } + replicas
+        cluster.apply(.setInSync(shard.id, primarySince: shard.primarySince, members.sorted()))
+    }
+
+    private func failOver() {
+        guard let shard = state.shards[shards[0]], let next = shard.replicas.first else { return }
+        let account = FailoverAccount(
+            mode: .forced, cause: .leaseExpired, fence: .expired, candidates: [],
+            beganAt: StubCluster.created)
+        cluster.apply(
+            .failOver(
+                Failover(
+                    shard: shard.id, primarySince: shard.primarySince,
+                    successor: NodeProcess(id: next, boot: 2, place: .unknown),
+                    inSync: [InSyncMember(node: next, boot: 2)], account: account)))
+    }
+
+    private func openSlot() {
+        let move = SlotMove(SlotSet([StubCluster.range(7, 7)]), from: shards[0], to: shards[1])
+        cluster.apply(
+            .openSlot(
+                Job(
+                    id: Exchanges.job, kind: .migration(MigrationPlan([move])),
+                    createdAt: StubCluster.created - 3_600_000, createdBy: "resp:test")))
+    }
+
+    /// Only a cluster of one joins another.
+    private func seal() {
+        var alone = ClusterState(id: state.id)
+        _ = alone.apply(.form(founder: nodes[0], address: StubCluster.address(0)), at: 1)
+        let target = ClusterID(high: 5, middle: 2, low: 3)
+        _ = alone.apply(
+            .seal(ClusterSeal(target: target, contact: StubCluster.address(8), nonce: 1)), at: 2)
+        cluster.publish { [alone] _ in StubCluster.view(alone, applied: 20) }
+    }
+}
