@@ -22,7 +22,7 @@ extension ClusterState {
 
 extension Job {
     /// ``createdBy`` of what the cluster does by itself.
-    package static let automaticAuthor = "cluster"
+    fileprivate static let automaticAuthor = "cluster"
 }
 
 extension JobID {
@@ -37,7 +37,8 @@ extension JobID {
 extension FailoverRecord {
     var operationID: JobID { account.job ?? JobID(at: account.beganAt, revision: id) }
 
-    fileprivate var job: Job {
+    /// The record as an operation that has ended.
+    package var job: Job {
         let time = account.fencingMilliseconds &+ account.collectingMilliseconds
         return Job(
             id: operationID, kind: .failover(FailoverOrder(shard: shard, mode: account.mode)),
@@ -51,7 +52,8 @@ extension FailoverRecord {
 extension SkippedFailover {
     fileprivate var operationID: JobID { JobID(at: at, revision: id) }
 
-    fileprivate var job: Job {
+    /// The record as an operation that has ended.
+    package var job: Job {
         Job(
             id: operationID, kind: .failover(FailoverOrder(shard: shard, mode: .forced)),
             status: .failed(error), phase: "skipped", createdAt: at, endedAt: at,

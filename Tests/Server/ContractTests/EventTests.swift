@@ -27,6 +27,14 @@ import Testing
         return events
     }
 
+    @Test func `an automatic failover is announced under its id, also a skipped one`() async throws
+    {
+        let made = try await events("&types=operation_changed", after(6)) { Exchanges.failOver($0) }
+        let skipped = try await events("&types=operation_changed", after(6)) { Exchanges.skip($0) }
+        let found = (made + skipped).filter { $0.subject == "operation:\(Exchanges.failover)" }
+        #expect(found.map(\.new) == ["succeeded", "failed"])
+    }
+
     static let cluster = StubCluster.initialState.id
 
     /// The id of the last event of an entry of the stub's log.

@@ -10,6 +10,8 @@ struct EventSubjects: Sendable {
     let shards: OrderedTable<Shard>
     let slots: SlotMap
     let jobs: OrderedTable<Job>
+    let failovers: OrderedTable<FailoverRecord>
+    let skippedFailovers: OrderedTable<SkippedFailover>
 
     init(_ state: ClusterState) {
         revision = state.revision
@@ -17,6 +19,8 @@ struct EventSubjects: Sendable {
         shards = state.shards
         slots = state.slots
         jobs = state.jobs
+        failovers = state.failovers
+        skippedFailovers = state.skippedFailovers
     }
 }
 
@@ -26,7 +30,7 @@ extension ClusterEvent.Change {
     /// Nodes come before the slots that they get, so that a reader knows every shard that is named.
     static func decided(from old: EventSubjects, to new: EventSubjects) -> [Self] {
         (old.revision == new.revision ? [] : topology(from: old, to: new))
-            + jobs(from: old, to: new)
+            + jobs(from: old, to: new) + failovers(from: old, to: new)
     }
 
     /// The observations between two views of one node.
@@ -100,6 +104,17 @@ extension ClusterEvent.Change {
             guard before != member.health, new.state.nodes[member.id] != nil else { return nil }
             return .healthChanged(member.id, from: before, to: member.health)
         }
+    }
+
+    /// A failover that no job has ordered is an operation that has ended when it appears.
+    private static func failovers(from old: EventSubjects, to new: EventSubjects) -> [Self] {
+        guard old.failovers != new.failovers || old.skippedFailovers != new.skippedFailovers else {
+            return []
+        }
+        let made = new.failovers.filter { old.failovers[$0.id] == nil && $0.account.job == nil }
+        let skipped = new.skippedFailovers.filter { old.skippedFailovers[$0.id] == nil }
+        let operations: [Job] = made.map(\.job) + skipped.map(\.job)
+        return operations.map { .jobChanged($0.id, from: nil, to: $0.status) }
     }
 
     private static func jobs(from old: EventSubjects, to new: EventSubjects) -> [Self] {

@@ -100,9 +100,7 @@ extension Job {
                 join: NodeAdditionDocument(
                     address: target.respAuthority, bus_port: Int(target.busPort),
                     take_over_address: target.takesOverAddress))
-        case .failover(let order):
-            guard createdBy != Self.automaticAuthor else { return nil }
-            return .init(failover: FailoverRequestDocument(order))
+        case .failover(let order): return .init(failover: FailoverRequestDocument(order))
         case .migration(let plan):
             if case .migration(let goal) = purpose { return .init(goal, plan.options) }
             guard let target = plan.onlyTarget else { return nil }
@@ -183,7 +181,8 @@ extension OperationDocument {
         self.init(
             id: job.id.description, kind: job.kindName.rawValue, state: job.status.name.rawValue,
             phase: Job.name(ofPhase: job.phase), subject: job.subject(in: view.state),
-            request: job.request, created_by: job.createdBy,
+            // A failover that is only on record has no request in the log.
+            request: view.state.jobs[job.id] == nil ? nil : job.request, created_by: job.createdBy,
             created_at: RFC3339.string(milliseconds: job.createdAt),
             ended_at: job.endedAt.map(RFC3339.string(milliseconds:)), revision: job.revision,
             error: problem.map(OperationErrorDocument.init),
