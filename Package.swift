@@ -139,6 +139,7 @@ let control: [Target] = [
 let data: [Target] = [
     Layer.data.target("RESPCodec"),
     Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal"]),
+    Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace", "SecretHashing"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
     Layer.data.target(
         "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),
@@ -148,6 +149,9 @@ let data: [Target] = [
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests("KeyspaceTests", ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools"]),
+    Layer.data.tests(
+        "AccessControlTests",
+        ["EmberCluster", "RESPCodec", "Keyspace", "AccessControl", "SecretHashing", "RedisTools"]),
     Layer.data.tests(
         "ShardReplicationTests",
         [
@@ -210,6 +214,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
             logging, "CCycles", "TransportSecurity",
+            "AccessControl", "SecretHashing",
         ]),
     Layer.server.target(
         "NodeRuntime",
@@ -237,6 +242,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter", "RedisTools",
             nioCore, nioPosix, logging, "TransportSecurity", "TestCertificates",
+            "AccessControl", "SecretHashing",
         ]),
     Layer.server.tests(
         "NodeRuntimeTests",

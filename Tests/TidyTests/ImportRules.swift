@@ -5,7 +5,7 @@ enum ImportRules {
     static let pureRing: Set<String> = [
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
-        "ClusterEngine",
+        "ClusterEngine", "AccessControl",
     ]
 
     /// The rules for calls hold here, too. Only `DataPath/Shared` has locks.
@@ -20,6 +20,7 @@ enum ImportRules {
         "ShardReplication": ["EmberCluster", "Keyspace"],
         "RESPCodec": ["EmberCluster"],
         "Keyspace": ["EmberCluster", "RESPCodec", "CIsal"],
+        "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace", "SecretHashing"],
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
         "WireCodec": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
@@ -77,6 +78,7 @@ enum ImportRules {
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles",
             "TransportSecurity",
+            "AccessControl", "SecretHashing",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",

@@ -21,6 +21,8 @@ package struct CommandSpec: Sendable {
     /// False for a command that a node only acknowledges or refuses. `COMMAND` does not show it,
     /// and only ``CommandTable/unlistedCommand(_:)`` finds it.
     package var isListed = true
+    /// The channels that the sender must be allowed to use.
+    package var channels = ChannelSpec.none
 
     /// The table gives the command its id.
     package init(
@@ -74,6 +76,17 @@ package struct CommandSpec: Sendable {
         }
         return (range, isIncomplete)
     }
+}
+
+/// Which arguments of a command name channels of Pub/Sub.
+package enum ChannelSpec: Sendable {
+    case none
+    /// The first one, as in `PUBLISH`.
+    case first
+    /// All, as in `SUBSCRIBE`.
+    case all
+    /// All are patterns, as in `PSUBSCRIBE`.
+    case patterns
 }
 
 /// What a command does between `MULTI` and `EXEC`.
@@ -136,18 +149,39 @@ package struct CommandCategories: NamedOptions {
     package static let keyspace = Self(rawValue: 1 << 0)
     package static let read = Self(rawValue: 1 << 1)
     package static let write = Self(rawValue: 1 << 2)
-    package static let string = Self(rawValue: 1 << 3)
-    package static let admin = Self(rawValue: 1 << 4)
-    package static let fast = Self(rawValue: 1 << 5)
-    package static let slow = Self(rawValue: 1 << 6)
-    package static let dangerous = Self(rawValue: 1 << 7)
-    package static let connection = Self(rawValue: 1 << 8)
-    package static let transaction = Self(rawValue: 1 << 9)
+    package static let set = Self(rawValue: 1 << 3)
+    package static let sortedSet = Self(rawValue: 1 << 4)
+    package static let list = Self(rawValue: 1 << 5)
+    package static let hash = Self(rawValue: 1 << 6)
+    package static let string = Self(rawValue: 1 << 7)
+    package static let bitmap = Self(rawValue: 1 << 8)
+    package static let hyperLogLog = Self(rawValue: 1 << 9)
+    package static let geo = Self(rawValue: 1 << 10)
+    package static let stream = Self(rawValue: 1 << 11)
+    package static let pubSub = Self(rawValue: 1 << 12)
+    package static let admin = Self(rawValue: 1 << 13)
+    package static let fast = Self(rawValue: 1 << 14)
+    package static let slow = Self(rawValue: 1 << 15)
+    package static let blocking = Self(rawValue: 1 << 16)
+    package static let dangerous = Self(rawValue: 1 << 17)
+    package static let connection = Self(rawValue: 1 << 18)
+    package static let transaction = Self(rawValue: 1 << 19)
+    package static let scripting = Self(rawValue: 1 << 20)
 
     static let names: [StaticString] = [
-        "@keyspace", "@read", "@write", "@string", "@admin", "@fast", "@slow", "@dangerous",
-        "@connection", "@transaction",
+        "@keyspace", "@read", "@write", "@set", "@sortedset", "@list", "@hash", "@string",
+        "@bitmap", "@hyperloglog", "@geo", "@stream", "@pubsub", "@admin", "@fast", "@slow",
+        "@blocking", "@dangerous", "@connection", "@transaction", "@scripting",
     ]
+
+    /// The names of all categories without their `@`, in the order of Redis.
+    package static let allNames = names.map { String($0.description.dropFirst()) }
+
+    /// The category of this name, in lower case and without its `@`.
+    package init?(name: String) {
+        guard let bit = Self.allNames.firstIndex(of: name) else { return nil }
+        rawValue = 1 << UInt32(bit)
+    }
 }
 
 /// Hints for clients and proxies (Redis documentation, "Command tips").

@@ -138,6 +138,13 @@ package struct CommandTable: @unchecked Sendable {
         }
     }
 
+    /// The command or subcommand that a request names, listed or not, whatever its arity. Slow.
+    package func command(for frame: CommandFrame) -> CommandSpec? {
+        let family = all.filter { equalsIgnoringCase(frame[0], $0.container ?? $0.name) }
+        guard family.count > 1, frame.count > 1 else { return family.first { $0.container == nil } }
+        return family.first { $0.container != nil && equalsIgnoringCase(frame[1], $0.name) }
+    }
+
     // MARK: Requests
 
     /// The command (or subcommand) a request asks for. When there is none, or the number of

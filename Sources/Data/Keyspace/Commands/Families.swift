@@ -18,7 +18,11 @@ extension Command {
             keys: [
                 .at(
                     1, [.readWrite, .access, .update, .variableFlags],
-                    notes: "RW and ACCESS due to the optional `GET` argument")
+                    notes: "RW and ACCESS due to the optional `GET` argument"
+                ).found { frame in
+                    let reads = (3..<frame.count).contains { equalsIgnoringCase(frame[$0], "get") }
+                    return (1..<2, reads ? [.access, .update] : .update)
+                }
             ], [.write, .string, .slow]
         ) { $0.set($1, into: &$2) },
         Command(

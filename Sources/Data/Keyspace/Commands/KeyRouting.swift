@@ -42,7 +42,8 @@ extension CommandSpec {
     package func keyPositions(in frame: CommandFrame) -> [Int]? {
         var positions: [Int] = []
         for spec in keys {
-            guard spec.appendPositions(in: frame, to: &positions) else { return nil }
+            guard let found = spec.positions(in: frame) else { return nil }
+            positions += found
         }
         return positions
     }

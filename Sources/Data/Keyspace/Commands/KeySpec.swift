@@ -1,4 +1,4 @@
-import RESPCodec
+package import RESPCodec
 
 /// Where some of a command's keys are among its arguments (Redis documentation, "Key
 /// specifications"). A command may have several.
@@ -21,11 +21,18 @@ package struct KeySpec: Sendable {
         case counted(count: Int, first: Int, step: Int)
     }
 
+    /// The keys of one request, and what it does with them.
+    package typealias Finder =
+        @Sendable (CommandFrame) -> (positions: Range<Int>, access: KeyAccess)
+
     package let start: Start
     package let extent: Extent
     package let access: KeyAccess
     /// Redis' remark about the flags.
     package let notes: StaticString?
+    /// For access control, where options decide about keys or flags. Without it a user needs every
+    /// flag of `variable_flags`, and all keys for an `incomplete` specification.
+    package private(set) var finder: Finder?
 
     package init(_ start: Start, _ extent: Extent, _ access: KeyAccess, notes: StaticString? = nil)
     {
@@ -49,9 +56,18 @@ package struct KeySpec: Sendable {
             access, notes: notes)
     }
 
-    /// Appends the positions of the keys. False: the request names their number wrongly.
-    func appendPositions(in frame: CommandFrame, to positions: inout [Int]) -> Bool {
-        guard let start = start.position(in: frame) else { return true }
+    /// The same specification with a ``finder``.
+    package func found(by finder: @escaping Finder) -> KeySpec {
+        var spec = self
+        spec.finder = finder
+        return spec
+    }
+
+    /// The positions of the keys; nil if the request names their number wrongly.
+    package func positions(in frame: CommandFrame) -> StrideThrough<Int>? {
+        guard let start = start.position(in: frame) else {
+            return stride(from: 1, through: 0, by: 1)
+        }
         let first: Int
         let last: Int
         let step: Int
@@ -66,13 +82,11 @@ package struct KeySpec: Sendable {
         case .counted(let count, let firstKey, let countedStep):
             guard start + count < frame.count, let number = parseDecimal(frame[start + count]),
                 number >= 0, number <= frame.count
-            else { return false }
+            else { return nil }
             (first, step) = (start + firstKey, countedStep)
             last = first + (Int(number) - 1) * step
         }
-        guard last < frame.count else { return false }
-        positions += stride(from: first, through: last, by: step)
-        return true
+        return last < frame.count ? stride(from: first, through: last, by: step) : nil
     }
 }
 
@@ -84,8 +98,8 @@ extension KeySpec.Start {
         case .keyword(let word, let from):
             let places =
                 from > 0
-                ? Array(stride(from: from, to: frame.count, by: 1))
-                : Array(stride(from: frame.count + from, to: 1, by: -1))
+                ? stride(from: from, to: frame.count, by: 1)
+                : stride(from: frame.count + from, to: 1, by: -1)
             return places.first { word.equalsIgnoringCase(frame[$0]) }.map { $0 + 1 }
         }
     }

@@ -1,0 +1,61 @@
+package import EmberCluster
+
+/// The latest refusals of one node, for `ACL LOG`.
+package struct AccessLog: Sendable {
+    /// What was refused. The raw values are the words of Redis.
+    package struct Refusal: Hashable, Sendable {
+        package enum Reason: String, Sendable { case auth, command, key, channel }
+
+        package let reason: Reason
+        /// The command, key or channel, shortened.
+        package let object: [UInt8]
+        package let username: String
+        package let isInTransaction: Bool
+
+        package init(
+            _ reason: Reason, object: some Collection<UInt8>, username: String,
+            isInTransaction: Bool
+        ) {
+            self.reason = reason
+            self.object = Array(object.prefix(AccessLog.objectByteLimit))
+            self.username = username
+            self.isInTransaction = isInTransaction
+        }
+    }
+
+    package struct Entry: Sendable {
+        package let refusal: Refusal
+        package let count: Int
+        /// Of the last occurrence.
+        package let time: Instant
+        /// The client's line of `CLIENT LIST` at the first occurrence.
+        package let client: String
+    }
+
+    /// The default of Redis' `acllog-max-len`.
+    package static let entryLimit = 128
+    private static let objectByteLimit = 1_024
+    /// As in Redis, a refusal that repeats within this time is counted in its entry.
+    private static let groupingTime = Duration.seconds(60)
+
+    /// The oldest first.
+    package private(set) var entries: [Entry] = []
+
+    package init() {}
+
+    /// - Returns: Whether the refusal got an entry of its own.
+    @discardableResult
+    package mutating func record(
+        _ refusal: Refusal, at now: Instant, client: () -> String
+    ) -> Bool {
+        let earlier = entries.lastIndex {
+            $0.time.duration(to: now) <= Self.groupingTime && $0.refusal == refusal
+        }.map { entries.remove(at: $0) }
+        if entries.count == Self.entryLimit { entries.removeFirst() }
+        entries.append(
+            Entry(
+                refusal: refusal, count: (earlier?.count ?? 0) + 1, time: now,
+                client: earlier?.client ?? client()))
+        return earlier == nil
+    }
+}
