@@ -3,8 +3,8 @@ package import Keyspace
 /// The names that a rule may use: the commands of Redis 7.4, and those that only this server has.
 ///
 /// A rule may name a command that this version lacks, so existing ACL files work. Any other name is
-/// refused, because `-flushal` would otherwise forbid nothing. The verdict on a command follows from
-/// its row in the command table alone.
+/// refused, because `-flushal` would otherwise forbid nothing. The verdict on a command follows
+/// from its row in the command table alone.
 package enum CommandNames {
     /// What client libraries send to connect and to find the nodes. Redis has no category for it.
     package static let handshakeCategory = "handshake"

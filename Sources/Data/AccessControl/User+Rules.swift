@@ -19,7 +19,9 @@ extension User {
         let lastIndex = { (names: [String]) in
             words.lastIndex { names.contains($0.lowercased.text) } ?? -1
         }
-        let (allKeys, allChannels) = (lastIndex(["~*", "allkeys"]), lastIndex(["&*", "allchannels"]))
+        let (allKeys, allChannels) = (
+            lastIndex(["~*", "allkeys"]), lastIndex(["&*", "allchannels"])
+        )
         for (index, word) in words.enumerated() {
             if word.lowercased.text == "reset" {
                 // Tools for Redis know no roles, so `reset` must not take one away.
@@ -61,7 +63,7 @@ extension User {
         // `RESTORE` checks every payload.
         case (_, "sanitize-payload"), (_, "skip-sanitize-payload"): break
         case (_, let word) where word.hasPrefix("role="):
-            let roles = AccessRole.allCases + [nil]
+            let roles: [AccessRole?] = AccessRole.allCases + [nil]
             guard let named = roles.first(where: { Self.rule(for: $0) == word }) else {
                 throw .unknownRole
             }

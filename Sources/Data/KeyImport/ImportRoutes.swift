@@ -25,6 +25,9 @@ package struct ImportRoutes: Sendable {
     /// The position in ``nodes`` for each slot; nil where nobody owns it.
     let owners: [Int?]
 
+    /// For the login at these nodes; nil in a cluster without a secret, which has no users.
+    package var credentials: SourceCredentials?
+
     package var addresses: [ImportAddress] { nodes.map(\.address) }
 
     package init(_ state: ClusterState) {

@@ -10,8 +10,21 @@ package struct RequestLimits: Sendable {
     package var lineByteLimit = 64 << 10
     /// Bytes of one whole request; Redis' `client-query-buffer-limit`. At most 2^32 - 1.
     package var requestByteLimit = 1 << 30
+    /// Whether these are the limits ``unauthenticated``, which have errors of their own.
+    package private(set) var isUnauthenticated = false
 
     package init() {}
+
+    /// Enough for `HELLO 3 AUTH user password SETNAME name`. Redis has the first two limits, too.
+    package static var unauthenticated: RequestLimits {
+        var limits = RequestLimits()
+        limits.argumentLimit = 10
+        limits.bulkByteLimit = 16 << 10
+        limits.lineByteLimit = 4 << 10
+        limits.requestByteLimit = 20 << 10
+        limits.isUnauthenticated = true
+        return limits
+    }
 }
 
 /// Why a request cannot be read. The parser cannot recover: write the error, and close.
@@ -26,6 +39,8 @@ package enum ProtocolError: Error, Hashable, Sendable {
     case inlineTooLong
     case quotesUnbalanced
     case requestTooLarge
+    case unauthenticatedArgumentCount
+    case unauthenticatedBulkLength
 
     /// The error line without its leading `-`.
     package var text: String {
@@ -40,6 +55,8 @@ package enum ProtocolError: Error, Hashable, Sendable {
             case .inlineTooLong: "too big inline request"
             case .quotesUnbalanced: "unbalanced quotes in request"
             case .requestTooLarge: "too big request"
+            case .unauthenticatedArgumentCount: "unauthenticated multibulk length"
+            case .unauthenticatedBulkLength: "unauthenticated bulk length"
             }
         return "ERR Protocol error: \(reason)"
     }

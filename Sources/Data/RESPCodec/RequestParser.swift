@@ -21,7 +21,8 @@ package struct RequestParser: ~Copyable {
         case invalid(ProtocolError)
     }
 
-    package let limits: RequestLimits
+    /// They hold from the next length line on.
+    package var limits: RequestLimits
 
     /// Announced arguments of the request that is being read; 0 between requests.
     private var announced = 0
@@ -52,7 +53,11 @@ package struct RequestParser: ~Copyable {
             case .tooLong: return .invalid(.argumentCountLineTooLong)
             case .invalid: return .invalid(.argumentCountInvalid)
             case .value(let count):
-                guard count <= limits.argumentLimit else { return .invalid(.argumentCountInvalid) }
+                guard count <= limits.argumentLimit else {
+                    return .invalid(
+                        limits.isUnauthenticated
+                            ? .unauthenticatedArgumentCount : .argumentCountInvalid)
+                }
                 guard count > 0 else { return .blank(consumed: finish()) }
                 announced = count
                 arguments.reset()
@@ -90,7 +95,9 @@ package struct RequestParser: ~Copyable {
         case .invalid: return .invalid(.bulkLengthInvalid)
         case .value(let length):
             guard length >= 0, length <= limits.bulkByteLimit else {
-                return .invalid(.bulkLengthInvalid)
+                return .invalid(
+                    length > 0 && limits.isUnauthenticated
+                        ? .unauthenticatedBulkLength : .bulkLengthInvalid)
             }
             guard length <= limits.requestByteLimit &- cursor &- 2 else {
                 return .invalid(.requestTooLarge)

@@ -26,6 +26,8 @@ public struct User: Identifiable, Hashable, Sendable {
     public static let defaultName = "default"
     /// The user of a node's bootstrap token. It is never in the log.
     public static let bootstrapName = "bootstrap"
+    /// The user as which an import writes to members. It is never in the log.
+    public static let importName = "ember-import"
     /// The rules that allow everything.
     public static let allRules = ["~*", "&*", "+@all"]
 
@@ -45,13 +47,26 @@ public struct User: Identifiable, Hashable, Sendable {
         return user
     }
 
+    /// An import needs no credentials of a client, so it goes on when users change. It may send
+    /// only what it needs, and reads no value.
+    package static var importer: User {
+        var user = User(name: importName)
+        user.isEnabled = true
+        user.rules = [
+            "~*", "+restore", "+del", "+exists", "+flushall", "+dbsize", "+info",
+            "+cluster|getkeysinslot", "+client|setname", "+client|kill",
+        ]
+        return user
+    }
+
     /// Why no user can have this name, as a clause; nil if one can.
     public static func problem(ofName name: String) -> String? {
         guard isWellFormed(name: name) else {
             return "a name has 1 to \(nameByteLimit) printable ASCII characters, and no space"
         }
         // The audit calls the node itself "node".
-        return [bootstrapName, "node"].contains(name) ? "the name '\(name)' is reserved" : nil
+        return [bootstrapName, importName, "node"].contains(name)
+            ? "the name '\(name)' is reserved" : nil
     }
 
     /// Only ASCII sorts in the same way in every version of Unicode.

@@ -64,7 +64,7 @@ extension ClusterService {
         if let slot = view.state.slots.unassigned.ranges.first?.start {
             plan.blockers.append(.slotUnassigned(slot))
         }
-        let survey = await imports.survey(order, request.credentials, ImportRoutes(view.state))
+        let survey = await imports.survey(order, request.credentials, importRoutes(view.state))
         plan.steps = survey.sources.map { .importKeys(from: $0) }
         plan.importBlockers = survey.blockers.map { .init(source: order.source, reason: $0) }
         plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: order.isPartial) }
@@ -124,7 +124,7 @@ extension ClusterService {
             _ = await control.published.view(by: end) { !isCancelling($0) }
         }
         // The node may be slow or gone, and primaries may still have requests of it.
-        await imports.fence(ImportRoutes(view.state))
+        await imports.fence(importRoutes(view.state))
     }
 
     // MARK: For the node that runs the job

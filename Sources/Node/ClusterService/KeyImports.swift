@@ -27,6 +27,17 @@ package protocol KeyImports: Sendable {
     func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget
 }
 
+extension ClusterService {
+    /// Where an import writes, and how it logs in there.
+    package func importRoutes(_ state: ClusterState) -> ImportRoutes {
+        var routes = ImportRoutes(state)
+        routes.credentials = published.access.importPassword.map {
+            SourceCredentials(username: User.importName, password: $0)
+        }
+        return routes
+    }
+}
+
 /// A connection to a server that gets keys.
 package protocol KeyTarget: Sendable {
     /// Returns when the server has accepted the request.

@@ -88,13 +88,12 @@ package final class ClientSession {
         reply.ok()
     }
 
-    /// `EXEC` with a wrong number of arguments ends the transaction, too.
-    package func refuseExec(_ thread: some CommandThread, into reply: inout ReplyWriter) {
+    /// An `EXEC` that is refused ends the transaction, too.
+    package func refuseExec(
+        because reason: String, _ thread: some CommandThread, into reply: inout ReplyWriter
+    ) {
         if transaction != nil { reset(thread) }
-        reply.error(
-            """
-            EXECABORT Transaction discarded because of: wrong number of arguments for 'exec' command
-            """)
+        reply.error(text: "EXECABORT Transaction discarded because of: \(reason)")
     }
 
     /// Ends transaction and watches.
@@ -355,6 +354,9 @@ package protocol CommandThread {
     /// A command of a transaction has its reply. Partitions may be locked during the call.
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer)
 
+    /// Why the client may no longer send a command that it has queued; nil if it may.
+    func refusal(ofQueued id: CommandID, _ frame: CommandFrame) -> String?
+
     /// The protocol that the command switches to, as a valid `HELLO 3` does; otherwise nil.
     func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion?
 
@@ -367,6 +369,8 @@ extension CommandThread {
     package var commands: CommandTable { .standard }
 
     package func didExecute(_: CommandID, _: CommandFrame, reply: UnsafeRawBufferPointer) {}
+
+    package func refusal(ofQueued id: CommandID, _ frame: CommandFrame) -> String? { nil }
 
     package func protocolVersion(setBy id: CommandID, _ frame: CommandFrame) -> RESPVersion? { nil }
 }

@@ -8,8 +8,8 @@ import RESPCodec
 
 /// One execution of a transaction.
 ///
-/// Every write is executed. Reads get an error when the replies have become too large, and slow
-/// reads also when the time is over.
+/// Every permitted write is executed. Reads get an error when the replies have become too large,
+/// and slow reads also when the time is over.
 struct TransactionRun {
     private let transaction: Transaction
     /// Of the writer before the transaction.
@@ -39,7 +39,7 @@ struct TransactionRun {
             }
             let mark = reply.count
             defer { thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...])) }
-            guard Self.admits(thread.commands[id], isOverdue, into: &reply) else { return }
+            guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
             unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
@@ -61,7 +61,7 @@ struct TransactionRun {
         transaction.forEach { id, frame in
             guard !id.isExecutedByKeyspace else { return }
             let mark = reply.count
-            if Self.admits(thread.commands[id], isOverdue, into: &reply) {
+            if Self.admits(id, frame, thread, isOverdue, into: &reply) {
                 thread.executeOther(id, frame, into: &reply)
                 Self.checkSize(of: id, since: mark, &reply)
             }
@@ -72,11 +72,17 @@ struct TransactionRun {
         }
     }
 
-    /// Writes an error and returns false if the transaction cannot afford the command any more.
+    /// Writes an error and returns false if the client has lost its right to the command, or
+    /// the transaction cannot afford it any more.
     private static func admits(
-        _ spec: CommandSpec, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
+        _ id: CommandID, _ frame: CommandFrame, _ thread: some CommandThread,
+        _ isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) -> Bool {
-        if spec.id.isWrite || spec.flags.contains(.fast) { return true }
+        if let refusal = thread.refusal(ofQueued: id, frame) {
+            reply.error(text: refusal)
+            return false
+        }
+        if id.isWrite || thread.commands[id].flags.contains(.fast) { return true }
         if reply.count > reply.byteLimit {
             reply.replaceOverflow(since: reply.count, isOfWrite: false)
             return false

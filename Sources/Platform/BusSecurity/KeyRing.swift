@@ -18,6 +18,10 @@ package struct KeyRing: Equatable, Sendable {
     /// The public names of the secrets, in their order.
     package var ids: [UInt32] { keys.map(\.id) }
 
+    /// The passwords with which an import logs in at the RESP ports of members, one for each
+    /// secret. They reveal neither a secret nor a key of the bus.
+    package var importPasswords: [String] { keys.map(\.importPassword) }
+
     func key(_ id: UInt32) -> BusKey? { keys.first { $0.id == id } }
 
     /// Reads a secret file: one secret a line, the one that seals first; empty lines and lines that
@@ -74,6 +78,7 @@ struct BusKey: Equatable, Sendable {
     let id: UInt32
     let datagrams: [UInt8]
     let streams: [UInt8]
+    let importPassword: String
 
     init(secret: [UInt8]) {
         let root = Sodium.hash(secret)
@@ -83,6 +88,7 @@ struct BusKey: Equatable, Sendable {
         id = derive("key id").prefix(4).reduce(0) { $0 << 8 | UInt32($1) }
         datagrams = derive("datagrams")
         streams = derive("streams")
+        importPassword = derive("import password").map(\.hexadecimal).joined()
     }
 }
 

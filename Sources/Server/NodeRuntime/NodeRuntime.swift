@@ -132,6 +132,7 @@ package final class NodeRuntime: ControlPlane {
         mustEnd: @escaping @Sendable () -> Void = { _exit(EX_CONFIG) }
     ) async throws -> NodeAddress {
         let (loop, published, log, counters) = (loop, published, log, busCounters)
+        published.access.setImportPasswords(protection?.ring.importPasswords ?? [])
         let (stored, recovered, place) = (stored, recovered, directory.place)
         let started = try await loop.submit { () -> EventLoopFuture<Started> in
             let bus = NIOLoopBound(
@@ -230,6 +231,7 @@ package final class NodeRuntime: ControlPlane {
 
     /// Uses the cluster's new secrets at once. All streams restart.
     package func replaceRing(_ ring: KeyRing) {
+        published.access.setImportPasswords(ring.importPasswords)
         guard let control = running.withLock({ $0?.control }) else { return }
         loop.execute { control.value.replaceRing(ring) }
     }

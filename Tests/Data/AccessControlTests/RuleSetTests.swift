@@ -41,7 +41,9 @@ import Testing
         let table = CommandTable(serverCommands: [CommandSpec("sort", -2, [], keys: [unknown], [])])
         let denials = try ["~k", "~*"].map { keys in
             let permissions = Permissions(try RuleSet(parsing: ["+@all", keys]), for: table)
-            return withCommandFrame([[1], [0x6B]]) { permissions.denial(of: table.all.last!.id, $0) }
+            return withCommandFrame([[1], [0x6B]]) {
+                permissions.denial(of: table.all.last!.id, $0)
+            }
         }
         #expect(denials == [.key(0), nil])
     }

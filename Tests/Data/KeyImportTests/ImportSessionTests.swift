@@ -54,7 +54,8 @@ import Testing
             Issue.record("\(actions)")
             return
         }
-        #expect(session.opened(node, at: time) == [.send(node, KeyWriter.greeting)])
+        let greeting = Array(TargetFence.requests.joined())
+        #expect(session.opened(node, at: time) == [.send(node, greeting)])
         // The key waits until older connections are closed.
         #expect(session.received(sample.file, on: file, at: time).isEmpty)
         #expect(session.received(Array("+OK\r\n".utf8), on: node, at: time).isEmpty)

@@ -36,8 +36,7 @@ import Testing
             try await client.expect(
                 "HELLO", "3", "FOO", is: "-ERR Syntax error in HELLO option 'FOO'\r\n")
             try await client.expect(
-                "HELLO", "3", "AUTH", "default", "x",
-                begins: "-ERR AUTH <password> called without any password configured")
+                "HELLO", "3", "AUTH", "nobody", "x", begins: "-WRONGPASS ")
             try await client.expect("GET", "none", is: "$-1\r\n")
         }
     }

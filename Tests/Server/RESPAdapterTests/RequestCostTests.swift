@@ -225,15 +225,6 @@ import Testing
 
     // MARK: Clients that close while they wait
 
-    private struct AbsentReplicas: ShardReplicas {
-        var status: ReplicationStatus? { nil }
-        func compare() async -> ReplicaComparison? { nil }
-        func wait(for count: Int, until deadline: Instant) async -> Int {
-            try? await Task.sleep(for: max(.zero, NodeClock.now().duration(to: deadline)))
-            return 0
-        }
-    }
-
     @Test func `a killed client has no more requests executed`() async throws {
         let node = try await TestNode.start(replicas: AbsentReplicas())
         await #expect(throws: Never.self) {

@@ -108,7 +108,7 @@ import Testing
             try await client.expectInline("CLIENT GETREDIR", is: ":-1\r\n")
             try await client.expectInline("CLIENT GETREDIR 1", is: unknown)
             try await client.expectInline("COMMAND INFO client|getredir", is: "*1\r\n$-1\r\n")
-            for (request, error) in [("CLIENT GETREDIR", unknown), ("AUTH x", "-ERR AUTH <pass")] {
+            for (request, error) in [("CLIENT GETREDIR", unknown), ("AUTH x", "-ERR AUTH is no")] {
                 try await client.expectInline("MULTI", is: "+OK\r\n")
                 try await client.expectInline(request, begins: error)
                 try await client.expectInline("EXEC", begins: "-EXECABORT")

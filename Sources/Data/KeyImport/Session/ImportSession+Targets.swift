@@ -16,6 +16,7 @@ extension ImportSession {
     /// that took the other way. The next input returns the actions.
     package func follow(_ routes: ImportRoutes) {
         newRoutes = routes
+        targetCredentials = routes.credentials
         adoptRoutes()
     }
 

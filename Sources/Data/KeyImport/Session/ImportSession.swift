@@ -72,6 +72,7 @@ package final class ImportSession {
     var owners: [Int?] = []
     /// Nil when ``owners`` are the present ones.
     var newRoutes: ImportRoutes?
+    var targetCredentials: SourceCredentials?
     /// Keys that no primary has taken yet. They are tried again at the next tick.
     var returned: [ImportedKey] = []
     /// Slots whose keys in this cluster must all be read from the source again.
@@ -156,7 +157,7 @@ package final class ImportSession {
                 send(link, sources[number].values.greeting(credentials))
             case .target(let number):
                 targets[number].link.opened()
-                send(link, KeyWriter.greeting)
+                send(link, targets[number].writer.greeting(targetCredentials))
             }
         }
     }

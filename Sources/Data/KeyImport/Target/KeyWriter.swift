@@ -82,7 +82,11 @@ struct KeyWriter: Sendable {
     }
 
     /// The first bytes for a new connection.
-    static let greeting = Array(TargetFence.requests.joined())
+    mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
+        let requests = TargetFence.requests(after: credentials)
+        fenceReplyCount = requests.count
+        return Array(requests.joined())
+    }
 
     mutating func takeRequests() -> [UInt8] {
         guard fenceReplyCount == 0 else { return [] }

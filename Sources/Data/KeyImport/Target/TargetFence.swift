@@ -10,4 +10,9 @@ package enum TargetFence {
     package static let requests = [
         request("CLIENT", "SETNAME", name), request("CLIENT", "KILL", "NAME", name),
     ]
+
+    /// With the login before them. A node without a secret refuses it, and needs none.
+    package static func requests(after credentials: SourceCredentials?) -> [[UInt8]] {
+        (credentials.map { [$0.request] } ?? []) + requests
+    }
 }

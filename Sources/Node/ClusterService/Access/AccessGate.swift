@@ -1,6 +1,7 @@
 import ClusterEngine
 package import EmberCluster
 import RaftConsensus
+import SecretHashing
 import Synchronization
 
 /// Publishes the ``AccessTable`` of this node, which follows from the log and from the node's
@@ -20,6 +21,7 @@ package final class AccessGate: Sendable {
         /// Nil without a token file.
         var bootstrapTokens: [SecretHash]?
         var hasClusterSecret = false
+        var importPasswords: [String] = []
         /// A node that is removed from a closed cluster must not become open by that.
         var wasClosed = false
         /// Milliseconds since 1970, of the latest view.
@@ -65,6 +67,17 @@ package final class AccessGate: Sendable {
         }
     }
 
+    /// With this, an import logs in at members. Nil without a cluster secret.
+    var importPassword: String? { state.withLock { $0.importPasswords.first } }
+
+    /// - Parameter passwords: One for each cluster secret. Each is accepted, and the first is sent.
+    package func setImportPasswords(_ passwords: [String]) {
+        update { state in
+            defer { state.importPasswords = passwords }
+            return state.importPasswords != passwords
+        }
+    }
+
     func follow(_ view: ClusterView) {
         update { state in
             let before = state.decisions
@@ -105,7 +118,9 @@ package final class AccessGate: Sendable {
             state.table = AccessTable(
                 users: users, tokens: tokens, bootstrapTokens: state.bootstrapTokens ?? [],
                 isOpen: state.bootstrapTokens == nil && !state.wasClosed,
-                isKnown: state.decisions != nil || !state.hasClusterSecret)
+                isKnown: state.decisions != nil || !state.hasClusterSecret,
+                importPasswords: state.importPasswords.map { SecretHash(hashing: $0.utf8) },
+                cluster: state.decisions?.cluster)
             changes.wrappingAdd(1, ordering: .releasing)
             return state.observers
         }

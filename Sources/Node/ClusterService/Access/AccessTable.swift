@@ -10,6 +10,9 @@ package struct Login: Hashable, Sendable {
         /// A token of the log, or the bootstrap token.
         case token(SecretHash)
         case certificate
+        /// An open connection of `default` that was accepted in this cluster. See
+        /// ``AccessTable/session(of:)``.
+        case session(ClusterID?)
     }
 
     package let principal: Principal
@@ -32,13 +35,15 @@ package final class AccessTable: Sendable {
     /// The time of a lookup depends only on the hash, which says nothing about a valid token.
     private let tokens: [SecretHash: Token]
     private let bootstrapTokens: [SecretHash]
+    private let importPasswords: [SecretHash]
+    private let cluster: ClusterID?
 
     /// - Parameters:
     ///   - tokens: Those that have not expired.
     ///   - isOpen: Whether the user `default` is on, unless `users` has it.
     init(
         users: OrderedTable<User>, tokens: [Token], bootstrapTokens: [SecretHash], isOpen: Bool,
-        isKnown: Bool
+        isKnown: Bool, importPasswords: [SecretHash] = [], cluster: ClusterID? = nil
     ) {
         var users = users
         var fallback = User.unrestricted(User.defaultName, isEnabled: isOpen && isKnown)
@@ -50,13 +55,16 @@ package final class AccessTable: Sendable {
         self.tokens = Dictionary(tokens.map { ($0.hash, $0) }) { first, _ in first }
         self.bootstrapTokens = bootstrapTokens
         self.isKnown = isKnown
+        self.importPasswords = importPasswords
+        self.cluster = cluster
     }
 
     /// In the order of names. `default` is always among them.
     package var users: [User] { byName.elements }
 
-    /// Also knows the user of the bootstrap token, so that every login has rules.
+    /// Also knows the users of the bootstrap token and of imports, so that every login has rules.
     package func user(named name: String) -> User? {
+        if name == User.importName { return importPasswords.isEmpty ? nil : .importer }
         guard name == User.bootstrapName else { return byName[name] }
         return bootstrapTokens.isEmpty ? nil : .unrestricted(name, isEnabled: true)
     }
@@ -72,7 +80,22 @@ package final class AccessTable: Sendable {
     /// The login with the role that it has now; nil if it has been revoked.
     package func renewed(_ login: Login) -> Login? {
         if case .token(let hash) = login.credential { return self.login(token: hash) }
-        return byName[login.principal.name].flatMap { Self.login($0, by: login.credential) }
+        var credential = login.credential
+        // A node that joins a cluster must not bring clients that have never had its password.
+        if case .session(let origin) = credential, origin != cluster { credential = .none }
+        return byName[login.principal.name].flatMap { Self.login($0, by: credential) }
+    }
+
+    /// The login for a RESP connection. As in Redis, those of `default` outlive a change of
+    /// `requirepass`. Otherwise a tool that sets it on every node would lose all its connections
+    /// with the first.
+    package func session(of login: Login) -> Login {
+        switch login.credential {
+        case .none, .password:
+            login.principal.name == User.defaultName
+                ? Login(principal: login.principal, credential: .session(cluster)) : login
+        case .token, .certificate, .session: login
+        }
     }
 
     func login(token hash: SecretHash) -> Login? {
@@ -80,6 +103,10 @@ package final class AccessTable: Sendable {
             let role = user.role.map { min($0, token.role) }
             return Login(
                 principal: Principal(name: user.name, role: role), credential: .token(hash))
+        }
+        if importPasswords.contains(hash) {
+            return Login(
+                principal: Principal(name: User.importName, role: nil), credential: .token(hash))
         }
         guard bootstrapTokens.contains(hash) else { return nil }
         return Login(
@@ -95,7 +122,7 @@ package final class AccessTable: Sendable {
             switch credential {
             case .none: user.needsNoPassword
             case .password(let hash): user.needsNoPassword || user.passwordHashes.contains(hash)
-            case .certificate: true
+            case .certificate, .session: true
             case .token: false
             }
         guard user.isEnabled, isAccepted else { return nil }

@@ -54,7 +54,7 @@ struct ImportAttempt {
         self.client = client
         let (order, credentials, window, disk) =
             (run.order, run.credentials, run.window, run.disk)
-        let routes = ImportRoutes(run.service.view.state)
+        let routes = run.service.importRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
         let copy = try? await loop.submit { [file, security = run.security] in
@@ -160,7 +160,8 @@ struct ImportAttempt {
             let latest = run.service.view.state
             if let loss = latest.lossOfKeys(since: state) { return loss }
             if latest.revision != state.revision {
-                loop.execute { [copy] in copy.value.follow(ImportRoutes(latest)) }
+                let routes = run.service.importRoutes(latest)
+                loop.execute { [copy] in copy.value.follow(routes) }
             }
             state = latest
             let (progress, end) = (run.window.value.progress, run.window.value.end)

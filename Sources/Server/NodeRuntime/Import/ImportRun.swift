@@ -101,7 +101,7 @@ struct ImportRun: Sendable {
 
     func targets(on loop: any EventLoop) -> ImportTargets {
         ImportTargets(loop: loop, security: security) { [service] in
-            ImportRoutes(service.view.state)
+            service.importRoutes(service.view.state)
         }
     }
 

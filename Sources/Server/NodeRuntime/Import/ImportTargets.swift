@@ -64,8 +64,16 @@ struct ImportTargets: Sendable {
         }
     }
 
+    /// A node without a secret refuses the login, and needs none.
     private func open(_ address: ImportAddress) async throws(ImportError) -> Conversation {
-        try await Conversation.open(address, tls: security.toTarget(address), on: loop)
+        let conversation = try await Conversation.open(
+            address, tls: security.toTarget(address), on: loop)
+        guard let login = routes().credentials?.request else { return conversation }
+        do throws(ImportError) { _ = try await conversation.replies(to: [login]) } catch {
+            conversation.close()
+            throw error
+        }
+        return conversation
     }
 
     private func keyCount(of address: ImportAddress) async throws(ImportError) -> Int {

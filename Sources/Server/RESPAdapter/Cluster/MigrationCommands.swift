@@ -80,10 +80,11 @@ enum MigrationCommands {
     static func migration(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
+        let isStatus = request.has("status", at: 2)
+        if !isStatus { try client.authorize(.operator) }
         if request.has("import", at: 2), request.count > 3 {
             return client.answerLater(try importSlots(request))
         }
-        let isStatus = request.has("status", at: 2)
         guard isStatus || request.has("cancel", at: 2) else { throw .syntax }
         let view = request.view.lastKnown
         var reports = view.ownMoves

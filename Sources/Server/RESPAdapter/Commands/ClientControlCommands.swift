@@ -1,3 +1,4 @@
+import ClusterService
 import EmberCluster
 import HostSystem
 import Logging
@@ -72,8 +73,10 @@ enum ClientControlCommands {
             let isNormal = try request.isNormalClientType(at: position)
             return { _ in isNormal }
         case "user":
-            guard text == "default" else { throw .line("ERR No such user '\(text)'") }
-            return { _ in true }
+            guard request.server.access.gate.table.user(named: text) != nil else {
+                throw .line("ERR No such user '\(text)'")
+            }
+            return { $0.details.withLock { $0.user == text } }
         case "addr": return { $0.address == text }
         case "laddr": return { $0.localAddress == text }
         case "name" where !text.isEmpty: return { $0.details.withLock { $0.name == text } }

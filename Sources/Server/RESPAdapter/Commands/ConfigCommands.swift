@@ -27,6 +27,7 @@ enum ConfigCommands {
         let port = server.port.load(ordering: .relaxed)
         let tlsPort = server.tlsPort.load(ordering: .relaxed)
         let tls = settings.tls?.context.settings ?? TLSSettings()
+        let hashes = server.access.gate.table.user(named: User.defaultName)?.passwordHashes ?? []
         return [
             ("appendfsync", server.persistence?.status.flushing.rawValue ?? "no"),
             ("appendonly", server.persistence == nil ? "no" : "yes"),
@@ -49,7 +50,7 @@ enum ConfigCommands {
             ("maxmemory-policy", "noeviction"),
             ("port", "\(port == tlsPort ? 0 : port)"),
             ("proto-max-bulk-len", "\(settings.requestLimits.bulkByteLimit)"),
-            ("requirepass", ""),
+            ("requirepass", hashes.isEmpty ? "" : hiddenPassword),
             ("save", ""),
             (slowLogThresholdName, "\(server.slowLog.microseconds)"),
             (slowLogLimitName, "\(server.slowLog.limit)"),
@@ -78,12 +79,15 @@ enum ConfigCommands {
         for parameter in found { reply.field(parameter.name, parameter.value) }
     }
 
-    /// `CONFIG SET name value [name value ...]`. Only the ``switches`` and ``numbers`` can change
-    /// while the node runs. A value that equals the current one gives OK.
-    static func set(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+    /// `CONFIG SET name value [name value ...]`. Only `requirepass`, the ``switches`` and the
+    /// ``numbers`` can change while the node runs. A value that equals the current one gives OK.
+    static func set(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
         guard request.count >= 4, request.count % 2 == 0 else { throw request.arityError }
         let parameters = parameters(of: request.server)
-        var changes: [() -> Void] = []
+        var changes: [@Sendable () -> Void] = []
+        var password: [UInt8]?
         for position in stride(from: 2, to: request.count, by: 2) {
             guard let known = parameters.first(where: { request.has($0.name, at: position) }) else {
                 throw .line(
@@ -92,14 +96,20 @@ enum ConfigCommands {
             }
             let value = request.text(at: position + 1).lowercased()
             let failure = "ERR CONFIG SET failed (possibly related to argument '\(known.name)') - "
-            if let change = switches.first(where: { request.has($0.name, at: position) })?.change {
+            if request.has("requirepass", at: position) {
+                if value != hiddenPassword { password = Array(request.frame[position + 1]) }
+            } else if let change = switches.first(where: { request.has($0.name, at: position) })?
+                .change
+            {
                 guard value == "yes" || value == "no" else {
                     throw .line(failure + "argument must be 'yes' or 'no'")
                 }
-                changes.append { change(request.server.published, value == "yes") }
+                changes.append { [server = request.server] in
+                    change(server.published, value == "yes")
+                }
             } else if let number = numbers.first(where: { request.has($0.name, at: position) }) {
                 let value = try number.read(request.frame[position + 1], failure: failure)
-                changes.append { number.change(request.server, value) }
+                changes.append { [server = request.server] in number.change(server, value) }
             } else if value != known.value.lowercased() {
                 let reason =
                     sharedNames.contains { request.has($0, at: position) }
@@ -109,10 +119,29 @@ enum ConfigCommands {
             }
         }
         // All values are changed or none, as in Redis.
-        for change in changes { change() }
-        reply.ok()
+        guard let password else {
+            for change in changes { change() }
+            return reply.ok()
+        }
+        let commit = ACLCommands.change(
+            User.defaultName, by: rules(forPassword: password), on: request.server)
+        client.answerLater(
+            .ok { [changes] service throws(ClusterError) in
+                _ = try await commit.work(service)
+                for change in changes { change() }
+            })
+    }
+
+    /// Whoever sets a password wants to log in with it. Removing it turns no user on.
+    private static func rules(forPassword password: [UInt8]) -> [[UInt8]] {
+        password.isEmpty
+            ? [Array("nopass".utf8)]
+            : [Array("resetpass".utf8), Array(">".utf8) + password, Array("on".utf8)]
     }
 }
+
+/// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
+private let hiddenPassword = "(redacted)"
 
 private let fullCoverageName: StaticString = "cluster-require-full-coverage"
 private let readsWhenDownName: StaticString = "cluster-allow-reads-when-down"
@@ -169,7 +198,7 @@ private let configHelp = [
     "SET name value",
     "    Changes cluster-require-full-coverage, cluster-allow-reads-when-down,",
     "    slowlog-log-slower-than, slowlog-max-len or latency-monitor-threshold until the node",
-    "    restarts. Any other parameter must have this value already.",
+    "    restarts, or requirepass on all nodes. Any other parameter must have this value already.",
     "RESETSTAT", "    Starts the totals of INFO again.",
     "REWRITE", "    Refused: settings come from the command line.",
 ]

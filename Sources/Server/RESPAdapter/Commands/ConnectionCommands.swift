@@ -1,4 +1,5 @@
 import ClusterEngine
+import ClusterService
 import EmberCluster
 import HostSystem
 import RESPCodec
@@ -6,13 +7,6 @@ import Synchronization
 
 /// The top-level commands about the connection itself.
 enum ConnectionCommands {
-    /// There are no passwords yet, so giving one is a mistake of the client's configuration.
-    private static let passwordError = CommandError.line(
-        """
-        ERR AUTH <password> called without any password configured for the default user. \
-        Are you sure your configuration is correct?
-        """)
-
     /// `PING [message]`
     static func ping(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.count <= 2 else { throw request.arityError }
@@ -26,6 +20,7 @@ enum ConnectionCommands {
 
     static func reset(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         client.endSession()
+        client.logOut()
         client.options.replyMode = .on
         client.options.readsCopies = false
         setVersion(.two, request, client, &reply)
@@ -48,8 +43,20 @@ enum ConnectionCommands {
         reply.bulk(decimal: now % 1_000_000)
     }
 
-    static func auth(_: Request, into _: inout ReplyWriter) throws(CommandError) {
-        throw passwordError
+    /// `AUTH [username] password`
+    static func auth(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard request.count <= 3 else { throw .syntax }
+        guard request.count == 3 || request.server.access.gate.table.anonymous == nil else {
+            throw .line(
+                """
+                ERR AUTH <password> called without any password configured for the default user. \
+                Are you sure your configuration is correct?
+                """)
+        }
+        let name = request.count == 3 ? request.text(at: 1) : User.defaultName
+        if try client.logIn(as: name, password: request.frame[request.count - 1]) { reply.ok() }
     }
 
     // MARK: HELLO
@@ -58,7 +65,19 @@ enum ConnectionCommands {
     static func hello(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        let (version, name) = try helloOptions(request)
+        let (version, name, userPosition) = try helloOptions(request)
+        if let position = userPosition {
+            let (user, password) = (request.text(at: position), request.frame[position + 1])
+            guard try client.logIn(as: user, password: password) else { return }
+        }
+        guard client.isLoggedIn else {
+            throw .line(
+                """
+                NOAUTH HELLO must be called with the client already authenticated, otherwise the \
+                HELLO AUTH <user> <pass> option can be used to authenticate the client and select \
+                the RESP protocol version at the same time
+                """)
+        }
         if let name { request.sender.details.withLock { $0.name = name } }
         setVersion(version ?? client.options.version, request, client, &reply)
         let view = request.view
@@ -73,26 +92,33 @@ enum ConnectionCommands {
         reply.array(0)
     }
 
+    /// - Returns: With the position of the user's name, behind which the password stands.
     static func helloOptions(
         _ request: Request
-    ) throws(CommandError) -> (version: RESPVersion?, name: String?) {
-        guard request.count > 1 else { return (nil, nil) }
+    ) throws(CommandError) -> (version: RESPVersion?, name: String?, userPosition: Int?) {
+        guard request.count > 1 else { return (nil, nil, nil) }
         guard let number = parseDecimal(request.frame[1]) else {
             throw .line("ERR Protocol version is not an integer or out of range")
         }
         guard let version = RESPVersion(rawValue: Int(number)) else {
             throw .line("NOPROTO unsupported protocol version")
         }
-        var name: String?
-        for position in stride(from: 2, to: request.count, by: 2) {
+        var (name, userPosition, position): (String?, Int?, Int) = (nil, nil, 2)
+        while position < request.count {
             let left = request.count - position - 1
-            if request.has("auth", at: position), left >= 2 { throw passwordError }
-            guard request.has("setname", at: position), left >= 1 else {
-                throw .line("ERR Syntax error in HELLO option '\(request.text(at: position))'")
+            if request.has("auth", at: position), left >= 2 {
+                userPosition = position + 1
+                position += 3
+            } else if request.has("setname", at: position), left >= 1 {
+                name = try request.clientText(at: position + 1)
+                position += 2
+            } else {
+                // Behind `AUTH` it may be a part of a password with a space.
+                let option = userPosition == nil ? request.text(at: position) : "..."
+                throw .line("ERR Syntax error in HELLO option '\(option)'")
             }
-            name = try request.clientText(at: position + 1)
         }
-        return (version, name)
+        return (version, name, userPosition)
     }
 
     private static func setVersion(

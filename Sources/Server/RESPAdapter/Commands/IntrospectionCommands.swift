@@ -54,8 +54,8 @@ enum IntrospectionCommands {
                 }
                 if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
             } else if request.has("aclcat", at: 3) {
-                let category = request.text(at: 4).lowercased()
-                specs = all.filter { $0.categories.contains(named: category) }
+                let category = CommandCategories(name: request.text(at: 4).lowercased())
+                specs = all.filter { category?.isSubset(of: $0.categories) == true }
             } else {
                 throw .syntax
             }
@@ -85,18 +85,6 @@ enum IntrospectionCommands {
         }
         reply.array(positions.count)
         for position in positions { reply.bulk(inner[position]) }
-    }
-}
-
-extension CommandCategories {
-    /// Whether a category of this name, in lower case and without its `@`, is among these.
-    fileprivate func contains(named name: String) -> Bool {
-        let known: [(String, CommandCategories)] = [
-            ("keyspace", .keyspace), ("read", .read), ("write", .write), ("string", .string),
-            ("admin", .admin), ("fast", .fast), ("slow", .slow), ("dangerous", .dangerous),
-            ("connection", .connection), ("transaction", .transaction),
-        ]
-        return known.contains { $0.0 == name && contains($0.1) }
     }
 }
 

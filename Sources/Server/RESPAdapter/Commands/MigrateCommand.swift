@@ -27,12 +27,19 @@ enum MigrateCommand {
                 client.keyspace.contains($0, in: route.id, now: client.wallMilliseconds)
             }
             return client.answerLater(
-                PendingReply { await hasKeys ? transfer(order, by: route, $0) : .text("NOKEY") })
+                PendingReply { service throws(ClusterError) in
+                    try order.authorize(by: service, isSlotOpen: true)
+                    return await hasKeys ? transfer(order, by: route, service) : .text("NOKEY")
+                })
         }
         guard gate.admits(slot, isWrite: true) else { return gate.refuse(slot, into: &reply) }
         let shipment = KeyShipment(
             order: order, slot: slot, thread: client.thread, server: request.server)
-        client.answerLater(PendingReply { _ in await shipment.send() })
+        client.answerLater(
+            PendingReply { service throws(ClusterError) in
+                try order.authorize(by: service, isSlotOpen: false)
+                return await shipment.send()
+            })
     }
 
     /// At a primary of an open slot. Keys go from the source to the target only.

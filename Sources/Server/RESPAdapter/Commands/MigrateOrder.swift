@@ -19,7 +19,6 @@ struct MigrateOrder: Sendable {
     private static let timeoutMax = 60_000
 
     init(_ request: Request) throws(CommandError) {
-        var keys = request.frame[3].isEmpty ? [] : [Array(request.frame[3])]
         var credentials: SourceCredentials?
         var position = 6
         reading: while position < request.count {
@@ -38,14 +37,13 @@ struct MigrateOrder: Sendable {
                     password: request.text(at: position + 2))
                 position += 2
             } else if request.has("keys", at: position), left >= 1 {
-                guard keys.isEmpty else {
+                guard request.frame[3].isEmpty else {
                     throw .line(
                         """
                         ERR When using MIGRATE KEYS option, the key argument must be set to the \
                         empty string
                         """)
                 }
-                keys = (position + 1..<request.count).map { Array(request.frame[$0]) }
                 break reading
             } else {
                 throw .syntax
@@ -64,11 +62,54 @@ struct MigrateOrder: Sendable {
         delivery = KeyDelivery(
             to: address, credentials: credentials, database: database,
             timeout: .milliseconds(timeout > 0 ? min(timeout, Self.timeoutMax) : 1_000))
-        self.keys = keys.isEmpty ? [[]] : keys
+        // Exactly those that the access check has seen.
+        keys = Self.keyPositions(in: request.frame).map { Array(request.frame[$0]) }
     }
 }
 
 extension MigrateOrder {
+    /// The first finder covers both forms of the command.
+    static let keySpecs = [
+        KeySpec.at(3, [.readWrite, .access, .delete]).found {
+            (keyPositions(in: $0), [.access, .delete])
+        },
+        KeySpec(
+            .keyword("KEYS", from: -2), .range(last: -1, step: 1, limit: 0),
+            [.readWrite, .access, .delete, .incomplete]
+        ).found { _ in (0..<0, []) },
+    ]
+
+    /// A password or a key may be spelled `KEYS`, too. Empty for a request with both forms.
+    private static func keyPositions(in frame: CommandFrame) -> Range<Int> {
+        var position = 6
+        while position < frame.count - 1 {
+            let word = frame[position]
+            if equalsIgnoringCase(word, "keys") {
+                return frame[3].isEmpty ? position + 1..<frame.count : 0..<0
+            }
+            position +=
+                equalsIgnoringCase(word, "auth2") ? 3 : equalsIgnoringCase(word, "auth") ? 2 : 1
+        }
+        return 3..<4
+    }
+
+    /// To make the node connect to a host that is no member needs the admin role. Keys of an open
+    /// slot go only to its target, so an operator may call that member by another host name.
+    func authorize(by service: ClusterService, isSlotOpen: Bool) throws(ClusterError) {
+        guard member(in: service) == nil else { return }
+        let isPortOfMember = service.view.state.nodes.contains {
+            $0.listens(at: $0.address.host, port: delivery.address.port)
+        }
+        try service.authorize(isSlotOpen && isPortOfMember ? .operator : .admin)
+    }
+
+    /// The member that announces the address of the order.
+    private func member(in service: ClusterService) -> NodeID? {
+        let address = delivery.address
+        return service.view.state.nodes.first { $0.listens(at: address.host, port: address.port) }?
+            .id
+    }
+
     /// Why the keys of an open slot cannot go where the order says; nil if they can. Members refuse
     /// as they would refuse `RESTORE-ASKING`.
     func refusal(
@@ -98,9 +139,8 @@ extension MigrateOrder {
     /// The member that the order names; nil for a stranger. Scripts may know a member by another
     /// host name than it announces, so the server is asked then.
     private func receiver(in service: ClusterService) async throws(ImportError) -> NodeID? {
-        let (nodes, address) = (service.view.state.nodes, delivery.address)
-        let named = nodes.first { $0.listens(at: address.host, port: address.port) }
-        if let named { return named.id }
+        if let named = member(in: service) { return named }
+        let nodes = service.view.state.nodes
         let server = try await service.imports.connect(by: delivery)
         defer { server.close() }
         return try await server.nodeID().flatMap { nodes[$0]?.id }

@@ -1,4 +1,5 @@
 import ClusterService
+import EmberCluster
 import Keyspace
 import RESPCodec
 
@@ -70,7 +71,10 @@ struct ServerCommand: Sendable {
         do throws(CommandError) {
             switch handler {
             case .now(let answer): try answer(request, &reply)
-            case .later(let begin): client.answerLater(try begin(request))
+            case .later(let begin):
+                // These change the cluster. A missing role comes before all other errors.
+                if spec.container?.description == "cluster" { try client.authorize(.operator) }
+                client.answerLater(try begin(request))
             case .client(let answer): try answer(request, client, &reply)
             }
         } catch {
@@ -82,9 +86,11 @@ struct ServerCommand: Sendable {
 /// The commands that the connection itself must recognize.
 extension CommandID {
     static let asking = named("asking")
+    static let deleteUser = named("acl|deluser")
     static let exec = named("exec")
     static let hello = named("hello")
     static let ping = named("ping")
+    static let setUser = named("acl|setuser")
     static let unpause = named("client|unpause")
 
     private static func named(_ name: String) -> CommandID {

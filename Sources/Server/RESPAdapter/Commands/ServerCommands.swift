@@ -14,7 +14,7 @@ extension ServerCommand {
     static let all: [ServerCommand] = {
         let groups: [(StaticString, [Row])] = [
             ("client", client), ("config", config), ("command", command), ("cluster", cluster),
-            ("slowlog", slowLog), ("latency", latency), ("memory", memory),
+            ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
         ]
         return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
@@ -95,18 +95,34 @@ extension ServerCommand {
             .client(FileCommands.configureReplication)),
         Row("asking", 1, .fast, .fastConnection, .setting { $0.isAsking = true }),
         Row(
-            "migrate", -6, .write,
-            keys: [
-                .at(3, [.readWrite, .access, .delete]),
-                KeySpec(
-                    .keyword("KEYS", from: -2), .range(last: -1, step: 1, limit: 0),
-                    [.readWrite, .access, .delete, .incomplete]),
-            ], [.keyspace, .write, .slow, .dangerous], tips: .varies, inTransaction: .refused,
+            "migrate", -6, .write, keys: MigrateOrder.keySpecs,
+            [.keyspace, .write, .slow, .dangerous], tips: .varies, inTransaction: .refused,
             carriesData: true, .client(MigrateCommand.migrate)),
         Row(
-            "auth", -1, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
-            inTransaction: .immediate, isListed: false, carriesData: true,
-            .now(ConnectionCommands.auth)),
+            "auth", -2, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
+            inTransaction: .refused, .client(ConnectionCommands.auth)),
+        Row("acl", -2, [], .slow, .container),
+    ]
+
+    private static let acl: [Row] = [
+        Row("cat", -2, [.noScript, .always], .slow, .now(ACLCommands.categories)),
+        Row(
+            "deluser", -3, [.admin, .noScript, .always], .slowAdmin, inTransaction: .refused,
+            .later(ACLCommands.deleteUsers)),
+        Row("dryrun", -4, [.admin, .noScript, .always], .slowAdmin, .now(ACLCommands.dryRun)),
+        Row("genpass", -2, [.noScript, .always], .slow, .now(ACLCommands.generatePassword)),
+        Row("getuser", 3, [.admin, .noScript, .always], .slowAdmin, .client(ACLCommands.getUser)),
+        Row("help", 2, .always, .slow, .now(ACLCommands.help)),
+        Row("list", 2, [.admin, .noScript, .always], .slowAdmin, .client(ACLCommands.list)),
+        Row("load", 2, [.admin, .noScript, .always], .slowAdmin, .now(ACLCommands.load)),
+        Row("log", -2, [.admin, .noScript, .always], .slowAdmin, .now(ACLCommands.log)),
+        // Nothing is ever committed without being on disk.
+        Row("save", 2, [.admin, .noScript, .always], .slowAdmin, .now { $1.ok() }),
+        Row(
+            "setuser", -3, [.admin, .noScript, .always], .slowAdmin, inTransaction: .refused,
+            .later(ACLCommands.setUser)),
+        Row("users", 2, [.admin, .noScript, .always], .slowAdmin, .now(ACLCommands.users)),
+        Row("whoami", 2, [.noScript, .always], .slow, .now(ACLCommands.whoAmI)),
     ]
 
     private static let client: [Row] = [
@@ -163,7 +179,7 @@ extension ServerCommand {
             .now { $1.error("ERR The server is running without a config file") }),
         Row(
             "set", -2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
-            .now(ConfigCommands.set)),
+            .client(ConfigCommands.set)),
     ]
 
     private static let command: [Row] = [

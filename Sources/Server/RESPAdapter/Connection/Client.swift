@@ -1,4 +1,5 @@
 import ClusterEngine
+import ClusterService
 import DataPath
 import EmberCluster
 import HostSystem
@@ -59,6 +60,30 @@ struct Client {
 
     private func request(_ id: CommandID, _ frame: CommandFrame) -> Request {
         Request(id: id, frame: frame, server: connection.server, sender: connection.info)
+    }
+
+    // MARK: Access
+
+    var isLoggedIn: Bool { state.pointee.access.login != nil }
+    var role: AccessRole? { state.pointee.access.login?.principal.role }
+
+    /// See ``RESPConnection/logIn(as:password:)``.
+    func logIn(as name: String, password: UnsafeRawBufferPointer) throws(CommandError) -> Bool {
+        // The other commands of the transaction were checked for the present user.
+        guard !isInExec else { throw .line("ERR AUTH is not allowed inside a transaction") }
+        return try connection.logIn(as: name, password: password)
+    }
+
+    func logOut() { connection.logOut() }
+
+    /// Asks the service whether the user has the role.
+    func authorize(_ role: AccessRole) throws(CommandError) {
+        do throws(ClusterError) {
+            try connection.service.authorize(role)
+        } catch {
+            connection.recordMissingRole()
+            throw .line(RESPErrorTable.line(for: error))
+        }
     }
 
     // MARK: Replies
@@ -148,10 +173,21 @@ extension Client: CommandThread {
         guard id == .hello, ServerCommand.all[id.serverIndex].accepts(sizeOf: frame) else {
             return nil
         }
-        return try? ConnectionCommands.helloOptions(request(id, frame)).version
+        let options = try? ConnectionCommands.helloOptions(request(id, frame))
+        return options?.userPosition == nil ? options?.version : nil
+    }
+
+    func refusal(ofQueued id: CommandID, _ frame: CommandFrame) -> String? {
+        connection.refusal(ofQueued: id, frame)
     }
 
     func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
+        // They are committed together, so one refusal refuses all.
+        var refused: String?
+        transaction.forEach { refused = refused ?? refusal(ofQueued: $0, $1) }
+        if let refused {
+            return reply.error(text: "EXECABORT Transaction discarded because of: \(refused)")
+        }
         do throws(CommandError) {
             answerLater(try SlotCommands.execute(transaction, request))
             transaction.forEach { id, _ in state.pointee.lateCommands.append(id) }

@@ -76,6 +76,7 @@ struct ConnectionState: ~Copyable {
     /// after all replies are written.
     var closesWhenServed = false
     var options = ClientOptions()
+    var access = ConnectionAccess()
     var lastCommand = CommandID.hello
     /// Transaction and watched keys. Nil until the client needs one.
     var session: ClientSession?

@@ -147,7 +147,9 @@ extension RESPConnection {
     /// never end, and only reading shows that the client has closed its socket.
     private func mayReadAhead() -> Bool {
         let held = state.pointee.backlog.readableBytes
-        if state.pointee.phase == .serving || held <= Self.waitingInputLimit { return true }
+        if state.pointee.phase == .serving { return true }
+        guard state.pointee.access.login != nil else { return false }
+        if held <= Self.waitingInputLimit { return true }
         guard state.pointee.phase == .waiting else { return false }
         countHeldInput(held)
         return held < server.settings.heldInputLimit && !isTotalUsedUp

@@ -22,7 +22,10 @@ extension RESPConnection {
     ) -> (consumed: Int, pause: ConnectionState.Pause) {
         let connection = state
         let shared = thread.state
-        let outputLimit = server.settings.outputPauseBytes
+        if connection.pointee.access.generation != server.access.gate.generation { renewLogin() }
+        let isLoggedIn = connection.pointee.access.permissions != nil
+        let outputLimit =
+            isLoggedIn ? server.settings.outputPauseBytes : Self.unauthenticatedBatchLimit
         shared.pointee.reply.version = connection.pointee.options.version
         var consumed = 0
         var commands = 0
@@ -68,6 +71,7 @@ extension RESPConnection {
                 pause = .phaseChanged
             }
         }
+        if !isLoggedIn, !countUnauthenticatedReplies() { pause = .phaseChanged }
         shared.pointee.counters.add(commands, to: .commands)
         info.touch(connection.pointee.lastCommand, at: shared.pointee.gate.refreshedAt)
         return (consumed, pause)
@@ -92,7 +96,10 @@ extension RESPConnection {
         let (shared, client) = (thread.state, Client(self))
         if ServerCommand.table.command(named: frame[0]) == .exec {
             shared.pointee.reply.truncate(to: mark)
-            client.withSession { $0.refuseExec(client, into: &shared.pointee.reply) }
+            let reason = "wrong number of arguments for 'exec' command"
+            client.withSession {
+                $0.refuseExec(because: reason, client, into: &shared.pointee.reply)
+            }
         } else if state.pointee.isInTransaction {
             client.withSession { $0.abort() }
         }
@@ -105,6 +112,7 @@ extension RESPConnection {
             ServerCommand.all[spec.id.serverIndex].accepts(sizeOf: frame)
         else { return nil }
         shared.pointee.reply.truncate(to: mark)
+        state.pointee.lastCommand = spec.id
         return spec.id
     }
 
@@ -127,9 +135,11 @@ extension RESPConnection {
     /// Executes, queues or postpones one command.
     ///
     /// Every command of a client passes here, so a check for all commands belongs here. A postponed
-    /// command passes again. A queued one passes when it is queued, and not at `EXEC`.
+    /// command passes again. A queued one passes when it is queued; `EXEC` checks its permissions
+    /// again.
     @inline(__always)
     private func dispatch(_ id: CommandID, _ frame: CommandFrame) {
+        guard state.pointee.access.isUnrestricted || permits(id, frame) else { return }
         if state.pointee.isInTransaction || state.pointee.options.isAsking
             || thread.state.pointee.pause != nil
         {
@@ -156,7 +166,7 @@ extension RESPConnection {
     }
 
     /// `ASKING` counts for one command. As in Redis, a transaction is one command.
-    private func endAsking() {
+    func endAsking() {
         if !state.pointee.isInTransaction { state.pointee.options.isAsking = false }
     }
 

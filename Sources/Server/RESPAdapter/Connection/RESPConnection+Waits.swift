@@ -116,7 +116,7 @@ extension RESPConnection {
     func answerLater(_ pending: PendingReply) -> Task<Void, Never>? {
         guard let context = state.pointee.context, !state.pointee.isInExec else { return nil }
         state.pointee.phase = .waiting
-        let (eventLoop, channel, service) = (context.eventLoop, context.channel, server.service)
+        let (eventLoop, channel, service) = (context.eventLoop, context.channel, service)
         let connection = NIOLoopBound(self, eventLoop: eventLoop)
         return Task(executorPreference: thread.executor) {
             let result: Result<LateReply, ClusterError>
@@ -161,6 +161,7 @@ extension RESPConnection {
         case .success(.error(let line)): thread.state.pointee.reply.error(text: line)
         case .success(.end): break
         case .failure(let error):
+            if case .forbidden = error { recordMissingRole() }
             thread.state.pointee.reply.error(text: RESPErrorTable.line(for: error))
         }
     }

@@ -53,12 +53,14 @@ final class RESPConnection: ChannelInboundHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         state.pointee.context = context
+        renewLogin()
     }
 
     func handlerRemoved(context: ChannelHandlerContext) {
         state.pointee.context = nil
         state.pointee.wait?.cancel()
         endLateCall(with: nil)
+        endLimits()
         Client(self).endSession()
         server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.
@@ -108,8 +110,10 @@ final class RESPConnection: ChannelInboundHandler {
 
     func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
         if let established = event as? TLSHandler.Established {
-            return info.details.withLock { $0.certificateName = established.certificateName }
+            info.details.withLock { $0.certificateName = established.certificateName }
+            return logOut()
         }
+        if event is AccessChanged { return closeIfRevoked(context) }
         // A client that sends nothing more still gets all replies, also to requests that wait
         // because it reads slowly. If the client is gone completely, writing the replies fails.
         let isInputClosed = event as? ChannelEvent == .inputClosed

@@ -7,6 +7,8 @@ import Synchronization
 final class ClientInfo: Sendable {
     struct Details: Sendable {
         var name = ""
+        /// `default` also before authentication, as in Redis.
+        var user = User.defaultName
         var libraryName = ""
         var libraryVersion = ""
         var version = 2
@@ -62,7 +64,7 @@ final class ClientInfo: Sendable {
             idle=\(idle) flags=\(queued < 0 ? "N" : "x") db=0 sub=0 psub=0 ssub=0 \
             multi=\(queued) qbuf=0 qbuf-free=0 argv-mem=0 \
             multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r \
-            cmd=\(command.fullName) user=default redir=-1 resp=\(details.version) \
+            cmd=\(command.fullName) user=\(details.user) redir=-1 resp=\(details.version) \
             lib-name=\(details.libraryName) lib-ver=\(details.libraryVersion)
             """
     }

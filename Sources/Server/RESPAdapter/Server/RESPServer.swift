@@ -35,6 +35,7 @@ package final class RESPServer: Sendable {
         self.executors = executors
         self.listeners = listeners
         upkeep = StoreUpkeep(context, on: group.next())
+        context.access.start(notifying: context.registry, on: group.next())
         let ports = listeners.map { UInt16($0.localAddress?.port ?? 0) }
         port = ports[0]
         tlsPort = context.settings.tls == nil ? nil : ports.last
@@ -120,6 +121,7 @@ package final class RESPServer: Sendable {
         }
         guard isFirst else { return }
         upkeep.cancel()
+        context.access.stop()
         for listener in listeners { try? await listener.close().get() }
         let clients = context.registry.stopAdmitting()
         for info in clients {

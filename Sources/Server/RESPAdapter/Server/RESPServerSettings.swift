@@ -41,6 +41,9 @@ package struct RESPServerSettings: Sendable {
     /// usually gone. Lower: tools such as `nc` miss slow replies. Higher: clients that give up keep
     /// their places among ``connectionLimit`` for longer.
     package var halfClosedTimeout = Duration.seconds(2)
+    /// How long a connection may stay without a login, if it needs one. Lower: people cannot type
+    /// `AUTH` in time. Higher: strangers keep their memory and their descriptors for longer.
+    package var authenticationTimeout = Duration.seconds(10)
     /// How long `EXEC` goes on with commands that read many keys, such as `KEYS`. Later ones get
     /// an error; writes are always executed. Lower: fewer of them fit into one transaction. Higher:
     /// all clients wait longer.

@@ -18,6 +18,7 @@ final class ServerContext: Sendable {
     let persistence: (any KeyPersistence)?
     let logger: Logger
     let registry: ConnectionRegistry
+    let access: ServerAccess
     let statistics = ServerStatistics()
     let slowLog: SlowLog
     let latency: LatencyMonitor
@@ -55,6 +56,7 @@ final class ServerContext: Sendable {
         persistence = service.persistence
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
+        access = ServerAccess(service.published.access)
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }
 

@@ -28,6 +28,8 @@ struct ClusterFixture {
     /// in-sync sets.
     var isInSync: Bool?
     var tls: [NodeID: TLSPorts] = [:]
+    /// Nil: as ``isInSync`` says.
+    var level: FeatureLevel?
     var tombstones: [NodeID] = []
     var jobs: [Job] = []
     var seal: ClusterSeal?
@@ -85,12 +87,14 @@ struct ClusterFixture {
         }
         return ClusterState(
             id: ClusterID(high: 1, middle: 2, low: 3), revision: revision,
-            featureLevel: isInSync == nil ? .first : .second, nodes: records,
+            featureLevel: level ?? (isInSync == nil ? .first : .second), nodes: records,
             shards: shards, slots: map, quarantine: [],
             tombstones: tombstones.map { Tombstone(id: $0, revision: 5) }, jobs: jobs, seal: seal)
     }
 
-    var view: ClusterView {
+    var view: ClusterView { view(of: state) }
+
+    func view(of state: ClusterState) -> ClusterView {
         var gossip = GossipCounters()
         gossip.packetsSent = 7
         gossip.packetsReceived = 5

@@ -52,6 +52,15 @@ final class ScriptedControlPlane: ControlPlane {
     }
 }
 
+struct AbsentReplicas: ShardReplicas {
+    var status: ReplicationStatus? { nil }
+    func compare() async -> ReplicaComparison? { nil }
+    func wait(for count: Int, until deadline: Instant) async -> Int {
+        try? await Task.sleep(for: max(.zero, NodeClock.now().duration(to: deadline)))
+        return 0
+    }
+}
+
 /// A RESP server on a free port of loopback, over a view that the test made.
 struct TestNode {
     let control: ScriptedControlPlane

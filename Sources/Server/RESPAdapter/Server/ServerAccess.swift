@@ -1,0 +1,104 @@
+import AccessControl
+import ClusterService
+import EmberCluster
+import NIOCore
+import Synchronization
+
+/// Asks a connection to check its login again.
+struct AccessChanged: Sendable {}
+
+/// What the connections of one server share for access control. Owner: the mutexes.
+final class ServerAccess: Sendable {
+    private struct Entry {
+        var user: User
+        /// Compiled at the first login.
+        var permissions: Permissions?
+        /// The latest last.
+        var formerPasswords: [SecretHash] = []
+    }
+
+    let gate: AccessGate
+    let log = Mutex(AccessLog())
+    private let entries = Mutex<[String: Entry]>([:])
+    /// The connections without a login, by id.
+    private let unauthenticated = Mutex<[UInt64: any Channel]>([:])
+    /// Nil unless the server runs.
+    private let eventLoop = Mutex<(any EventLoop)?>(nil)
+
+    init(_ gate: AccessGate) { self.gate = gate }
+
+    // MARK: Users
+
+    /// Makes every connection follow changes of users, also one that is idle or waits.
+    func start(notifying registry: ConnectionRegistry, on loop: any EventLoop) {
+        eventLoop.withLock { $0 = loop }
+        gate.onChange { [weak self, weak registry] in
+            guard let self, let registry else { return }
+            followUsers()
+            eventLoop.withLock { loop in
+                loop?.execute {
+                    for info in registry.clients {
+                        info.channel.pipeline.fireUserInboundEventTriggered(AccessChanged())
+                    }
+                }
+            }
+        }
+        followUsers()
+    }
+
+    func stop() { eventLoop.withLock { $0 = nil } }
+
+    private func followUsers() {
+        entries.withLock { entries in
+            entries = Dictionary(
+                uniqueKeysWithValues: gate.table.users.map { user in
+                    var entry = entries[user.name] ?? Entry(user: user)
+                    if entry.user.rules != user.rules { entry.permissions = nil }
+                    let removed = entry.user.passwordHashes.filter {
+                        !user.passwordHashes.contains($0)
+                    }
+                    entry.formerPasswords =
+                        (entry.formerPasswords + removed).suffix(User.passwordLimit)
+                    entry.user = user
+                    return (user.name, entry)
+                })
+        }
+    }
+
+    /// The passwords that this node has seen the user lose.
+    func formerPasswords(of name: String) -> [SecretHash] {
+        // The change may not have been announced yet.
+        followUsers()
+        return entries.withLock { $0[name]?.formerPasswords ?? [] }
+    }
+
+    /// All connections of a user of the log share one object.
+    func permissions(of user: User) -> Permissions {
+        let known = entries.withLock { $0[user.name] }
+        if let permissions = known?.permissions, known?.user.rules == user.rules {
+            return permissions
+        }
+        let permissions = Permissions(RuleSet(stored: user.rules), for: ServerCommand.table)
+        entries.withLock { entries in
+            guard entries[user.name]?.user.rules == user.rules else { return }
+            entries[user.name]?.permissions = permissions
+        }
+        return permissions
+    }
+
+    // MARK: Connections without a login
+
+    /// - Parameter limit: How many such connections there may be now.
+    /// - Returns: The oldest one, if it must make room.
+    func addUnauthenticated(_ info: ClientInfo, limit: Int) -> (any Channel)? {
+        unauthenticated.withLock { channels in
+            defer { channels[info.id] = info.channel }
+            guard channels.count >= limit, let oldest = channels.keys.min() else { return nil }
+            return channels.removeValue(forKey: oldest)
+        }
+    }
+
+    func removeUnauthenticated(_ info: ClientInfo) {
+        unauthenticated.withLock { $0[info.id] = nil }
+    }
+}
