@@ -47,6 +47,23 @@ import TransportSecurity
         return try Tool(["redis-cli"] + server + shown + ["PING"]).finish().text
     }
 
+    @Test func `a certificate that names a user logs its client in`() async throws {
+        var settings = try authority.nodeSettings(clients: .optional)
+        settings.userField = .commonName
+        let tls = TLSListening(try TLSContext(settings), separatePort: 0)
+        try await SecuredCluster.run(configure: { $0.tls = tls }) { cluster, admin in
+            try await admin.setUser("app", "+acl|whoami")
+            try await admin.expectInline("CONFIG SET requirepass x", is: "+OK\r\n")
+            let other = try await connect(cluster.nodes[0], as: authority.issue("other"))
+            try await other.expect("ACL", "WHOAMI", begins: "-NOAUTH")
+            let app = try await connect(cluster.nodes[0], as: authority.issue("app"))
+            try await app.expect("RESET", is: "+RESET\r\n")
+            try await app.expect("ACL", "WHOAMI", is: "$3\r\napp\r\n")
+            try await admin.expectInline("ACL SETUSER app off", is: "+OK\r\n")
+            try await app.waitForClose()
+        }
+    }
+
     @Test func `only records leave, one for each flush`() async throws {
         try await withTLSNode(authority.nodeSettings()) { node, _ in
             let tap = Tap()
