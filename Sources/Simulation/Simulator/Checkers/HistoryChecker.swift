@@ -74,7 +74,7 @@ final class HistoryChecker: Checker {
             let key: Int
             let node: Int
             let bootCount: Int
-            let generation: Revision
+            let generation: History.Generation?
         }
         var groups: [Place: [RecordedOperation<Register.Operation, Register.Outcome>]] = [:]
         var order: [Place] = []
@@ -92,12 +92,19 @@ final class HistoryChecker: Checker {
             if groups[place] == nil { order.append(place) }
             groups[place, default: []].append(record)
         }
-        for place in order {
-            let records = (groups[place] ?? []) + (unanswered[place.key] ?? [])
-            if let violation = violation(of: Register(), in: records) {
-                return "key \(place.key) at n\(place.node) is not linearizable:\n"
-                    + Self.text(of: violation)
+        for (position, place) in order.enumerated() {
+            let (records, open) = (groups[place] ?? [], unanswered[place.key] ?? [])
+            guard let found = violation(of: Register(), in: records + open) else { continue }
+            // A node that joins another cluster brings its keys into a new generation.
+            let earlier = order[..<position].last {
+                ($0.key, $0.node, $0.bootCount) == (place.key, place.node, place.bootCount)
             }
+            if let earlier, earlier.generation?.cluster != place.generation?.cluster {
+                groups[place] = (groups[earlier] ?? []) + records
+                if violation(of: Register(), in: (groups[place] ?? []) + open) == nil { continue }
+            }
+            return "key \(place.key) at n\(place.node) is not linearizable:\n"
+                + Self.text(of: found)
         }
         return nil
     }

@@ -139,9 +139,10 @@ extension World {
             call.isPostponed = false
             return postpone(request, at: node)
         }
+        let owned = process.gate.routing.owned
         let reply = DataReply.reply(
             Array(writer.bytes), node: node.index, bootCount: node.bootCount,
-            generation: slot.map { process.gate.routing.owned.generations[$0] } ?? 0)
+            generation: slot.map { .init(cluster: owned.cluster, index: owned.generations[$0]) })
         reportThread(of: node, process)
         guard slot != nil else { return answer(request, reply) }
         let place = store.offset > offset ? store.place : nil

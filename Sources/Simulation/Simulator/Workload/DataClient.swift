@@ -33,7 +33,7 @@ final class DataRequest {
 }
 
 enum DataReply {
-    case reply([UInt8], node: Int, bootCount: Int, generation: Revision)
+    case reply([UInt8], node: Int, bootCount: Int, generation: History.Generation?)
     /// Nobody listens: the command was not executed.
     case notServed
     /// The connection ended before the reply. The command may have been executed.

@@ -38,7 +38,13 @@ package struct History: Sendable {
         package var node: Int
         package var bootCount: Int
         /// The generation of the key's slot, as the answering node knew it.
-        package var generation: Revision = 0
+        package var generation: Generation?
+    }
+
+    /// The entry that gave a slot to its shard.
+    package struct Generation: Hashable, Sendable {
+        let cluster: ClusterID
+        let index: Revision
     }
 
     /// The slots that the topology clients move about; every operation names some of them.
@@ -61,7 +67,7 @@ package struct History: Sendable {
     ///   - node: Who answered, if it was not the node asked.
     mutating func end(
         _ position: Int, _ result: Result, at time: Int64, node: Int? = nil, bootCount: Int? = nil,
-        generation: Revision = 0
+        generation: Generation? = nil
     ) {
         operations[position].result = result
         operations[position].end = result == .unknown ? nil : time
