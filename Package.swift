@@ -207,6 +207,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
             "SecretHashing",
+            "AccessControl",
         ]),
     Layer.server.target(
         "RESPAdapter",

@@ -72,6 +72,7 @@ enum ImportRules {
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
             "Glibc", "SecretHashing",
             "Synchronization",
+            "AccessControl",
         ],
         "RESPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",

@@ -1,6 +1,7 @@
 // `/v1/users` and `/v1/whoami`. No reply shows a password or its hash.
 
 import APIDocuments
+import AccessControl
 import ClusterEngine
 import ClusterService
 import EmberCluster
@@ -107,7 +108,12 @@ extension UserRequestDocument {
             if needs_password == false, fields.passwordHashes?.isEmpty == false {
                 throw Problem(fault: "must not be false beside passwords", at: "/needs_password")
             }
-            fields.rules = rules
+            do throws(RuleError) {
+                if let rules { fields.rules = try RuleSet(parsing: rules).rules }
+            } catch {
+                let fault = "has the bad rule '\(error.rule)': \(error.reason.rawValue)"
+                throw Problem(fault: fault, at: "/rules")
+            }
             return fields
         }
     }
