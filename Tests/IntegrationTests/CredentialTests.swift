@@ -123,6 +123,25 @@ extension RealProcesses {
             }
         }
 
+        /// B42 of the field reports.
+        @Test func `a thousand strangers on the HTTP port cost little, and others are served`()
+            async throws
+        {
+            try await withFolder { folder in
+                let node = TestNode(port: try Ports.base(for: 1), in: folder)
+                defer { node.destroy() }
+                mkdir(node.data, 0o700)
+                write(Self.bootstrap, to: node.data + "/bootstrap-token")
+                try await start(node)
+                let fixtures = try Environment.repository + "/Tests/IntegrationTests/Fixtures"
+                let script = fixtures + "/strangers.py"
+                let output = try await run(
+                    [try Environment.python, script, "\(node.client.httpPort)", Self.bootstrap])
+                let megabytes = try #require(Int(output.line), "\(output)")
+                #expect(megabytes <= 50)
+            }
+        }
+
         private func form(_ nodes: [TestNode]) async throws -> (old: String, new: String) {
             let manifest = Cluster.manifest(nodes[..<2].map(\.client))
             try await call(nodes[0], "POST", "/v1/cluster/bootstrap?wait=30s", manifest)

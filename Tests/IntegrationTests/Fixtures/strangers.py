@@ -1,46 +1,41 @@
-"""Holds 1,000 hostile connections without a login, and prints the node's growth in MB.
+"""Holds 1,000 hostile connections to an HTTP port, and prints by how many MB the node has grown.
 
-usage: strangers.py PORT USER PASSWORD
+Usage: strangers.py PORT TOKEN. The metrics are read with the token while the connections are open.
 """
+
+import contextlib
+import http.client
+import re
 import resource
 import socket
 import sys
 
-import redis
-
-port, user, password = int(sys.argv[1]), sys.argv[2], sys.argv[3]
-_, most = resource.getrlimit(resource.RLIMIT_NOFILE)
-resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
-client = redis.Redis(port=port, username=user, password=password, socket_timeout=60)
-
-
-def resident():
-    return client.info("memory")["used_memory_rss"]
-
-
+port, token = int(sys.argv[1]), sys.argv[2]
+POST = b"POST /v1/cluster/restore HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
 ATTACKS = [
-    b"*1000000\r\n" + b"$1\r\nx\r\n" * 20_000,
-    b"*2\r\n$3\r\nSET\r\n$500000000\r\n" + b"x" * 200_000,
-    b"PING\r\n" * 40_000,
-    b"*10002\r\n$5\r\nHELLO\r\n$1\r\n3\r\n" + b"$7\r\nSETNAME\r\n" * 10_000,
-    # The largest request that is kept, without its end.
-    b"*3\r\n$16384\r\n" + b"x" * 16_384 + b"\r\n$4000\r\n" + b"x" * 3_999,
-    b"AUTH stranger wrong\r\n" * 10_000,
-    b"\r\n" * 20_000,
-    b"",
+    POST + b"Content-Length: 8000000\r\n\r\n" + b"[" * 200_000,
+    POST + b"Content-Length: 65000\r\n\r\n" + b"[" * 64_000,
+    POST + b"Transfer-Encoding: chunked\r\n\r\n7fffff\r\n" + b"[" * 200_000,
+    POST + b"Authorization: Bearer " + b"a" * 12_000,
+    b"GET /v1/topology HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer guess\r\n\r\n" * 10,
 ]
 
-before = peak = resident()
-connections = []
-for number in range(1_000):
-    connection = socket.create_connection(("127.0.0.1", port))
-    connection.setblocking(False)
-    try:
-        connection.send(ATTACKS[number % len(ATTACKS)])
-    except OSError:
-        pass
-    connections.append(connection)
-    if number % 50 == 49:
-        peak = max(peak, resident())
-assert redis.Redis(port=port, username=user, password=password, socket_timeout=60).ping()
-print((max(peak, resident()) - before) // 1_000_000)
+
+def resident_bytes():
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=50)
+    connection.request("GET", "/metrics", headers={"Authorization": f"Bearer {token}"})
+    page = connection.getresponse().read().decode()
+    return float(re.search(r"^process_resident_memory_bytes (\S+)", page, re.M)[1])
+
+
+limit = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
+resource.setrlimit(resource.RLIMIT_NOFILE, (min(4096, limit), limit))
+before = resident_bytes()
+held = []
+for number in range(1000):
+    source = (f"127.0.0.{2 + number % 4}", 0)
+    held.append(socket.create_connection(("127.0.0.1", port), 50, source))
+    # The node closes a connection whose body it does not want.
+    with contextlib.suppress(ConnectionError):
+        held[-1].sendall(ATTACKS[number % len(ATTACKS)])
+print(int(resident_bytes() - before) // 1_000_000)
