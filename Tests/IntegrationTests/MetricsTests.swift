@@ -52,7 +52,9 @@ extension RealProcesses {
             #expect(asked.count > 20)
             try await withBusyNode { client in
                 let metrics = try await client.get("/metrics").text
-                let missing = asked.filter { !metrics.contains("# TYPE \($0) ") }
+                // This node has no certificate. `TLSCluster` scrapes one that has.
+                let missing = asked.subtracting(["ember_tls_certificate_expires_in_seconds"])
+                    .filter { !metrics.contains("# TYPE \($0) ") }
                 #expect(missing.isEmpty)
             }
         }

@@ -83,6 +83,8 @@ extension RealProcesses {
                 let copy = try await redis(ports[1], "--rdb -")
                 #expect(copy.contains("{06S}k"))
                 #expect(try await nodes[0].client.redis("PING") != "PONG")
+                let metrics = try await api(ports[0], "/metrics")
+                #expect(metrics.contains("# TYPE ember_tls_certificate_expires_in_seconds "))
                 #expect(
                     try await api(ports[0], "/v1/topology").contains(
                         "\"resp_tls_port\":\(ports[2])"))
@@ -126,6 +128,22 @@ extension RealProcesses {
             }
         }
 
+        /// Opens a slot of the second node, and asks for a key that it lacks.
+        private func expectAskOfOwnKind(_ nodes: [TestNode]) async throws {
+            let (source, target) = (nodes[1].client, nodes[0].client)
+            let (from, to) = (try await source.id, try await target.id)
+            try await eventually(
+                "the slot opens",
+                holds: {
+                    _ = try await target.redis("CLUSTER", "SETSLOT", "15495", "IMPORTING", from)
+                    _ = try await source.redis("CLUSTER", "SETSLOT", "15495", "MIGRATING", to)
+                    return try await source.redis("GET", "{a}b") == "ASK 15495 \(target.address)"
+                })
+            let redirect = try await redis(source.port + 500, "GET {a}b")
+            #expect(redirect == "ASK 15495 127.0.0.1:\(target.port + 500)")
+            #expect(try await source.redis("CLUSTER", "SETSLOT", "15495", "STABLE") == "OK")
+        }
+
         private static let imports = "/v1/imports"
 
         @Test func `a running cluster changes to TLS node by node, and follows its files`()
@@ -160,6 +178,7 @@ extension RealProcesses {
                     try await expectRedirect(to: ports[1]) {
                         try await nodes[0].client.redis("GET", "a")
                     }
+                    try await expectAskOfOwnKind(nodes)
                 }
                 #expect(try await redis(ports[0] + 500, "-c GET a") == "1")
                 try authority.install(authority.issue("node"))

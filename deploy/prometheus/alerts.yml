@@ -98,6 +98,16 @@ groups:
         annotations:
           summary: "{{ $labels.instance }}: the check {{ $labels.check }} fails"
           action: "GET /readyz?verbose on it says why."
+      # The check alone is a ticket. It does not fail for a short-lived certificate that is renewed.
+      - alert: CertificateExpiring
+        expr: >
+          ember_tls_certificate_expires_in_seconds < 2 * 86400
+          and on (job, instance) ember_node_check_ok{check="certificate"} == 0
+        for: 5m
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate expires"
+          action: "Replace its files. GET /readyz?verbose says if the node cannot use them."
       - alert: TopologyOutdated
         expr: >
           max by (job) (ember_cluster_revision offset 1m)

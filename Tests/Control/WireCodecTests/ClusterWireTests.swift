@@ -16,7 +16,7 @@ import WireSpecimens
         }
         #expect(
             kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47)
-                + Array(50...55) + [57, 59])
+                + Array(50...55) + [57, 59, 61])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
         #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21, 22, 23, 28])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28])
@@ -42,9 +42,10 @@ import WireSpecimens
         var draw = Draw(seed: 2)
         let node = draw.clusterNode().wireBytes
         #expect(throws: WireError.self) { try ClusterNode(wireBytes: node + [0, 0]) }
+        #expect(throws: WireError.self) { try ClusterNode(wireBytes: node + [1, 0, 0]) }
         #expect(try ClusterNode(wireBytes: node + [1, 0]).promotion == .prefer)
         // It must stand before the fields of a later version.
-        let later = try WireReader.read(node + [0, 0, 9]) { (reader) throws(WireError) in
+        let later = try WireReader.read(node + [0, 0, 0, 9]) { (reader) throws(WireError) in
             defer { reader.skipRest() }
             return try reader.value(as: ClusterNode.self)
         }

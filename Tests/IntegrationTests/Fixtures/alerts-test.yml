@@ -267,3 +267,19 @@ tests:
         eval_time: 6m
         exp_samples:
           - { labels: '{alertname="NoClusterScraped"}', value: 1 }
+  - name: a certificate is about to expire, and a short-lived one is renewed in time
+    interval: 1m
+    input_series:
+      - series: 'ember_tls_certificate_expires_in_seconds{certificate="server",job="c",instance="a"}'
+        values: '80000-60x10'
+      - series: 'ember_node_check_ok{check="certificate",job="c",instance="a"}'
+        values: '0x10'
+      - series: 'ember_tls_certificate_expires_in_seconds{certificate="server",job="c",instance="b"}'
+        values: '80000-60x10'
+      - series: 'ember_node_check_ok{check="certificate",job="c",instance="b"}'
+        values: '1x10'
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing",alertname="CertificateExpiring"})
+        eval_time: 8m
+        exp_samples:
+          - { labels: '{alertname="CertificateExpiring"}', value: 1 }

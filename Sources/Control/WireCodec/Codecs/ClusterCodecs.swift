@@ -8,7 +8,7 @@ package import EmberCluster
 // SlotSet        list of SlotRange, canonical
 // ClusterNode    id, address, shard, varint raft id, u64 join nonce, text zone, u8 voting,
 //                varint revision; above the first level, if one of them says something: u8
-//                promotion rule, bool has fixed zone; then TLS ports, if it has some
+//                promotion rule, bool has fixed zone; then optional TLS ports
 // Shard          id, varint epoch, primary, list of replicas, varint config epoch, varint revision
 //                (its in-sync set stands elsewhere in a state)
 // FeatureLevel   varint number, text release
@@ -132,7 +132,7 @@ extension ClusterNode: WireCodable {
         }
         writer.uint8(promotion.rawValue)
         writer.bool(hasFixedZone)
-        if let tls { writer.value(tls) }
+        if tls != nil { writer.optional(tls) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -144,9 +144,10 @@ extension ClusterNode: WireCodable {
         guard reader.stateFormat >= 5, reader.remaining > 0 else { return }
         promotion = try reader.choice("promotion rule")
         hasFixedZone = try reader.bool("has fixed zone")
-        if reader.remaining > 0 { tls = try reader.value(as: TLSPorts.self) }
-        let isDefault = promotion == .neutral && !hasFixedZone && tls == nil
-        try reader.refuseDefaults("promotion rule", isDefault)
+        try reader.refuseDefaults("promotion rule", promotion == .neutral && !hasFixedZone)
+        guard reader.remaining > 0 else { return }
+        tls = try reader.optional("TLS ports")
+        try reader.refuseDefaults("TLS ports", tls == nil)
     }
 }
 
