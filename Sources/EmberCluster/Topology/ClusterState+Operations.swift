@@ -35,7 +35,7 @@ extension JobID {
 }
 
 extension FailoverRecord {
-    var operationID: JobID { account.job ?? JobID(at: account.beganAt, revision: id) }
+    package var operationID: JobID { account.job ?? JobID(at: account.beganAt, revision: id) }
 
     /// The record as an operation that has ended.
     package var job: Job {
