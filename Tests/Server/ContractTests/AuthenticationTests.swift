@@ -100,7 +100,7 @@ extension RunningAPI {
     /// B42 of the field reports.
     @Test(arguments: [["Content-Length": "8000000"], ["Transfer-Encoding": "chunked"]])
     func `a stranger is refused before its body is read`(framing: [String: String]) async throws {
-        try await RunningAPI.run { api in
+        try await RunningAPI.run { api async throws in
             api.cluster.close()
             var request = Request(method: "POST", target: "/v1/cluster/restore", fields: framing)
             request.fields["Content-Type"] = "application/json"
@@ -132,7 +132,7 @@ extension RunningAPI {
     }
 
     @Test func `host and origin are checked only without a valid token`() async throws {
-        try await RunningAPI.run { api in
+        try await RunningAPI.run { api async throws in
             api.cluster.addUsers()
             var request = Request.delete("/v1/tokens/none", ["Origin": "http://evil.example"])
             request.host = "evil.example"
@@ -239,7 +239,7 @@ extension RunningAPI {
     }
 
     @Test func `who revokes their own token gets the answer`() async throws {
-        try await RunningAPI.run { api in
+        try await RunningAPI.run { api async throws in
             api.cluster.close()
             #expect(try await api.status(.delete("/v1/tokens/admin"), as: "admin") == 200)
             #expect(try await api.status(.get("/v1/whoami"), as: "admin") == 401)
