@@ -88,6 +88,7 @@ enum ConfigCommands {
         let parameters = parameters(of: request.server)
         var changes: [@Sendable () -> Void] = []
         var password: [UInt8]?
+        var newValues: [String] = []
         for position in stride(from: 2, to: request.count, by: 2) {
             guard let known = parameters.first(where: { request.has($0.name, at: position) }) else {
                 throw .line(
@@ -117,6 +118,15 @@ enum ConfigCommands {
                     : "can't be changed while the node runs; restart it with other options"
                 throw .line(failure + reason)
             }
+            // A password reaches the audit as a change of its user, without its value.
+            if value != known.value.lowercased(), !request.has("requirepass", at: position) {
+                newValues.append("\(known.name)=\(value)")
+            }
+        }
+        if !newValues.isEmpty {
+            let summary = ChangeSummary(
+                "configure", of: "node:\(request.view.selfID)", newValues.joined(separator: " "))
+            changes.append { [service = client.service] in service.recordChange(summary) }
         }
         // All values are changed or none, as in Redis.
         guard let password else {

@@ -76,6 +76,9 @@ struct Client {
 
     func logOut() { connection.logOut() }
 
+    /// The service, acting for this client and its present command.
+    var service: ClusterService { connection.service }
+
     /// Asks the service whether the user has the role.
     func authorize(_ role: AccessRole) throws(CommandError) {
         do throws(ClusterError) {

@@ -66,6 +66,7 @@ struct TestNode {
     let control: ScriptedControlPlane
     let keyspace: NodeKeyspace
     let server: RESPServer
+    let audit: AuditBuffer
 
     static func start(
         _ fixture: ClusterFixture = .alone(),
@@ -85,7 +86,7 @@ struct TestNode {
         configure(&settings)
         let server = try await RESPServer.start(
             settings, service: service, keyspace: keyspace, logger: quietLogger)
-        return TestNode(control: control, keyspace: keyspace, server: server)
+        return TestNode(control: control, keyspace: keyspace, server: server, audit: service.audit)
     }
 
     func client(reads: Bool = true) async throws -> RESPClient {
