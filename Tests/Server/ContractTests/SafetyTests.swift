@@ -161,7 +161,8 @@ import Testing
         ("startFailover", "/v1/shards/\(Exchanges.shard)"),
         ("startFailover", "/v1/shards/\(Exchanges.shard)/failover_preview"),
         ("cancelOperation", "/v1/operations/\(Exchanges.job)"), ("transferLeadership", "/v1/raft"),
-        ("assignSlots", "/v1/slots/5"),
+        ("assignSlots", "/v1/slots/5"), ("assignSlots", "/v1/slots"), ("addNode", "/v1/cluster"),
+        ("removeNode", "/v1/nodes"),
         ("setFeatureLevel", "/v1/cluster/feature_level"),
     ])
     func `the ETag of a read guards the change`(id: String, path: String) async throws {
