@@ -87,13 +87,13 @@ extension ClusterService {
     package func cutOver(
         _ text: String, waiting timeout: Duration
     ) async throws(ClusterError) -> Job {
-        try authorize(.admin)
         _ = try await planningView()
         let job = try job(text)
         guard case .keyImport = job.kind else {
             let change = MigrationOptionsChange(cutOver: .automatic)
             return try await follow(controlMigration(job.id, change), for: timeout)
         }
+        try authorize(.admin)
         if receipt != nil { return try await follow(job, for: timeout) }
         if job.status == .succeeded { return job }
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
