@@ -58,6 +58,10 @@ final class Forwarder: Sendable {
     func forward(
         _ request: HTTPRequest, as id: String, to node: NodeID, within timeout: Duration
     ) async throws(Problem) -> HTTPResponse {
+        guard let bus = service.view.state.nodes[node]?.address.busAuthority else {
+            throw Problem(
+                service.view.remembered == nil ? ClusterError.unknownNode(node) : .noLeader)
+        }
         var request = request
         if request.parameters["id"] == "self" {
             request.parameters["id"] = "\(service.view.selfID)"
@@ -67,7 +71,6 @@ final class Forwarder: Sendable {
         do { outcome = try await service.forward(forwarded, within: timeout) } catch {
             throw Problem(error)
         }
-        let bus = service.view.state.nodes[node]?.address.busAuthority ?? "its bus port"
         switch outcome {
         case .answered(let reply): return HTTPResponse(reply)
         case .notReached(let failure):
