@@ -5,7 +5,7 @@ import json
 import os
 import urllib.request
 
-from bench import Server, Trouble, free_ports, main, report, wait_for_pong, wait_until
+from bench import Server, Trouble, free_ports, main, report, wait_until
 from control import post
 from doors import HTTP_SECONDS, wrk
 
@@ -26,7 +26,8 @@ def bootstrap(stack, program, ports, directory):
             directory))
         for port in ports]
     for node, port in zip(nodes, ports):
-        wait_for_pong(node, port)
+        wait_until(lambda port=port: read(f"http://127.0.0.1:{port + 1_000}/readyz"),
+                   f"node {port} is ready", 60, node)
     api = f"http://127.0.0.1:{ports[0] + 1_000}"
     body = {"nodes": [{"address": f"127.0.0.1:{port}"} for port in ports]}
     if post(f"{api}/v1/cluster/bootstrap?wait=60s", body)["state"] != "succeeded":

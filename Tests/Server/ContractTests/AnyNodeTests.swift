@@ -99,7 +99,7 @@ private struct StubImports: KeyImports {
 
     @Test func `what is about one node is answered by the node that is named`() async throws {
         let operations = contract.operations.filter(\.isAboutOneNode)
-        #expect(operations.count >= 7)
+        #expect(operations.count >= 6)
         for operation in operations {
             let exchange = try #require(
                 Exchanges.all.first { $0.operation == operation.id && $0.status < 300 })

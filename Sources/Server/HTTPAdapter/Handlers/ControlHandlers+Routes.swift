@@ -35,7 +35,7 @@ extension ControlHandlers {
         case "listSlotStatistics": forwarder.add(&route, at: askedNode)
         case "getNodeHealth", "getNodeVersion": forwarder.add(&route, at: nodeInPath)
         case "listRaftMembers", "getRaftMember": forwarder.add(&route, at: leader, isOptional: true)
-        case "getCluster", "getRaft", "listGossipMembers", "getSlot", "getKeySlot", "listSetAside",
+        case "getCluster", "getRaft", "listGossipMembers", "getSlot", "listSetAside",
             "removeSetAside":
             route.handler = { [handler = route.handler] request throws(Problem) in
                 var request = request

@@ -73,6 +73,7 @@ final class Forwarder: Sendable {
         }
         switch outcome {
         case .answered(let reply): return HTTPResponse(reply)
+        case .notReached(.closed): throw Problem(needing: node, "has closed its stream at \(bus)")
         case .notReached(let failure):
             throw Problem(needing: node, "cannot be reached: \(failure.explanation(of: bus))")
         case .silent: throw Problem(needing: node, "does not answer at \(bus)")
