@@ -39,7 +39,7 @@ extension RealProcesses {
                     as: "tool", Self.password,
                     [
                         "reshard", "localhost:\(clients[0].port)", "--cluster-from", source,
-                        "--cluster-to", target, "--cluster-slots", "20", "--cluster-yes",
+                        "--cluster-to", target, "--cluster-slots", "35", "--cluster-yes",
                     ])
                 #expect(try await admin(clients[0], ["dbsize"]) != before)
                 let check = try await eventually("all nodes agree") {
@@ -59,13 +59,39 @@ extension RealProcesses {
         @Test func `a thousand hostile strangers take little memory`() async throws {
             try await withClosedNodes(1) { nodes in
                 let path =
-                    try Environment.repository + "/Tests/IntegrationTests/Fixtures/strangers.py"
+                    try Environment.repository
+                    + "/Tests/IntegrationTests/Fixtures/resp_strangers.py"
                 let script = try await run(
                     [Environment.python, path, "\(nodes[0].client.port)", "bootstrap", Self.token],
                     within: .seconds(120))
                 let megabytes = try #require(Int(script.line), "\(script)")
                 #expect(megabytes <= 50)
                 print("strangers: \(megabytes) MB")
+            }
+        }
+
+        /// B46
+        @Test func `the exporter is refused nothing`() async throws {
+            try await withClosedNodes(1) { nodes in
+                let (client, port) = (nodes[0].client, try Ports.base(for: 1))
+                let words = ["acl", "setuser", "exporter", "on", ">\(Self.password)"]
+                let made = try await admin(client, words + Self.rules(of: "exporter"))
+                #expect(made == "OK")
+                let null = try #require(FileHandle(forWritingAtPath: "/dev/null"))
+                let exporter = try ChildProcess(
+                    [
+                        "prometheus-redis-exporter", "-web.listen-address", "127.0.0.1:\(port)",
+                        "-redis.addr", client.address, "-redis.user", "exporter", "-redis.password",
+                        Self.password,
+                    ], in: "/", output: null, errors: null)
+                defer { exporter.destroy() }
+                try await eventually(
+                    "a scrape",
+                    holds: {
+                        try await run(["curl", "-sf", "127.0.0.1:\(port)/metrics"]).text
+                            .contains("\nredis_up 1\n")
+                    })
+                #expect(try await admin(client, ["acl", "log"]) == "")
             }
         }
 

@@ -20,7 +20,7 @@ import Testing
         let admin: CommandCategories = [.admin, .slow, .dangerous]
         return CommandTable(serverCommands: [
             CommandSpec("cluster", -2, [], .slow), CommandSpec("config", -2, [], .slow),
-            CommandSpec("get", -3, [], admin, in: "config"),
+            CommandSpec("memory", -2, [], .slow), CommandSpec("get", -3, [], admin, in: "config"),
             CommandSpec("help", 2, [], .slow, in: "config"),
             CommandSpec("select", 2, [], [.fast, .connection]),
             CommandSpec("auth", -2, .noAuth, [.fast, .connection]),

@@ -20,9 +20,10 @@ enum RequestTarget: FuzzTarget {
             var input: [UInt8] = []
             for _ in 0...random.below(4) { input += request(&random) }
             if random.chance(80) { input = mutator.mutate(input) }
-            let whole = read(input, pieces: [input.count])
+            let limits = random.chance(30) ? RequestLimits.unauthenticated : RequestLimits()
+            let whole = read(input, pieces: [input.count], limits)
             let sizes = (0..<input.count).map { _ in 1 + random.below(9) }
-            let pieces = read(input, pieces: sizes)
+            let pieces = read(input, pieces: sizes, limits)
             guard whole == pieces else {
                 throw Flaw("\(input): \(whole) at once, \(pieces) in pieces")
             }
@@ -41,10 +42,10 @@ enum RequestTarget: FuzzTarget {
         return bytes
     }
 
-    private static func read(_ input: [UInt8], pieces: [Int]) -> [Item] {
-        var limits = RequestLimits()
+    private static func read(_ input: [UInt8], pieces: [Int], _ limits: RequestLimits) -> [Item] {
+        var limits = limits
         limits.lineByteLimit = 256
-        limits.bulkByteLimit = 1 << 20
+        limits.bulkByteLimit = min(limits.bulkByteLimit, 1 << 20)
         var parser = RequestParser(limits: limits)
         var items: [Item] = []
         var (start, end) = (0, 0)

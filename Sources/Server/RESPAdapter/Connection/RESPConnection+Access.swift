@@ -28,6 +28,8 @@ struct ConnectionAccess {
     /// ``AccessGate/generation`` at the last check of the login.
     var generation: UInt64 = 0
     var isRevoked = false
+    /// Whether the audit has a request of this connection without a login. It gets only the first.
+    var isAudited = false
     /// Closes an unauthenticated connection. Nil for all others.
     var deadline: Scheduled<Void>?
     /// Bytes of replies since the connection is unauthenticated.
@@ -192,7 +194,10 @@ extension RESPConnection {
             return true
         } else {
             let isKnown = server.access.gate.table.isKnown
-            if isKnown { audit("no credentials") }
+            if isKnown, !state.pointee.access.isAudited {
+                state.pointee.access.isAudited = true
+                audit("no credentials")
+            }
             refuse(id, isKnown ? RESPErrorTable.line(for: .unauthenticated) : Self.loadingError)
         }
         return false
