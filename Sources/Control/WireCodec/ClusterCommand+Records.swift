@@ -74,12 +74,6 @@ extension ClusterCommand {
                 writer.value(node)
                 writer.value(description)
             }
-        case .announceTLS(let node, let ports):
-            writer.uint8(61)
-            writer.record { writer in
-                writer.value(node)
-                writer.optional(ports)
-            }
         case .automate(let change):
             writer.uint8(40)
             writer.record { $0.value(change) }

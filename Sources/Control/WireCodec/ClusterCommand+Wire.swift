@@ -58,7 +58,7 @@ extension ClusterCommand: WireCodable {
         case .admitNode(let admission) where admission.level > FeatureLevel.first.number:
             encodeRecord(into: &writer)
         case .admitNode, .withdrawNode, .arriveNode, .obstructJob: encodeJoin(into: &writer)
-        case .announceTLS: encodeRecord(into: &writer)
+        case .announceTLS: encodeOfMember(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
             .openSlot, .closeSlot, .steerImport:
@@ -75,6 +75,12 @@ extension ClusterCommand: WireCodable {
     /// Commands about a member, except joining and leaving.
     private func encodeOfMember(into writer: inout WireWriter) {
         switch self {
+        case .announceTLS(let node, let ports):
+            writer.uint8(61)
+            writer.record { writer in
+                writer.value(node)
+                writer.optional(ports)
+            }
         case .labelNode(let id, let zone):
             writer.uint8(14)
             writer.value(id)

@@ -30,9 +30,11 @@ package final class TLSSession {
         return priorities
     }()
 
-    /// Bytes that a client may send without a result: a record of 16 KiB with its overhead, or a
-    /// handshake. GnuTLS alone would keep 16 MiB of one unfinished message.
-    private static let clientInputLimit = 20 << 10
+    /// Bytes that a client may send without a result: a record of 16 KiB with its overhead. GnuTLS
+    /// alone would keep 16 MiB of one unfinished message.
+    private static let clientInputLimit = 17 << 10
+    /// A hello takes up to 2 KiB, and a certificate with a large key as much.
+    private static let clientHandshakeLimit = 12 << 10
     /// Servers may list all their authorities.
     private static let serverInputLimit = 128 << 10
 
@@ -61,7 +63,7 @@ package final class TLSSession {
         switch peer {
         case .client:
             guard let server = context.credentials.server else { throw TLSError("no certificate") }
-            (identity, inputLimit) = (server, Self.clientInputLimit)
+            (identity, inputLimit) = (server, Self.clientHandshakeLimit)
             let request =
                 switch context.settings.clientAuthentication {
                 case .required: admitsAnonymous ? GNUTLS_CERT_REQUEST : GNUTLS_CERT_REQUIRE
@@ -103,7 +105,7 @@ package final class TLSSession {
             OpaquePointer(session), with: .client(address: client, close: close), context,
             admitsAnonymous: true)
         self.socket = socket
-        inputLimit += bufferByteCount
+        inputLimit = Self.clientInputLimit + bufferByteCount
         // GnuTLS writes to the socket by itself, and finds it in the second pointer.
         gnutls_transport_set_ptr2(
             handle, Unmanaged.passUnretained(self).toOpaque(),
@@ -116,7 +118,10 @@ package final class TLSSession {
     }
 
     /// The input so far has had a result.
-    package func noteProgress() { inputCount = 0 }
+    package func noteProgress() {
+        inputCount = 0
+        inputLimit = max(inputLimit, Self.clientInputLimit)
+    }
 
     /// The connection is over.
     package func end() {
