@@ -76,7 +76,7 @@ import Testing
         }
         #expect(next != cluster.id(target))
         guard
-            case .failure(.invalidArgument) = cluster.answer(
+            case .failure(.unsupported) = cluster.answer(
                 target, .transferLeadership(to: cluster.id(observer)))
         else {
             Issue.record("a node without a vote cannot lead")
