@@ -31,7 +31,10 @@ extension RealProcesses {
                         port: base + position, in: folder, options: ["--zone", zone] + limit)
                 }
                 defer { nodes.forEach { $0.destroy() } }
-                for node in nodes { try await node.start() }
+                for node in nodes {
+                    try await node.start()
+                    try await Cluster.waitUntilLed(node.client)
+                }
                 let clients = nodes.map(\.client)
                 let manifest = Cluster.manifest(clients).dropLast() + #","replicas_per_shard":1}"#
                 let path = "/v1/cluster/bootstrap"
