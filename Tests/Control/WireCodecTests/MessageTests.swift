@@ -16,7 +16,10 @@ struct MessageTests {
     @Test(arguments: 0..<4 as Range<UInt64>)
     func `every truncation is refused, and so is a byte too many`(seed: UInt64) {
         // These may lack their last fields, as they do in older versions.
-        let open = ["bus request lease", "bus reply settled", "cluster node"]
+        let open = [
+            "bus request lease", "bus reply settled", "cluster node", "bus request introduce",
+            "bus reply introduced",
+        ]
         for specimen in specimens(seed: seed) {
             let isOpen = open.contains(specimen.name)
             for count in specimen.bytes.indices {

@@ -99,6 +99,9 @@ import WireSpecimens
         (state.pausedSlots, state.migrations) = (OrderedTable(), OrderedTable())
         state.openSlots = OrderedTable()
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
+        (state.users, state.tokens, state.accessRevision) = (OrderedTable(), OrderedTable(), 0)
+        (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
+        state.receipts = OrderedTable()
         var writer = WireWriter(appendingTo: state.wireBytes.dropLast())
         writer.varint(2)
         for tag in [99, 200] as [UInt8] {

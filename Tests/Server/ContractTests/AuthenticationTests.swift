@@ -259,6 +259,8 @@ extension RunningAPI {
         try await RunningAPI.run { api in
             let restore = Request.post("/v1/cluster/restore", body)
             api.cluster.apply(.raiseLevel(.fourth, seen: 6))
+            // With some slots free and some owned, a restore would fail.
+            api.cluster.apply(.assignSlots([StubCluster.assignment(2, 16_000, 16_383)]))
             let refused = try await api.send(restore)
             #expect(refused.status == 422 && refused.text.contains("no_cluster_secret"))
             api.cluster.published.access.configure(hasClusterSecret: true)
