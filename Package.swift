@@ -139,7 +139,7 @@ let control: [Target] = [
 let data: [Target] = [
     Layer.data.target("RESPCodec"),
     Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal"]),
-    Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace", "SecretHashing"]),
+    Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
     Layer.data.target(
         "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),

@@ -39,7 +39,7 @@ extension RealProcesses {
                     as: "tool", Self.password,
                     [
                         "reshard", "localhost:\(clients[0].port)", "--cluster-from", source,
-                        "--cluster-to", target, "--cluster-slots", "35", "--cluster-yes",
+                        "--cluster-to", target, "--cluster-slots", "22", "--cluster-yes",
                     ])
                 #expect(try await admin(clients[0], ["dbsize"]) != before)
                 let check = try await eventually("all nodes agree") {

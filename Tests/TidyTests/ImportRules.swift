@@ -20,7 +20,7 @@ enum ImportRules {
         "ShardReplication": ["EmberCluster", "Keyspace"],
         "RESPCodec": ["EmberCluster"],
         "Keyspace": ["EmberCluster", "RESPCodec", "CIsal"],
-        "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace", "SecretHashing"],
+        "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
         "WireCodec": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",

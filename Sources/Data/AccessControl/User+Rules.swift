@@ -1,7 +1,6 @@
 // The rules of `ACL SETUSER` that concern the user itself: state, passwords and role.
 
 package import EmberCluster
-import SecretHashing
 
 extension User {
     /// Applies the arguments of `ACL SETUSER`, all or none.
@@ -9,10 +8,12 @@ extension User {
     /// Tools send the same request to every node, and all nodes change the same user. So a request
     /// that has just succeeded succeeds again, and changes nothing more.
     ///
-    /// - Parameter formerPasswords: These may be removed again. To remove any other password that
-    ///   the user does not have is an error, because it is probably mistyped.
+    /// - Parameters:
+    ///   - formerPasswords: These may be removed again. To remove any other password that the user
+    ///     does not have is an error, because it is probably mistyped.
+    ///   - sha256: Hashes a password.
     package mutating func apply(
-        _ words: [[UInt8]], formerPasswords: [SecretHash] = []
+        _ words: [[UInt8]], formerPasswords: [SecretHash], sha256: ([UInt8]) -> SecretHash
     ) throws(RuleError) {
         var (user, ruleSet) = (self, RuleSet(stored: rules))
         let words = try RuleSet.joiningSelectors(words)
@@ -30,7 +31,7 @@ extension User {
                 continue
             }
             do throws(RuleError.Reason) {
-                if try user.applyOwn(word, formerPasswords) { continue }
+                if try user.applyOwn(word, formerPasswords, sha256) { continue }
             } catch {
                 throw RuleError(word, error)
             }
@@ -48,13 +49,13 @@ extension User {
 
     /// - Returns: False for a rule of another kind.
     private mutating func applyOwn(
-        _ rule: Bytes, _ formerPasswords: [SecretHash]
+        _ rule: Bytes, _ formerPasswords: [SecretHash], _ sha256: (Bytes) -> SecretHash
     ) throws(RuleError.Reason) -> Bool {
         let argument = Array(rule.dropFirst())
         switch (rule.first.map(Unicode.Scalar.init), rule.lowercased.text) {
-        case (">", _): add(SecretHash(hashing: argument))
+        case (">", _): add(sha256(argument))
         case ("#", _): add(try Self.hash(argument))
-        case ("<", _): try remove(SecretHash(hashing: argument), formerPasswords)
+        case ("<", _): try remove(sha256(argument), formerPasswords)
         case ("!", _): try remove(try Self.hash(argument), formerPasswords)
         case (_, "on"): isEnabled = true
         case (_, "off"): isEnabled = false

@@ -2,6 +2,7 @@ import AccessControl
 import EmberCluster
 import Keyspace
 import RESPCodec
+import SecretHashing
 import Testing
 
 @Suite struct RuleSetTests {
@@ -33,7 +34,9 @@ import Testing
         #expect(rules.root.keyRules.count == 2)
         #expect(verdict(try RuleSet(parsing: ["+get", "~\u{E9}"]), "get", "e\u{301}") != "+OK")
         var user = User(name: "u")
-        #expect(throws: RuleError.self) { try user.apply([[0x7E, 0xFF]]) }
+        #expect(throws: RuleError.self) {
+            try user.apply([[0x7E, 0xFF]], formerPasswords: []) { SecretHash(hashing: $0) }
+        }
     }
 
     @Test func `a command whose keys nobody can find needs all keys`() throws {

@@ -34,6 +34,9 @@ enum ACLCommands {
             let outcome = try await service.changeUser(named: name) { user throws(ClusterError) in
                 do throws(RuleError) {
                     try user.apply(rules, formerPasswords: server.access.formerPasswords(of: name))
+                    {
+                        SecretHash(hashing: $0)
+                    }
                 } catch {
                     throw .invalidArgument(pointer: "", message: error.description)
                 }
