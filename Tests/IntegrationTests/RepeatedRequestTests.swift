@@ -25,7 +25,7 @@ extension RealProcesses {
                         try? await client.send("POST", "/v1/rebalances", "{}", fields)
                     }
                     // From before the request has arrived to after its reply.
-                    try await Task.sleep(for: .microseconds(round * 3_700 % 12_000))
+                    try await Task.sleep(for: .microseconds(round * 9_700 % 40_000))
                     try await victim.kill()
                     let id = try await eventually("round \(round) is answered") { () -> String? in
                         let reply = try await other.send("POST", "/v1/rebalances", "{}", fields)
@@ -40,8 +40,7 @@ extension RealProcesses {
                     }
                     try await victim.start()
                 }
-                print(
-                    "\(rounds) kills: \(answered) after the reply, \(unanswered) too early for it")
+                print("\(rounds) kills: \(unanswered) between commit and reply, \(answered) later")
                 try await waitForThreeVoters(clients)
                 for client in clients { try await expectOnly(made, at: client) }
             }
