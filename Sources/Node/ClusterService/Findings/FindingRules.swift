@@ -129,8 +129,8 @@ package struct FindingRules: Sendable {
         return [
             Finding(
                 .lowFailureTolerance, of: cluster,
-                "no voter may be lost: the cluster has \(voters), and \(summary.nodeCount(.alive)) "
-                    + "of its \(state.nodes.count) nodes are alive",
+                "no further voter may be lost; nodes: \(state.nodes.count), alive: "
+                    + "\(summary.nodeCount(.alive)), voters: \(voters)",
                 remedy: isSmall
                     ? "add nodes until there are three"
                     : "start the voters that are down, or add nodes that can replace them",
