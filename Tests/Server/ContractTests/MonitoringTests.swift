@@ -88,8 +88,10 @@ import Testing
         let provocation = Provocation(cluster)
         let service = ClusterService(control: cluster, keys: StubKeys())
         func evidence() async -> [String] {
-            await service.findings(in: service.view).filter { $0.code == .noCredentials }
-                .map(\.evidence)
+            await service.findings(in: service.view, release: "1.2.3").filter {
+                $0.code == .noCredentials
+            }
+            .map(\.evidence)
         }
         cluster.published.access.setBootstrapTokens([])
         for position in 1...2 { provocation.report(of: position) { $0.failures = [] } }

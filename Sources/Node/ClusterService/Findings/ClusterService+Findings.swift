@@ -7,7 +7,9 @@ extension ClusterService {
     ///
     /// The members that are alive are asked for their reports. That takes at most a second, and
     /// needs no leader. A member that does not answer is a finding itself.
-    package func findings(in view: ClusterView) async -> [Finding] {
+    ///
+    /// - Parameter release: The version of this program.
+    package func findings(in view: ClusterView, release: String) async -> [Finding] {
         let others = view.state.nodes.filter {
             $0.id != view.selfID && $0.address != .none && view.health(of: $0.id) == .alive
         }
@@ -22,7 +24,7 @@ extension ClusterService {
             for member in survey.members { levels[member.node] = member.level }
         }
         var rules = rules(for: view)
-        var own = ownReport(release: nil)
+        var own = ownReport(release: release)
         own.wallTime = rules.wallTime
         rules.answers = answers + [ReportAnswer(node: view.selfID, report: own, clockOffset: 0...0)]
         rules.levels = levels
@@ -58,7 +60,7 @@ extension ClusterService {
         FindingRules(view, ClusterSummary(view), wallTime: wallMilliseconds(), instant: now())
     }
 
-    private func ownReport(release: String?) -> NodeReport {
+    private func ownReport(release: String) -> NodeReport {
         var failing = readiness.filter { !$0.ok }.map { (name: $0.name, message: $0.message) }
         if published.access.table.anonymous != nil {
             failing.append((FindingRules.credentialsCheck, "clients need no credentials"))

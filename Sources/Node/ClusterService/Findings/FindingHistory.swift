@@ -60,14 +60,12 @@ final class FindingHistory: Sendable {
     }
 
     /// Makes this node's report.
-    ///
-    /// - Parameter release: Nil to keep it.
-    func report(_ failing: [(name: String, message: String)], release: String?, at now: Int64)
+    func report(_ failing: [(name: String, message: String)], release: String, at now: Int64)
         -> NodeReport
     {
         state.withLock { state in
             let former = state.report.failures
-            state.report.release = release ?? state.report.release
+            state.report.release = release
             state.report.failures = failing.map { check in
                 let since = former.first { $0.check == check.name }?.since ?? now
                 return NodeReport.Failure(check: check.name, message: check.message, since: since)

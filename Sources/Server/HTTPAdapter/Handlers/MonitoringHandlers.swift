@@ -13,7 +13,7 @@ extension ControlHandlers {
         let severity = try query.choice("severity", of: Finding.Severity.self)
         let code = try query.choice("code", of: Finding.Code.self)
         let reading = localReading
-        let findings = await service.findings(in: reading.view).filter {
+        let findings = await service.findings(in: reading.view, release: about.version).filter {
             severity.admits($0.severity) && code.admits($0.code)
         }
         let page = try request.page(of: findings) { PageKey("\($0.severity.rank)\($0.id)") }
