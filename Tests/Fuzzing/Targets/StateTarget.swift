@@ -22,8 +22,9 @@ enum StateTarget: FuzzTarget {
             guard isOtherForm || again == bytes else {
                 throw Flaw("state", bytes, writtenAs: again)
             }
-            let backup = ClusterBackup(state)
-            guard (try? backup.state()) == state else { throw Flaw("\(bytes) does not come back") }
+            guard (try? ClusterBackup(state).state()) == state.withoutRequests else {
+                throw Flaw("\(bytes) does not come back")
+            }
             _ = state.layout
             change(state, &draw, &random)
             start(from: state, &draw, &random)

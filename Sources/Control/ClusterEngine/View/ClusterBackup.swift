@@ -13,12 +13,9 @@ package struct ClusterBackup: Hashable, Sendable {
 
     /// Makes a backup of a view's state, without the audit and the idempotency keys.
     package init(_ state: ClusterState) {
-        var state = state
-        (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
-        state.receipts = OrderedTable()
         cluster = state.id
         revision = state.revision
-        bytes = state.wireBytes
+        bytes = state.withoutRequests.wireBytes
         checksum = Self.checksum(of: bytes)
     }
 
@@ -65,5 +62,15 @@ extension ClusterState {
     /// needs them.
     package var layout: [SlotSet] {
         shards.map { slots.slots(of: $0.id) }.filter { !$0.isEmpty }
+    }
+}
+
+extension ClusterState {
+    /// The state without the audit and the idempotency keys.
+    package var withoutRequests: ClusterState {
+        var state = self
+        (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
+        state.receipts = OrderedTable()
+        return state
     }
 }
