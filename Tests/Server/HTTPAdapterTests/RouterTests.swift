@@ -97,7 +97,7 @@ private func answer(_ router: Router, _ method: HTTPMethod, _ path: String) -> (
                 == #"{"type":"urn:ember-cluster:problem:blocked_by_guard","#
                 + #""title":"Safety guards block the request","status":422,"detail":"Not now.","#
                 + #""instance":"urn:ember-cluster:request:r1","code":"blocked_by_guard","#
-                + #""retryable":false,"retry_after_ms":1500,"revision":88,"leader":"http://l","#
+                + #""retryable":false,"retry_after_ms":1500,"revision":88,"leader_url":"http://l","#
                 + #""blockers":[{"code":"c","subject":"shard:1","message":"m","override":null}]}"#)
     }
 
