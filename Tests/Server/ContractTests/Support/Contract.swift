@@ -31,8 +31,11 @@ struct Contract: Sendable {
     let operations: [Operation]
 
     private init(reading path: String) throws {
-        let file = Self.repository.appending(path: path)
-        bytes = [UInt8](try Data(contentsOf: file))
+        try self.init(bytes: [UInt8](Data(contentsOf: Self.repository.appending(path: path))))
+    }
+
+    init(bytes: [UInt8]) throws {
+        self.bytes = bytes
         document = try JSONValue(parsing: bytes)
         operations = (document["paths"]?.object ?? [:]).flatMap { path, item in
             (item.object ?? [:]).compactMap { method, definition in

@@ -1,0 +1,124 @@
+import Foundation
+import Testing
+
+/// Refuses changes of the contract that break clients of `/v1`.
+struct CompatibilityTests {
+    private static let file = Contract.repository.appending(path: "openapi/v1-baseline.txt")
+    private static let isRewriting = ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1"
+    private static var exists: Bool { FileManager.default.fileExists(atPath: file.path) }
+
+    @Test(.enabled(if: exists || isRewriting, "EMBER_REWRITE=1 writes the first baseline"))
+    func `the contract keeps every promise of the baseline`() throws {
+        let present = Baseline(try Contract.load())
+        if Self.exists {
+            let baseline = try Baseline(text: String(contentsOf: Self.file, encoding: .utf8))
+            let breaks = baseline.breaks(in: present)
+            try #require(breaks == [], "this breaks /v1; see Compatibility in openapi/README.md")
+        }
+        // Only additions come this far, so rewriting cannot hide a break.
+        if Self.isRewriting {
+            try present.text.write(to: Self.file, atomically: true, encoding: .utf8)
+        }
+    }
+
+    @Test func `the baseline of the real contract survives its text`() throws {
+        let baseline = Baseline(try Contract.load())
+        #expect(try Baseline(text: baseline.text) == baseline)
+        #expect(baseline.places["out Node > zone"]?["type"] == .string("string"))
+        #expect(baseline.places["GET /v1/cluster/problems"]?["role"] == .string("viewer"))
+    }
+
+    // MARK: The checker itself
+
+    private static let sample = """
+        {"paths": {"/v1/things": {"post": {"operationId": "make", "x-ember-role": "operator",
+          "parameters": [{"$ref": "#/components/parameters/Size"}],
+          "requestBody": {"content": {"application/json":
+            {"schema": {"$ref": "#/components/schemas/Order"}}}},
+          "responses": {"404": {}, "200": {"headers": {"ETag": {}}, "content": {"application/json":
+            {"schema": {"oneOf": [{"type": "string"}, {"$ref": "#/components/schemas/Thing"}]}}}}}
+        }}},
+        "components": {
+          "parameters": {"Size": {"name": "size", "in": "query", "required": false,
+            "schema": {"type": "integer", "minimum": 1, "maximum": 10, "default": 5}}},
+          "schemas": {
+            "Order": {"type": "object", "required": ["name"], "properties": {
+              "name": {"type": "string", "maxLength": 8, "pattern": "^a"},
+              "note": {"nullable": true, "type": "string"},
+              "mode": {"type": "string", "enum": ["fast", "safe"]}}},
+            "Thing": {"type": "object", "required": ["id"], "properties": {
+              "id": {"type": "integer", "format": "int64"},
+              "parts": {"type": "array", "items": {"allOf": [
+                {"$ref": "#/components/schemas/Thing"}]}},
+              "state": {"type": "string", "enum": ["new", "old"]}}}}}}
+        """
+
+    private func breaks(replacing old: String, with new: String) throws -> [String] {
+        try #require(Self.sample.contains(old))
+        func baseline(_ text: String) throws -> Baseline {
+            Baseline(try Contract(bytes: Array(text.utf8)))
+        }
+        return try Baseline(text: baseline(Self.sample).text)
+            .breaks(in: baseline(Self.sample.replacing(old, with: new)))
+    }
+
+    @Test(arguments: [
+        ("/v1/things", "/v1/items", "POST /v1/things: was removed"),
+        (#""make""#, #""create""#, #"id was "make""#),
+        (#""operator""#, #""admin""#, #"role was "operator", is "admin""#),
+        (#""404": {}, "#, "", "404 was removed from statuses"),
+        (#""ETag": {}"#, "", #""ETag" was removed from headers"#),
+        (#""size""#, #""count""#, "query:size: was removed"),
+        (#""required": false"#, #""required": true"#, "query:size: required was absent"),
+        (
+            #""parameters": ["#,
+            #""parameters": [{"name": "x", "in": "header", "required": true},"#,
+            "header:x: is new and required"
+        ),
+        (#""requestBody": {"#, #""requestBody": {"required": true,"#, "json: required was absent"),
+        (#""minimum": 1"#, #""minimum": 2"#, "minimum was 1, is 2"),
+        (#""maximum": 10"#, #""maximum": 9"#, "maximum was 10, is 9"),
+        (#""default": 5"#, #""default": 6"#, "default was 5, is 6"),
+        (#""maxLength": 8"#, #""maxLength": 8, "minLength": 1"#, "minLength was absent"),
+        ("^a", "^ab", "in Order > name: pattern"),
+        (#"["name"]"#, #"["name", "note"]"#, "in Order > note: required was absent"),
+        (
+            #"["name"], "properties": {"#, #"["name", "x"], "properties": {"x": {},"#,
+            "in Order > x: is new and required"
+        ),
+        (#"["name"],"#, #"["name"], "additionalProperties": false,"#, "in Order: closed"),
+        (#""nullable": true, "#, "", "in Order > note: nullable was true"),
+        (#""nullable": true"#, #""nullable": true, "enum": ["x"]"#, "enum was absent"),
+        (#""fast", "#, "", #"in Order > mode: "fast" was removed from enum"#),
+        (#""new", "#, "", #"out Thing > state: "new" was removed from enum"#),
+        (#""state""#, #""phase""#, "out Thing > state: was removed"),
+        (#"["id"]"#, "[]", "out Thing > id: required was true"),
+        (#""int64""#, #""int64", "nullable": true"#, "out Thing > id: nullable was absent"),
+        (#""int64""#, #""int32""#, "out Thing > id: format"),
+        (#""type": "array""#, #""type": "object""#, "out Thing > parts: type"),
+        (#"{"allOf""#, #"{"nullable": true, "allOf""#, "out Thing > parts > []: nullable"),
+        (#"{"type": "string"}, "#, "", "|string: was removed"),
+    ])
+    func `a break is refused`(old: String, new: String, message: String) throws {
+        let found = try breaks(replacing: old, with: new)
+        #expect(found.contains { $0.contains(message) }, "\(found)")
+    }
+
+    @Test(arguments: [
+        (
+            #""paths": {"#,
+            #""paths": {"/v1/new": {"get": {"operationId": "new", "parameters": "#
+                + #"[{"name": "x", "in": "query", "required": true}]}},"#
+        ),
+        (#""operator""#, #""viewer""#), (#""404": {}"#, #""404": {}, "409": {}"#),
+        (#""parameters": ["#, #""parameters": [{"name": "x", "in": "query"},"#),
+        (#""minimum": 1, "maximum": 10"#, #""maximum": 20"#), (#", "pattern": "^a""#, ""),
+        (#"["name"]"#, "[]"), (#""fast""#, #""fast", "slow""#), (#""new""#, #""new", "gone""#),
+        (#""note":"#, #""more": {"required": ["x"], "properties": {"x": {}}}, "note":"#),
+        (#"["id"], "properties": {"#, #"["id", "x"], "properties": {"x": {},"#),
+        (#""int64""#, #""int64", "description": "Its number.""#),
+    ])
+    func `an addition passes`(old: String, new: String) throws {
+        #expect(try breaks(replacing: old, with: new) == [])
+    }
+}

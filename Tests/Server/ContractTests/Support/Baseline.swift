@@ -1,0 +1,220 @@
+import Foundation
+
+/// What a contract promises to clients of `/v1`, without its prose and examples.
+///
+/// A *place* is an operation, a parameter, a body, a reply or a field. The text has one line for
+/// each: the name, a tab, and its facts as JSON. An object with a name in the contract stands once
+/// for requests (`in Name`) and once for replies (`out Name`), because their rules differ.
+struct Baseline: Equatable {
+    typealias Facts = [String: JSONValue]
+
+    private(set) var places: [String: Facts] = [:]
+
+    private static let lowerLimits = ["minimum", "minLength", "minItems"]
+    private static let upperLimits = ["maximum", "maxLength", "maxItems"]
+    private static let roles = ["anybody", "none", "viewer", "operator", "admin"]
+
+    // MARK: Text
+
+    init(text: String) throws {
+        for line in text.split(separator: "\n") where !line.hasPrefix("#") {
+            let parts = line.split(separator: "\t", maxSplits: 1)
+            places[String(parts[0])] = try JSONValue(parsing: parts[parts.count - 1].utf8).object
+        }
+    }
+
+    var text: String {
+        "# What /v1 has promised. CompatibilityTests writes and checks this; see README.md.\n"
+            + places.sorted { $0.key < $1.key }.map { "\($0)\t\(JSONValue.object($1).text)\n" }
+            .joined()
+    }
+
+    // MARK: Reading a contract
+
+    init(_ contract: Contract) {
+        for operation in contract.operations where operation.path.hasPrefix("/v1/") {
+            add(operation, of: contract)
+        }
+    }
+
+    private mutating func add(_ operation: Contract.Operation, of contract: Contract) {
+        let (place, definition) = ("\(operation.method) \(operation.path)", operation.definition)
+        let statuses = contract.statuses(of: operation).sorted()
+        places[place] = [
+            "id": .string(operation.id), "role": definition["x-ember-role"] ?? .string("anybody"),
+            "statuses": .array(statuses.map { .integer(Int64($0)) }),
+        ]
+        let shared = contract.document["paths"]?[operation.path]?["parameters"]?.array ?? []
+        for parameter in (shared + (definition["parameters"]?.array ?? [])).map(contract.resolved) {
+            let name = ["in", "name"].compactMap { parameter[$0]?.string }.joined(separator: ":")
+            add(
+                parameter["schema"], at: "in \(place) > \(name)",
+                isRequired: parameter["required"]?.bool == true, of: contract)
+        }
+        let body = definition["requestBody"].map(contract.resolved)
+        for (type, media) in body?["content"]?.object ?? [:] {
+            add(
+                media["schema"], at: "in \(place) > \(type)",
+                isRequired: body?["required"]?.bool == true, of: contract)
+        }
+        for status in statuses {
+            // The replies that many operations share stand once, unless they are a success.
+            let reference = definition["responses"]?["\(status)"]?["$ref"]?.string
+            let name = reference != nil && status >= 300 ? "any \(status)" : "\(place) \(status)"
+            let response = contract.response(operation, status: status)
+            let headers = (response?["headers"]?.object ?? [:]).keys
+            let all = Set(headers).union(places["out \(name)"]?["headers"]?.strings ?? [])
+            places["out \(name)"] = ["headers": .array(all.sorted().map(JSONValue.string))]
+            for (type, media) in response?["content"]?.object ?? [:] {
+                add(media["schema"], at: "out \(name) > \(type)", of: contract)
+            }
+        }
+    }
+
+    private mutating func add(
+        _ schema: JSONValue?, at place: String, isRequired: Bool = false, of contract: Contract
+    ) {
+        let isInput = place.hasPrefix("in ")
+        var (facts, name) = Self.flattened(schema, in: contract)
+        if let name, facts["properties"] != nil {
+            let own = (isInput ? "in " : "out ") + name
+            if places[own] == nil {
+                places[own] = [:]
+                var object = facts
+                object["nullable"] = nil
+                add(.object(object), at: own, of: contract)
+            }
+            facts = ["type": .string(name), "nullable": facts["nullable"] ?? .bool(false)]
+        }
+        let kept =
+            ["type", "format", "enum", "nullable"]
+            + (isInput
+                ? Self.lowerLimits + Self.upperLimits + ["pattern", "default"] : [])
+        var own = facts.filter { kept.contains($0.key) }
+        if own["nullable"] == .bool(false) { own["nullable"] = nil }
+        if isRequired { own["required"] = .bool(true) }
+        if isInput, facts["additionalProperties"] == .bool(false) { own["closed"] = .bool(true) }
+        for choice in facts["oneOf"]?.array ?? [] {
+            let (inner, name) = Self.flattened(choice, in: contract)
+            let label = name ?? inner["type"]?.string ?? "any"
+            add(choice, at: "\(place) > |\(label)", of: contract)
+        }
+        places[place] = own
+        let required = facts["required"]?.strings ?? []
+        for (field, schema) in facts["properties"]?.object ?? [:] {
+            add(
+                schema, at: "\(place) > \(field)", isRequired: required.contains(field),
+                of: contract)
+        }
+        if let items = facts["items"] { add(items, at: "\(place) > []", of: contract) }
+        if let values = facts["additionalProperties"], values.object != nil {
+            add(values, at: "\(place) > *", of: contract)
+        }
+    }
+
+    /// The keywords of a schema with those of its `allOf`, and the name of what it refers to.
+    private static func flattened(_ schema: JSONValue?, in contract: Contract) -> (Facts, String?) {
+        var facts = schema.map(contract.resolved)?.object ?? [:]
+        var name = schema?["$ref"]?.string?.split(separator: "/").last.map(String.init)
+        let parts = facts.removeValue(forKey: "allOf")?.array ?? []
+        let isWrapper = parts.count == 1 && facts["properties"] == nil
+        for (inner, innerName) in parts.map({ flattened($0, in: contract) }) {
+            facts.merge(inner) { own, other in
+                if let own = own.array, let other = other.array { return .array(own + other) }
+                guard let fields = own.object, let others = other.object else { return own }
+                return .object(fields.merging(others) { first, _ in first })
+            }
+            if isWrapper { name = name ?? innerName }
+        }
+        return (facts, name)
+    }
+
+    // MARK: Comparing
+
+    /// The changes in `new` that can break a client of this baseline.
+    func breaks(in new: Baseline) -> [String] {
+        var found: [String] = []
+        for (place, old) in places {
+            guard let facts = new.places[place] else {
+                // The removal of its parent says it all.
+                if Self.parent(of: place).map({ new.places[$0] != nil }) ?? true {
+                    found.append("\(place): was removed")
+                }
+                continue
+            }
+            found += Self.breaks(old, facts, isInput: place.hasPrefix("in ")).map {
+                "\(place): \($0)"
+            }
+        }
+        for (place, facts) in new.places
+        where places[place] == nil && place.hasPrefix("in ") && facts["required"] != nil {
+            guard let parent = Self.parent(of: place), places[parent] != nil else { continue }
+            found.append("\(place): is new and required")
+        }
+        return found.sorted()
+    }
+
+    private static func parent(of place: String) -> String? {
+        guard let separator = place.ranges(of: " > ").last else { return nil }
+        let parent = place[..<separator.lowerBound]
+        // Parameters and bodies belong to their operation.
+        let isOperation = parent.hasPrefix("in ") && parent.contains(" /") && !parent.contains(">")
+        return String(isOperation ? parent.dropFirst(3) : parent)
+    }
+
+    private static func breaks(_ old: Facts, _ new: Facts, isInput: Bool) -> [String] {
+        func gained(_ key: String) -> Bool { old[key] == nil && new[key] != nil }
+        func lost(_ key: String) -> Bool { old[key] != nil && new[key] == nil }
+        func rank(_ facts: Facts) -> Int {
+            roles.firstIndex(of: facts["role"]?.string ?? "anybody") ?? roles.count
+        }
+        var changed = ["id", "type", "format"].filter { old[$0] != new[$0] }
+        if rank(new) > rank(old) { changed.append("role") }
+        if isInput {
+            changed += ["required", "enum", "closed"].filter(gained) + ["nullable"].filter(lost)
+            // No test can decide whether one pattern takes all that another does.
+            if new["pattern"] != nil, new["pattern"] != old["pattern"] { changed.append("pattern") }
+            if old["default"] != nil, new["default"] != old["default"] { changed.append("default") }
+            for key in lowerLimits + upperLimits {
+                guard let limit = new[key]?.number else { continue }
+                let isLower = lowerLimits.contains(key)
+                let isTighter = old[key]?.number.map { isLower ? limit > $0 : limit < $0 }
+                if isTighter ?? true { changed.append(key) }
+            }
+        } else {
+            changed += ["required", "enum"].filter(lost) + ["nullable"].filter(gained)
+        }
+        let removed = ["enum", "statuses", "headers"].flatMap { key -> [String] in
+            guard let values = new[key]?.array else { return [] }
+            return (old[key]?.array ?? []).filter { !values.contains($0) }
+                .map { "\($0.text) was removed from \(key)" }
+        }
+        return removed
+            + changed.map {
+                "\($0) was \(old[$0]?.text ?? "absent"), is \(new[$0]?.text ?? "absent")"
+            }
+    }
+}
+
+extension JSONValue {
+    fileprivate var number: Double? {
+        if case .real(let number) = self { number } else { integer.map(Double.init) }
+    }
+
+    /// Compact, with sorted members.
+    fileprivate var text: String {
+        switch self {
+        case .null: "null"
+        case .bool(let value): "\(value)"
+        case .integer(let value): "\(value)"
+        case .real(let value): "\(value)"
+        case .string(let value):
+            "\"" + value.replacing("\\", with: "\\\\").replacing("\"", with: "\\\"") + "\""
+        case .array(let items): "[" + items.map(\.text).joined(separator: ",") + "]"
+        case .object(let members):
+            "{"
+                + members.sorted { $0.key < $1.key }.map { "\"\($0)\":\($1.text)" }
+                .joined(separator: ",") + "}"
+        }
+    }
+}
