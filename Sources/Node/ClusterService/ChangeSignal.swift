@@ -14,10 +14,8 @@ package final class ChangeSignal: Sendable {
     /// Increases with every change; never 0. Read it before the data that it stands for.
     package var generation: UInt64 { changes.load(ordering: .acquiring) }
 
-    func notify() {
-        changes.wrappingAdd(1, ordering: .releasing)
-        resumeAll()
-    }
+    /// Counts a change. ``resumeAll()`` must follow.
+    func advance() { changes.wrappingAdd(1, ordering: .releasing) }
 
     /// There will be no more changes.
     func close() {
@@ -50,7 +48,7 @@ package final class ChangeSignal: Sendable {
         return !Task.isCancelled && state.withLock { !$0.isClosed }
     }
 
-    private func resumeAll() {
+    func resumeAll() {
         let waiters = state.withLock { state in
             defer { state.waiters = [:] }
             return state.waiters

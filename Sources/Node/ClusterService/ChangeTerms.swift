@@ -37,17 +37,20 @@ final class ChangeContext: Sendable {
     let dryRun: Reading?
     /// What the same request has made before.
     let receipt: Receipt?
+    /// A job has the key, and there is no receipt. The request may only ask for that job again.
+    let repeatsJob: Bool
     /// Whether the log has the request's first entry, and the result of a dry run.
     let progress = Mutex<(hasCommitted: Bool, plan: ChangePlan?)>((false, nil))
 
     init(
         key: IdempotencyKey? = nil, condition: Precondition? = nil, dryRun: Reading? = nil,
-        receipt: Receipt? = nil
+        receipt: Receipt? = nil, repeatsJob: Bool = false
     ) {
         self.key = key
         self.condition = condition
         self.dryRun = dryRun
         self.receipt = receipt
+        self.repeatsJob = repeatsJob
     }
 
     /// Whether the terms still wait for an entry to carry them.
@@ -111,7 +114,7 @@ extension ClusterService {
             }
             // Below feature level 4 only jobs have keys. The condition held when it was made.
             if view.state.jobs.contains(where: { $0.idempotencyKey == key.text }) {
-                return ChangeContext(key: key, dryRun: dryRun)
+                return ChangeContext(key: key, dryRun: dryRun, repeatsJob: true)
             }
         }
         return ChangeContext(
@@ -151,6 +154,13 @@ extension ClusterService {
         _ command: ClusterCommand, as summary: ChangeSummary? = nil
     ) async throws(ClusterError) -> ApplyOutcome {
         if let receipt { return receipt.outcome }
+        if let context, context.repeatsJob, context.isOpen || context.dryRun != nil,
+            let key = context.key?.text
+        {
+            guard case .createJob(let job) = command.action, job.idempotencyKey == key else {
+                throw .idempotencyKeyReused(key)
+            }
+        }
         if let view = dryRunView {
             let step = ChangePlan.Step.change(summary ?? ChangeSummary(command, in: view.state.id))
             throw endDryRun(with: try Self.plan(command, as: step, in: view))

@@ -45,6 +45,11 @@ extension ClusterService {
         var refusalsDue = Instant.zero
         for await _ in audit.additions.stream {
             while !Task.isCancelled, !batch.isEmpty || !audit.isEmpty {
+                let generation = published.content.generation
+                if view.state.featureLevel < .fourth {
+                    guard await published.content.wait(after: generation) else { return }
+                    continue
+                }
                 if batch.isEmpty { batch = audit.take(.change) }
                 if batch.isEmpty, refusalsDue <= now() { batch = audit.take(.refusal) }
                 if let kind = batch.first?.kind, await flush(batch) {

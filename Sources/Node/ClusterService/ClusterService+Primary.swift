@@ -27,6 +27,8 @@ extension ClusterService {
     ) async throws(ClusterError) -> (Shard, ReplicaComparison) {
         let (shard, primary) = try view.state.shardAndPrimary(id)
         guard primary.id == view.selfID else { throw Self.primaryChanged }
+        // A comparison changes nothing, so its plan is empty.
+        if dryRunView != nil { throw endDryRun(with: ChangePlan(revision: view.state.revision)) }
         guard let comparison = await replicas.compare() else { throw Self.noReplicaStatus }
         return (shard, comparison)
     }

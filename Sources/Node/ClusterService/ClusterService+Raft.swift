@@ -113,9 +113,7 @@ extension ClusterView {
         }
         guard let record = state.nodes[named] else { throw .unknownNode(named) }
         guard voters.contains(named) else {
-            throw .invalidArgument(
-                pointer: "/target_node_id",
-                message: "node \(named) has no vote; promote it first, and wait")
+            throw .unsupported("node \(named) has no vote; promote it first, and wait")
         }
         guard health(of: named) == .alive else {
             throw .unreachable(address: record.address.respAuthority)

@@ -48,9 +48,23 @@ extension ClusterService {
             case .keyImport(let order):
                 try await startImport(order, createdBy: author, idempotencyKey: key)
             }
-        // A job that was found under way is the result of this key too.
+        // A job that was found under way is the result of this key too. That takes a receipt.
+        if key != nil, job.idempotencyKey != key, view.state.featureLevel < .fourth {
+            if job.status.isEnded { throw .needs(.fourth) }
+            throw .conflictingJob(job.id)
+        }
         if key != nil, context?.isOpen == true { try await commit(.createJob(job)) }
         return try await unconditional.follow(job, for: timeout)
+    }
+
+    /// The job of a repeated request, whose names may mean nothing by now.
+    ///
+    /// - Returns: Nil if this is no repeat, and for an import, which needs its credentials again.
+    package func repeatedJob(waiting timeout: Duration) async throws(ClusterError) -> Job? {
+        guard case .job(let id)? = receipt?.outcome else { return nil }
+        let found = try job(id.description)
+        if case .keyImport = found.kind { return nil }
+        return try await unconditional.follow(found, for: timeout)
     }
 
     /// Like ``waitForEnd(of:within:)``, but returns the job as it is if there is no time to wait.
@@ -59,7 +73,7 @@ extension ClusterService {
         return try await waitForEnd(of: job, within: timeout)
     }
 
-    private func plan(
+    func plan(
         _ request: JobRequest, _ key: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         switch request {

@@ -147,9 +147,11 @@ package final class PublishedState: Sendable {
             // Under the lock, so that a reader who has the view finds its events, and the reverse.
             if isNew { events.note(view) }
             if requiresFullCoverage { serving.isHeldBack = !view.isServingEverything }
+            // Also under the lock: a client that has seen this view must not get an older reply.
+            views.wrappingAdd(1, ordering: .releasing)
+            if isNew { content.advance() }
         }
-        views.wrappingAdd(1, ordering: .releasing)
-        if isNew { content.notify() }
+        if isNew { content.resumeAll() }
         resumeWaiters(view, at: now)
     }
 

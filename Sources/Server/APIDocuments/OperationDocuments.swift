@@ -208,6 +208,7 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case removeUser = "remove_user"
         case addToken = "add_token"
         case removeToken = "remove_token"
+        case restoreUsers = "restore_users"
     }
 
     /// An ``Action``.

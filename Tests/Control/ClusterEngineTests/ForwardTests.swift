@@ -39,6 +39,20 @@ import WireCodec
         cluster.nodes[0].engine?.checkInvariants()
     }
 
+    @Test func `long requests leave room for short ones`() {
+        let cluster = VirtualCluster.bootstrapped(2, seed: 1)
+        let long = ForwardedRequest(to: cluster.id(1), operation: "verifyShard")
+        for _ in 0..<ForwardBook.window {
+            _ = cluster.call(0, .forward(long, within: .seconds(70)))
+        }
+        let short = ask(cluster, 1)
+        cluster.run(for: .milliseconds(10))
+        #expect(cluster.forwarded.count == ForwardBook.window / 2 + 1)
+        serve(cluster)
+        #expect(cluster.answers[short] == .success(.forwarded(.answered(Self.reply))))
+        #expect(cluster.forwarded.count == ForwardBook.window / 2)
+    }
+
     @Test func `a node that does not answer is given up in time, and a late answer is ignored`() {
         let cluster = VirtualCluster.bootstrapped(2, seed: 2)
         let call = ask(cluster, 1)

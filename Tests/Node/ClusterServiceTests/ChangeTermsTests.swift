@@ -153,6 +153,45 @@ extension ChangeTerms {
         #expect(service.audit.take(.change).map(\.user) == ["alice"])
     }
 
+    @Test func `below the fourth level a job under way cannot take another key`() async throws {
+        let service = ClusterService(ScriptedControl(.three(at: .third))).acting(for: .alice)
+        let join = JobRequest.join(JoinTarget(host: "h", respPort: 1, busPort: 2))
+        func submit(_ key: String) async throws -> Job? {
+            try await service.run(on: ChangeTerms(key: key)) {
+                try await $0.submit(join, createdBy: "", waiting: .zero)
+            }
+        }
+        let first = try #require(try await submit("k"))
+        let again = try await submit("k")
+        #expect(again?.id == first.id)
+        await #expect(throws: ClusterError.conflictingJob(first.id)) { try await submit("other") }
+    }
+
+    @Test func `the key of a job without a receipt is good for nothing else`() async throws {
+        let target = JoinTarget(host: "h", respPort: 1, busPort: 2)
+        let job = try await service.startJoin(target, createdBy: "", idempotencyKey: "k")
+        await #expect(throws: ClusterError.idempotencyKeyReused("k")) {
+            try await service.run(on: ChangeTerms(key: "k", revision: 999)) {
+                try await $0.cancelJob(job.id.description)
+            }
+        }
+        #expect(state.jobs[job.id]?.status == .running)
+    }
+
+    @Test func `a node without a vote is refused as the leader would refuse it`() async {
+        control.publish { draft in
+            let last = draft.voters.removeLast()
+            draft.learners = [last]
+        }
+        let refusal = ClusterError.unsupported(
+            "node \(node(3)) has no vote; promote it first, and wait")
+        await #expect(throws: refusal) {
+            try await service.run(on: ChangeTerms(isDryRun: true)) {
+                _ = try await $0.transferLeadership(to: node(3))
+            }
+        }
+    }
+
     @Test func `the oldest keys are forgotten`() {
         var state = state
         let record = service.record(.change, of: .alice, ChangeSummary("", of: ""))

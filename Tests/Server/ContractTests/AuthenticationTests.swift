@@ -266,6 +266,8 @@ extension RunningAPI {
             api.cluster.published.access.configure(hasClusterSecret: true)
             let planned = try await api.send(.post("/v1/cluster/restore?dry_run=true", body))
             #expect(planned.status == 200 && api.cluster.published.view.state.users.isEmpty)
+            let step = try planned.json()["plan"]?.array?.first
+            #expect(step?["action"]?.string == "restore_users")
             #expect(try await api.send(restore).status < 300)
             #expect(try await api.status(.delete("/v1/tokens/viewer"), as: "admin") == 200)
             #expect(try await api.status(restore, as: "admin") < 300)

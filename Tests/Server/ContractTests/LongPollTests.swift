@@ -110,6 +110,7 @@ import Testing
             Array(json.utf8).withUnsafeBytes(CollectionVersion.digest)
         }
         #expect(digest(#"{"a_age_ms":1,"b":2}"#) == digest(#"{"a_age_ms":null,"b":2}"#))
+        #expect(digest(#"{"keys_per_second":9}"#) == digest(#"{"keys_per_second":8}"#))
         #expect(digest(#"{"a_age_ms":1,"b":2}"#) != digest(#"{"a_age_ms":1,"b":3}"#))
         #expect(digest(#"{"a":"\"is_self\":1"}"#) != digest(#"{"a":"\"is_self\":2"}"#))
         #expect(digest(#"{"a":"is_self :1"}"#) != digest(#"{"a":"is_self :2"}"#))

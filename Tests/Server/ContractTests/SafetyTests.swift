@@ -137,6 +137,24 @@ import Testing
         }
     }
 
+    @Test func `a repeat finds its job when the node that it names is gone`() async throws {
+        try await withRequest(of: "startDrain") { api, _, operation in
+            let node = StubCluster.nodeIDs[3]
+            let name = try #require(api.cluster.published.view.state.nodes[node]).address
+                .respAuthority
+            let request = Request.post("/v1/drains", "{\"node_id\":\"\(name)\"}")
+            let key = ["Idempotency-Key": "k"]
+            let first = try await send(request, key, to: api, as: operation)
+            #expect(first.status < 300, "\(first.text)")
+            api.cluster.apply(.removeNode(node))
+            #expect(api.cluster.published.view.state.nodes[node] == nil)
+            for fields in [key, ["Idempotency-Key": "k", "If-Match": "\"999\""]] {
+                let second = try await send(request, fields, to: api, as: operation)
+                #expect(try second.json()["id"] == first.json()["id"], "\(second.text)")
+            }
+        }
+    }
+
     @Test func `a header that an operation cannot honour is refused`() async throws {
         try await RunningAPI.run { api in
             for operation in Self.operations {

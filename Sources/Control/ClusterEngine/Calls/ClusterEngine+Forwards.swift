@@ -24,7 +24,8 @@ extension ClusterEngine {
         forwards.add(
             ForwardBook.Forward(
                 id: id, caller: caller, request: request, address: address,
-                deadline: now.advanced(by: timeout), stage: mayBeOlder ? .probing : .queued))
+                deadline: now.advanced(by: timeout), isLong: timeout > ForwardBook.shortTimeout,
+                stage: mayBeOlder ? .probing : .queued))
         if mayBeOlder { outbox.ask(.standing, as: id, to: address) }
         sendForwards(to: request.node)
         clock.wake(by: now.advanced(by: timeout))

@@ -16,10 +16,12 @@ package enum ForwardOutcome: Equatable, Sendable {
 ///
 ///     probing → queued → sent
 ///
-/// Invariant: at most ``window`` requests are sent to one node.
+/// Invariant: at most ``window`` requests are sent to one node, and half as many long ones.
 struct ForwardBook: Sendable {
     /// So many of the largest replies fill half of a stream's queue. Raft's messages need the rest.
     static let window = 8
+    /// A request that may take more time is a long one.
+    static let shortTimeout = Duration.seconds(10)
     /// Requests of other nodes that are worked on at a time. Further ones are refused.
     static let servedLimit = 256
 
@@ -37,6 +39,7 @@ struct ForwardBook: Sendable {
         let request: ForwardedRequest
         let address: NodeAddress
         let deadline: Instant
+        let isLong: Bool
         var stage: Stage
     }
 
@@ -62,10 +65,19 @@ struct ForwardBook: Sendable {
     /// The requests that fit into the node's window. They count as sent.
     mutating func takeSendable(to node: NodeID) -> [Forward] {
         let own = forwards.indices.filter { forwards[$0].request.node == node }
-        let room = Self.window - own.count { forwards[$0].stage == .sent }
-        let due = own.filter { forwards[$0].stage == .queued }.prefix(room)
-        for position in due { forwards[position].stage = .sent }
-        return due.map { forwards[$0] }
+        let sent = own.filter { forwards[$0].stage == .sent }
+        var longRoom = Self.window / 2 - sent.count { forwards[$0].isLong }
+        var due: [Forward] = []
+        for position in own where forwards[position].stage == .queued {
+            guard sent.count + due.count < Self.window else { break }
+            if forwards[position].isLong {
+                guard longRoom > 0 else { continue }
+                longRoom -= 1
+            }
+            forwards[position].stage = .sent
+            due.append(forwards[position])
+        }
+        return due
     }
 
     mutating func take(where isOver: (Forward) -> Bool) -> [Forward] {

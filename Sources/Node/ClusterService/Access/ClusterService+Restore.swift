@@ -16,12 +16,24 @@ extension ClusterService {
         if backup.hasCredentials { try requireClusterSecret() }
         // The users of the backup may lock the caller out, and the job must still begin.
         let service = pinningCaller
-        if !backup.users.isEmpty, context?.dryRun == nil, receipt == nil {
+        let key = context?.key?.text
+        let takeover = ClusterCommand.changeAccess(
+            .restore(backup.users.elements, backup.tokens.elements))
+        if !backup.users.isEmpty, receipt == nil {
+            if let view = dryRunView {
+                var whole = try await self.plan(JobRequest.bootstrap(manifest), key, in: view)
+                if !view.state.jobs.contains(where: \.formsCluster) {
+                    let step = ChangePlan.Step.change(ChangeSummary(takeover, in: view.state.id))
+                    let first = try Self.plan(takeover, as: step, in: view)
+                    whole.steps = first.steps + whole.steps
+                    whole.blockers = first.blockers + whole.blockers
+                }
+                throw endDryRun(with: whole)
+            }
             let view = try await planningView()
-            let plan = try Self.planBootstrap(manifest, idempotencyKey: nil, in: view)
+            let plan = try Self.planBootstrap(manifest, idempotencyKey: key, in: view)
             if plan.blockers.isEmpty, !view.state.jobs.contains(where: \.formsCluster) {
-                let change = AccessChange.restore(backup.users.elements, backup.tokens.elements)
-                try await service.unconditional.commit(.changeAccess(change))
+                try await service.unconditional.commit(takeover)
             }
         }
         return try await service.submit(.bootstrap(manifest), createdBy: author, waiting: timeout)

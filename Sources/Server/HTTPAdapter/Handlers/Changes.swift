@@ -85,7 +85,9 @@ extension ControlHandlers {
         terms.isDryRun = try QueryParameters(request.queryItems).flag("dry_run")
         terms.revisions = try IfMatch(request)?.revisions(in: service.view.state.id)
         terms.key = request.idempotencyKey(of: caller.principal.name)
-        if terms.isDryRun || terms.revisions != nil {
+        // A repeat has no condition, and its subject may be gone.
+        let receipt = terms.key.flatMap { service.view.state.receipt(for: $0.text) }
+        if receipt == nil, terms.isDryRun || terms.revisions != nil {
             terms.subject = try subject(of: request, at: template)
         }
         return terms

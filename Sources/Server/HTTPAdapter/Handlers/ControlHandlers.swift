@@ -245,11 +245,15 @@ extension ControlHandlers {
 
     /// Starts an operation, and waits for it as long as `wait` asks.
     ///
-    /// - Parameter decode: Runs when the query has been checked.
+    /// - Parameter decode: Runs when the query has been checked. A repeat does not need it.
     func submit(
         _ decode: @autoclosure () throws(Problem) -> JobRequest, by request: HTTPRequest
     ) async throws(Problem) -> HTTPResponse {
-        let (wait, job) = (try wait(request.query("wait")), try decode())
+        let wait = try wait(request.query("wait"))
+        if let first = try await result(of: await service.repeatedJob(waiting: wait)) {
+            return try accepted(first)
+        }
+        let job = try decode()
         return try accepted(
             await result(
                 of: await service.submit(job, createdBy: origin(of: request), waiting: wait)))

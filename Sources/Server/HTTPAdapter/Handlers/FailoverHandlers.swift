@@ -48,6 +48,10 @@ extension ControlHandlers {
     }
 
     func startFailover(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        try await submit(failoverJob(in: request), by: request)
+    }
+
+    private func failoverJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
         let body = try request.json(FailoverRequestDocument.self)
         var order = FailoverOrder(
             shard: try shardID(body.shard_id, at: "/shard_id"),
@@ -55,7 +59,7 @@ extension ControlHandlers {
             mode: try body.mode?.choice(\FailoverAccount.Mode.name, at: "/mode") ?? .graceful)
         order.expectedPrimary = try nodeID(
             ifGiven: body.expected_primary_id, at: "/expected_primary_id")
-        return try await submit(.failover(order), by: request)
+        return .failover(order)
     }
 }
 

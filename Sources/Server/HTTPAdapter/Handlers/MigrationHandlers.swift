@@ -10,6 +10,10 @@ import HostSystem
 
 extension ControlHandlers {
     func startMigration(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        try await submit(migrationJob(in: request), by: request)
+    }
+
+    private func migrationJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
         let order = try request.json(MigrationRequestDocument.self)
         guard !order.slots.isEmpty else {
             throw Problem(fault: "names at least one range", at: "/slots")
@@ -18,7 +22,7 @@ extension ControlHandlers {
         let goal = MigrationGoal.move(
             slots, from: try shardID(ifGiven: order.source_shard_id, at: "/source_shard_id"),
             to: try shardID(order.target_shard_id, at: "/target_shard_id"))
-        return try await submit(migration(to: goal, order.options), by: request)
+        return try migration(to: goal, order.options)
     }
 
     /// Adds the options to the goal of a migration or a rebalance.
@@ -41,8 +45,8 @@ extension ControlHandlers {
 
     /// Has other nodes serve what this one serves.
     func startDrain(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
-        let node = try nodeID(request.json(DrainRequestDocument.self).node_id, at: "/node_id")
-        return try await submit(.drain(node), by: request)
+        let node = try request.json(DrainRequestDocument.self).node_id
+        return try await submit(.drain(nodeID(node, at: "/node_id")), by: request)
     }
 
     func listDrains(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {

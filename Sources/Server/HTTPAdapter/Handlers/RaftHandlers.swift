@@ -51,7 +51,9 @@ extension ControlHandlers {
     func transferLeadership(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let body = try request.json(LeaderTransferDocument.self)
-        let target = try nodeID(ifGiven: body.target_node_id, at: "/target_node_id")
+        // A repeat has the target of the first request.
+        let name = service.receipt == nil ? body.target_node_id : nil
+        let target = try nodeID(ifGiven: name, at: "/target_node_id")
         let (leader, term) = try await result(of: await service.transferLeadership(to: target))
         return try reply(
             LeaderDocument(leader_id: leader.description, term: term.rawValue), from: localReading)

@@ -18,11 +18,15 @@ extension ControlHandlers {
     }
 
     func startRebalance(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        try await submit(rebalanceJob(in: request), by: request)
+    }
+
+    private func rebalanceJob(in request: HTTPRequest) throws(Problem) -> JobRequest {
         let order = try request.json(RebalanceRequestDocument.self)
         let goal = try order.goal(shard: { text, place throws(Problem) in
             try shardID(text, at: place)
         })
-        return try await submit(migration(to: goal, order.options), by: request)
+        return try migration(to: goal, order.options)
     }
 }
 
