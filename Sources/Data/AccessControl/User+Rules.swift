@@ -44,6 +44,9 @@ extension User {
             }
         }
         user.rules = ruleSet.rules
+        if !words.contains(where: { $0.lowercased.text.hasPrefix("role=") }) {
+            user.dropImpliedRole(changedFrom: self)
+        }
         self = user
     }
 
@@ -96,11 +99,14 @@ extension User {
     private static func rule(for role: AccessRole?) -> String { "role=\(role?.name ?? "none")" }
 
     /// As `ACL GETUSER` shows them. The role is among them only if it is not the initial one, so
-    /// users that come from Redis read as they do there.
+    /// users that come from Redis read as they do there. A `default` with restricted rules always
+    /// shows its role, because it looks harmless.
     package var flags: [String] {
         let initialRole: AccessRole? = name == Self.defaultName ? .admin : nil
+        let isRestrictedDefault = name == Self.defaultName && rules != Self.allRules
+        let showsRole = role != initialRole || isRestrictedDefault
         return [isEnabled ? "on" : "off"] + (needsNoPassword ? ["nopass"] : [])
-            + (role == initialRole ? [] : [Self.rule(for: role)])
+            + (showsRole ? [Self.rule(for: role)] : [])
     }
 
     /// The line of `ACL LIST`.

@@ -47,6 +47,13 @@ public struct User: Identifiable, Hashable, Sendable {
         return user
     }
 
+    /// For a change that names no role. Rules do not hold on HTTP, so a `default` that is open
+    /// with restricted rules stops being an admin.
+    package mutating func dropImpliedRole(changedFrom former: User) {
+        let isOpen = name == Self.defaultName && isEnabled && needsNoPassword
+        if isOpen, role == .admin, rules != Self.allRules, self != former { role = nil }
+    }
+
     /// An import needs no credentials of a client, so it goes on when users change. It may send
     /// only what it needs, and reads no value.
     package static var importer: User {

@@ -6,18 +6,37 @@ import Synchronization
 /// These are refusals, and changes that are no entry of the log or were made below feature level
 /// 4. Like refusals are counted in one record, so a flood of them takes no more room than a few.
 package final class AuditBuffer: Sendable {
-    private struct State {
-        var changes: [AuditRecord] = []
-        var refusals: [AuditRecord] = []
-        var observer: (@Sendable (AuditRecord) -> Void)?
-        /// The second of the latest refusal, and how many of that second the observer has got.
+    /// Refusals that share their limits.
+    private struct Refusals {
+        var records: [AuditRecord] = []
+        /// The second of the latest refusal, and how many came in that second.
         var reported: (second: Int64, count: Int) = (0, 0)
+
+        /// - Returns: Whether the observer gets the refusal.
+        mutating func add(_ refusal: AuditRecord) -> Bool {
+            AuditBuffer.count(refusal, in: &records)
+            let second = refusal.time / 1_000
+            let earlier = reported.second == second ? reported.count : 0
+            reported = (second, earlier + 1)
+            return earlier < AuditBuffer.reportLimit
+        }
     }
 
-    /// Different refusals in one batch. One more record counts all others.
+    private struct State {
+        var changes: [AuditRecord] = []
+        /// Apart from the others, so that a flood of strangers cannot hide guessed passwords.
+        var ofUsers = Refusals()
+        var ofStrangers = Refusals()
+        var observer: (@Sendable (AuditRecord) -> Void)?
+    }
+
+    /// Different refusals of users in one batch, and as many of strangers. For each of the two, one
+    /// more record counts all others.
     package static let refusalLimit = 32
-    /// Refusals a second that the observer gets.
+    /// Refusals of users that the observer gets in a second, and as many of strangers.
     package static let reportLimit = 10
+    /// Stands for a name that no user has.
+    package static let unknownUser = "(unknown)"
 
     private let state = Mutex(State())
     /// Has an element after a record was added. One task may read it.
@@ -28,7 +47,11 @@ package final class AuditBuffer: Sendable {
         state.withLock { $0.observer = observer }
     }
 
-    var isEmpty: Bool { state.withLock { $0.changes.isEmpty && $0.refusals.isEmpty } }
+    var isEmpty: Bool {
+        state.withLock {
+            $0.changes.isEmpty && $0.ofUsers.records.isEmpty && $0.ofStrangers.records.isEmpty
+        }
+    }
 
     func add(_ record: AuditRecord) {
         let observer = state.withLock { state -> (@Sendable (AuditRecord) -> Void)? in
@@ -38,11 +61,10 @@ package final class AuditBuffer: Sendable {
                 state.changes.append(record)
                 return state.observer
             case .refusal:
-                Self.count(record, in: &state.refusals)
-                let second = record.time / 1_000
-                let earlier = state.reported.second == second ? state.reported.count : 0
-                state.reported = (second, earlier + 1)
-                return earlier < Self.reportLimit ? state.observer : nil
+                let isStranger = record.user.isEmpty || record.user == Self.unknownUser
+                let isReported =
+                    isStranger ? state.ofStrangers.add(record) : state.ofUsers.add(record)
+                return isReported ? state.observer : nil
             }
         }
         observer?(record)
@@ -55,7 +77,11 @@ package final class AuditBuffer: Sendable {
             var batch: [AuditRecord] = []
             switch kind {
             case .change: swap(&batch, &state.changes)
-            case .refusal: swap(&batch, &state.refusals)
+            case .refusal:
+                batch = state.ofStrangers.records + state.ofUsers.records
+                batch.sort { $0.time < $1.time }
+                state.ofStrangers.records = []
+                state.ofUsers.records = []
             }
             return batch
         }

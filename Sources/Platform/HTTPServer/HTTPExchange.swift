@@ -123,8 +123,9 @@ final class HTTPExchange {
     /// - Returns: Why the application refuses the client; nil if it does not.
     private func admit() -> HTTPRefusal? {
         let head = HTTPRequestHead(
-            method: method, path: path, host: header.host, origin: header.origin,
-            bearerToken: header.bearerToken, certificateName: guest?.tls?.certificateName,
+            method: method, path: path, template: match.endpoint.template, host: header.host,
+            origin: header.origin, bearerToken: header.bearerToken,
+            certificateName: guest?.tls?.certificateName, lacksCertificate: lacksCertificate,
             connection: connection)
         switch server.application.admit(head, to: match.endpoint) {
         case .granted(let client): identity = client

@@ -79,8 +79,10 @@ import Testing
             login(service.authenticate(token: $0.utf8, from: "h"))?.principal.role
         }
         #expect(roles == [.operator, .viewer, nil])
-        #expect(login(check("ann", "low"))?.principal.role == .viewer)
-        #expect(check("bob", "low") == .refused)
+        #expect(login(check("ann", "high"))?.principal.role == .operator)
+        // As a password it would bring all the rules of its user.
+        #expect(check("ann", "low") == .refused)
+        #expect(check("bob", "high") == .refused)
         #expect(try await service.deleteUsers(["ann", "bob", "ann"]).count == 1)
         #expect(service.view.state.tokens.isEmpty)
     }
@@ -119,7 +121,17 @@ import Testing
         gate.setBootstrapTokens(nil)
         #expect(gate.table.anonymous == nil && gate.table.renewed(admin) == nil)
         try await service.changeUser(named: "default") { $0.isEnabled = true }
-        #expect(gate.table.anonymous != nil)
+        #expect(gate.table.anonymous?.principal == Principal(name: "default", role: nil))
+    }
+
+    @Test func `an open default with restricted rules is an admin only on request`() async throws {
+        var fields = UserFields()
+        fields.rules = ["+ping"]
+        _ = try await service.setUser(named: "default", to: fields, isReplacing: false)
+        #expect(gate.table.anonymous?.principal == Principal(name: "default", role: nil))
+        fields.role = .some(.admin)
+        _ = try await service.setUser(named: "default", to: fields, isReplacing: false)
+        #expect(gate.table.anonymous?.principal.role == .admin)
     }
 
     @Test func `ten failures throttle one user at one host, and never a valid token`()

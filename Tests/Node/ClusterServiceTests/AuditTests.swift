@@ -60,6 +60,23 @@ import Testing
         }
     }
 
+    @Test func `a flood of strangers does not hide the refusal of a user`() {
+        let lines = Mutex<[String]>([])
+        service.audit.observe { record in lines.withLock { $0.append(record.user) } }
+        for number in 0..<200 {
+            let name = number % 2 == 0 ? "" : AuditBuffer.unknownUser
+            let stranger = Caller(
+                principal: Principal(name: name, role: nil), address: "10.0.0.\(number):1",
+                action: "AUTH")
+            service.recordRefusal(of: stranger, because: "no credentials")
+        }
+        service.recordRefusal(of: .alice, because: "wrong password")
+        let (reported, batch) = (lines.withLock { $0 }, service.audit.take(.refusal))
+        #expect(reported.count == AuditBuffer.reportLimit + 1 && reported.last == "alice")
+        #expect(batch.count == AuditBuffer.refusalLimit + 2 && batch.last?.user == "alice")
+        #expect(service.audit.isEmpty)
+    }
+
     @Test func `refusals push no change out, and a batch that comes twice counts once`() {
         var draft = ViewDraft.three(at: .fourth)
         func batch(_ kind: AuditRecord.Kind, _ number: Int) -> ClusterCommand {

@@ -1,8 +1,29 @@
 import HTTPAdapter
 import HTTPServer
+import Synchronization
 import TestCertificates
 import Testing
 import TransportSecurity
+
+/// Admits everybody, and notes who lacks a certificate.
+private final class ObservingApplication: HTTPApplication {
+    let router = Router()
+    let lacks = Mutex<[Bool]>([])
+
+    func endpoint(_ method: HTTPMethod, path: String) -> HTTPEndpoint.Match {
+        router.endpoint(method, path: path)
+    }
+
+    func response(to refusal: HTTPRefusal, _ requestID: RequestID) -> HTTPResponse {
+        router.response(to: refusal, requestID)
+    }
+
+    func admit(_ head: HTTPRequestHead, to endpoint: HTTPEndpoint) -> HTTPAdmission {
+        let isLacking = head.lacksCertificate
+        lacks.withLock { $0.append(isLacking) }
+        return .granted(nil)
+    }
+}
 
 /// The client is `curl`, which has another library of TLS.
 @Suite struct HTTPSTests {
@@ -99,6 +120,19 @@ import TransportSecurity
             for pair in refused { #expect(try get(server, "/name", as: pair, version) == nil) }
             try await wait { context.status.handshakeFailures == refused.count }
         }
+    }
+
+    @Test func `the application learns of a missing certificate, for its audit`() async throws {
+        let application = ObservingApplication()
+        let context = try TLSContext(authority.nodeSettings(clients: .required))
+        var configuration = HTTPServerConfiguration()
+        configuration.tls = TLSListening(context, separatePort: nil)
+        let server = try MHDServer.start(configuration, serving: application)
+        _ = try? get(server, "/name")
+        _ = try? get(server, "/name", as: authority.issue("alice"))
+        await server.stop(draining: .zero)
+        let lacks = application.lacks.withLock { $0 }
+        #expect(lacks == [true, false])
     }
 
     @Test func `an optional certificate names its client by URI, through an intermediate`()

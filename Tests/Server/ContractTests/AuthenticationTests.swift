@@ -4,6 +4,7 @@ import EmberCluster
 @testable import HTTPAdapter
 import HTTPServer
 import SecretHashing
+import Synchronization
 import Testing
 
 extension Request {
@@ -106,6 +107,17 @@ extension RunningAPI {
             request.fields["Content-Type"] = "application/json"
             #expect(try await api.status(request, as: nil) == 401)
             #expect(try await api.status(request, as: "viewer") == 403)
+        }
+    }
+
+    @Test func `the audit has the route of a refused request, and not its path`() async throws {
+        try await RunningAPI.run { api async throws in
+            api.cluster.close()
+            let actions = Mutex<[String]>([])
+            api.audit.observe { record in actions.withLock { $0.append(record.action) } }
+            let status = try await api.status(.get("/v1/nodes/17"), as: nil)
+            let recorded = actions.withLock { $0 }
+            #expect(status == 401 && recorded == ["GET /v1/nodes/{id}"])
         }
     }
 

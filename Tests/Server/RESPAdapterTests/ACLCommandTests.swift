@@ -58,6 +58,23 @@ import Testing
         }
     }
 
+    @Test func `restricting an open default takes its role, unless the request names one`()
+        async throws
+    {
+        try await SecuredCluster.run { cluster, anonymous in
+            try await anonymous.setUser("root", "+@all role=admin")
+            let root = try await cluster.client(of: "root")
+            for (rules, shown) in [
+                ("reset on nopass +ping", "on nopass role=none"),
+                ("+echo role=admin", "on nopass role=admin"),
+                (">word -echo", "on role=admin"), ("nopass", "on nopass role=none"),
+            ] {
+                try await root.expectInline("ACL SETUSER default \(rules)", is: ok)
+                try await root.expectInline("ACL LIST", shows: "user default \(shown) ")
+            }
+        }
+    }
+
     @Test func `the log groups refusals, shows the latest first, and stays small`() async throws {
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "+get")

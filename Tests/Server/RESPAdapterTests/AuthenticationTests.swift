@@ -158,6 +158,21 @@ import Testing
         }
     }
 
+    @Test func `a token with a lower role than its user is no password`() async throws {
+        try await SecuredCluster.run { cluster, admin in
+            try await admin.setUser("ops", "~* +@all role=viewer")
+            let token = Token(
+                name: "t", user: "ops", role: .viewer, hash: SecretHash(hashing: "token".utf8),
+                createdAt: 0, createdBy: "ops", expiresAt: nil)
+            cluster.apply(.changeAccess(.addToken(token)))
+            let client = try await cluster.nodes[0].client()
+            try await client.expectInline("AUTH ops token", is: ok)
+            try await admin.expectInline("ACL SETUSER ops role=admin", is: ok)
+            try await client.waitForClose()
+            try await admin.expectInline("AUTH ops token", is: wrongPass)
+        }
+    }
+
     // MARK: B42
 
     @Test func `a stranger sends only small requests`() async throws {
@@ -212,6 +227,23 @@ import Testing
             try await strangers[0].waitForClose()
             try await cluster.client(of: "default").expect("PING", is: "+PONG\r\n")
             try await admin.expect("PING", is: "+PONG\r\n")
+        }
+    }
+
+    @Test func `a stranger makes room when users have most places`() async throws {
+        try await withPassword(configure: { $0.connectionLimit = 6 }) { cluster, _ in
+            var clients: [RESPClient] = []
+            for _ in 0..<3 { clients.append(try await cluster.client(of: "default")) }
+            for _ in 0..<2 {
+                clients.append(try await cluster.nodes[0].client())
+                try await clients.last?.expect("PING", is: noAuth)
+            }
+            clients.append(try await cluster.client(of: "default"))
+            try await clients[3].waitForClose()
+            try await clients[4].expect("AUTH", password, is: ok)
+            try await cluster.nodes[0].client().expectReply(
+                is: "-ERR max number of clients reached\r\n")
+            try await clients[0].expect("PING", is: "+PONG\r\n")
         }
     }
 

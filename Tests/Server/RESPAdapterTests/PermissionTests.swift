@@ -3,6 +3,7 @@ import ClusterService
 import EmberCluster
 import Keyspace
 import RedisTools
+import Synchronization
 import Testing
 
 @testable import RESPAdapter
@@ -102,10 +103,10 @@ import Testing
             "CLUSTER FAILOVER", "CLUSTER RESET", "CLUSTER SETSLOT 1 STABLE",
             "CLUSTER SETSLOT 1 NODE \(own)", "CLUSTER CANCELSLOTMIGRATIONS",
             "CLUSTER MIGRATESLOTS SLOTSRANGE 1 2 NODE \(own)", "CLUSTER MIGRATION IMPORT 1 2",
-            "CLUSTER MIGRATION CANCEL ALL",
+            "CLUSTER MIGRATION CANCEL ALL", "CONFIG SET slowlog-max-len 7",
         ]
         let forAdmins = [
-            "ACL SETUSER u role=admin", "ACL DELUSER u", "CONFIG SET requirepass x",
+            "ACL SETUSER u role=admin", "ACL DELUSER u", "CONFIG SET requirepass x", "SYNC",
             "MIGRATE example.org 7001 k 0 1", "MIGRATE 127.0.0.1 6379 k 0 1",
         ]
         for command in ServerCommand.all where command.spec.fullName.hasPrefix("cluster|") {
@@ -206,6 +207,31 @@ import Testing
             try await admin.expectInline("CLIENT KILL USER u", is: ":1\r\n")
             try await user.waitForClose()
             try await other.expect("PING", is: "+PONG\r\n")
+        }
+    }
+
+    @Test func `the audit has who pauses or kills clients, and who copies the keys`() async throws {
+        try await SecuredCluster.run { cluster, admin in
+            try await admin.setUser("u", "+ping")
+            let user = try await cluster.client(of: "u")
+            let details = Mutex<[String]>([])
+            cluster.nodes[0].audit.observe { record in
+                details.withLock { $0.append("\(record.user): \(record.detail)") }
+            }
+            for line in [
+                "CLIENT UNPAUSE", "CLIENT PAUSE 600000 WRITE", "CLIENT UNPAUSE",
+                "CLIENT KILL ID 999", "CLIENT KILL USER u",
+            ] {
+                _ = try await admin.askInline(line)
+            }
+            try await user.waitForClose()
+            _ = try? await admin.askInline("SYNC")
+            let recorded = details.withLock { $0 }
+            #expect(
+                recorded == [
+                    "default: pause_clients commands=write ms=600000", "default: unpause_clients",
+                    "default: kill_clients count=1", "default: copy_keys",
+                ])
         }
     }
 

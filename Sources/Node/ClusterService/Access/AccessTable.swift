@@ -40,7 +40,7 @@ package final class AccessTable: Sendable {
 
     /// - Parameters:
     ///   - tokens: Those that have not expired.
-    ///   - isOpen: Whether the user `default` is on, unless `users` has it.
+    ///   - isOpen: Whether the user `default` is on and an admin, unless `users` has it.
     init(
         users: OrderedTable<User>, tokens: [Token], bootstrapTokens: [SecretHash], isOpen: Bool,
         isKnown: Bool, importPasswords: [SecretHash] = [], cluster: ClusterID? = nil
@@ -48,6 +48,8 @@ package final class AccessTable: Sendable {
         var users = users
         var fallback = User.unrestricted(User.defaultName, isEnabled: isOpen && isKnown)
         fallback.needsNoPassword = true
+        // Whoever turns it on later must not make every stranger an admin by that.
+        if !isOpen { fallback.role = nil }
         let user = users[User.defaultName] ?? fallback
         users[user.name] = user
         byName = users
@@ -84,6 +86,12 @@ package final class AccessTable: Sendable {
         // A node that joins a cluster must not bring clients that have never had its password.
         if case .session(let origin) = credential, origin != cluster { credential = .none }
         return byName[login.principal.name].flatMap { Self.login($0, by: credential) }
+    }
+
+    /// False for a token with a lower role than its user. RESP refuses such a login, because it
+    /// would get all the keys and commands of the user.
+    package func hasRoleOfUser(_ login: Login) -> Bool {
+        login.principal.role == user(named: login.principal.name)?.role
     }
 
     /// The login for a RESP connection. As in Redis, those of `default` outlive a change of

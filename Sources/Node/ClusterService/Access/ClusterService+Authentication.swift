@@ -24,17 +24,21 @@ extension ClusterService {
         return attempt(by: FailureLimiter.Source(host: host(), user: "")) { nil }
     }
 
-    /// Checks a password. A token of the user counts as one, and so does the bootstrap token for
-    /// the user `bootstrap`. While the host is throttled, the right password is refused too.
+    /// Checks a password. A token with the whole role of the user counts as one, and so does the
+    /// bootstrap token for the user `bootstrap`. While the host is throttled, the right password is
+    /// refused too.
     ///
     /// - Parameter host: The client's address, without its port.
     package func authenticate(
         user: String, password: some Collection<UInt8>, from host: String
     ) -> Authentication {
         let hash = SecretHash(hashing: password)
-        if let login = login(token: hash), login.principal.name == user { return .accepted(login) }
-        let name = String(decoding: user.utf8.prefix(User.nameByteLimit), as: UTF8.self)
         let table = published.access.table
+        if let login = login(token: hash), login.principal.name == user, table.hasRoleOfUser(login)
+        {
+            return .accepted(login)
+        }
+        let name = String(decoding: user.utf8.prefix(User.nameByteLimit), as: UTF8.self)
         return attempt(by: FailureLimiter.Source(host: host, user: name)) {
             table.login(user: user, password: hash)
         }

@@ -25,7 +25,7 @@ package struct UserFields: Sendable {
 
     /// As in Redis, a user has either passwords or `nopass`.
     fileprivate func apply(to user: inout User) {
-        if let role { user.role = role }
+        let former = user
         if let isEnabled { user.isEnabled = isEnabled }
         if let rules { user.rules = rules }
         if let passwordHashes {
@@ -33,6 +33,7 @@ package struct UserFields: Sendable {
         }
         if let needsNoPassword { user.needsNoPassword = needsNoPassword }
         if user.needsNoPassword { user.passwordHashes = [] }
+        if let role { user.role = role } else { user.dropImpliedRole(changedFrom: former) }
     }
 }
 

@@ -84,6 +84,7 @@ final class AccessPolicy: Sendable {
     }
 
     func admit(_ head: HTTPRequestHead, to endpoint: HTTPEndpoint) -> HTTPAdmission {
+        if head.lacksCertificate { return refuse(head, as: nil, .certificateRequired) }
         let requirement = requirements[ObjectIdentifier(endpoint)] ?? AccessRequirement.none
         if let token = head.bearerToken {
             switch service.authenticate(token: token, from: head.clientAddress.hostDescription) {
@@ -137,9 +138,10 @@ final class AccessPolicy: Sendable {
     ) -> HTTPAdmission {
         // The credentials may be valid, and the client must not discard them.
         if case .unauthenticated = refusal, !gate.table.isKnown { return .refused(.usersUnknown) }
+        // With its path, every request could be a record of its own.
         let caller = Caller(
             principal: login?.principal ?? Principal(name: "", role: nil),
-            address: head.clientAddress.description, action: "\(head.method) \(head.path)")
+            address: head.clientAddress.description, action: "\(head.method) \(head.template)")
         service.recordRefusal(of: caller, because: refusal.cause)
         return .refused(refusal)
     }
@@ -152,6 +154,7 @@ extension HTTPRefusal {
         case .unauthenticated(hasToken: false): "no credentials"
         case .unauthenticated(hasToken: true), .throttled: "wrong token"
         case .forbidden(let role): "needs the role \(role)"
+        case .certificateRequired: "no client certificate"
         default: "foreign host or origin"
         }
     }

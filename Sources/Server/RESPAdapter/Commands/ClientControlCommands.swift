@@ -28,6 +28,7 @@ enum ClientControlCommands {
         }
         if isOldForm, found.isEmpty { throw .line("ERR No such client") }
         let (others, count) = (found.filter { $0 !== request.sender }.map(\.channel), found.count)
+        if !others.isEmpty { client.recordChange("kill_clients", "count=\(others.count)") }
         for channel in others { channel.close(promise: nil) }
         if others.count < count { client.close() }
         guard others.count == count, count > 0, !client.isInExec else {
@@ -111,6 +112,7 @@ enum ClientControlCommands {
                 "commands": isWrites ? "write" : "all", "ms": "\(timeout)",
                 "client": "\(request.sender.address)",
             ])
+        client.recordChange("pause_clients", "commands=\(isWrites ? "write" : "all") ms=\(timeout)")
         guard server.settings.threads > 1, !client.isInExec else { return reply.ok() }
         // A thread that runs a task has ended its batch, and its next batch sees the pause.
         var loops: [any EventLoop] = []
@@ -125,11 +127,12 @@ enum ClientControlCommands {
             })
     }
 
-    static func unpause(_ request: Request, into reply: inout ReplyWriter) {
+    static func unpause(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         let server = request.server
         if server.pause.scope(at: NodeClock.now()) != nil {
             server.logger.notice(
                 "clients unpaused", metadata: ["client": "\(request.sender.address)"])
+            client.recordChange("unpause_clients")
         }
         server.pause.endIfOver(at: .distantFuture, in: server.keyspace)
         reply.ok()

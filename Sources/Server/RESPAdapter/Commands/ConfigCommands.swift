@@ -124,6 +124,7 @@ enum ConfigCommands {
             }
         }
         if !newValues.isEmpty {
+            try client.authorize(.operator)
             let summary = ChangeSummary(
                 "configure", of: "node:\(request.view.selfID)", newValues.joined(separator: " "))
             changes.append { [service = client.service] in service.recordChange(summary) }

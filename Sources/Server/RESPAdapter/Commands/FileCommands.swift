@@ -61,11 +61,16 @@ enum FileCommands {
     }
 
     /// `SYNC`: a length, then the file. Nothing follows it, so the connection closes.
-    static func sync(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
+    static func sync(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
         guard !client.options.isReplica else { return refuseReplica(request, into: &reply) }
+        // It is a backup, and no key pattern restricts it.
+        try client.authorize(.admin)
         guard client.shareChannel() else {
             return reply.error("ERR SYNC and PSYNC are invalid with pending output")
         }
+        client.recordChange("copy_keys")
         let reader = FileReader(
             channel: request.sender.channel, name: request.sender.address,
             timeout: request.server.settings.stallLimit, log: request.server.logger)

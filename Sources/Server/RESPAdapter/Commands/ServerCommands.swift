@@ -165,7 +165,7 @@ extension ServerCommand {
             .now(ClientCommands.trackingInfo)),
         Row(
             "unpause", 2, [.admin, .noScript, .always], [.slowAdmin, .connection],
-            .now(ClientControlCommands.unpause)),
+            .client(ClientControlCommands.unpause)),
     ]
 
     private static let config: [Row] = [

@@ -79,6 +79,12 @@ struct Client {
     /// The service, acting for this client and its present command.
     var service: ClusterService { connection.service }
 
+    /// Tells the audit what the present command does to this node.
+    func recordChange(_ name: String, _ detail: String = "") {
+        let service = connection.service
+        service.recordChange(ChangeSummary(name, of: "node:\(service.view.selfID)", detail))
+    }
+
     /// Asks the service whether the user has the role.
     func authorize(_ role: AccessRole) throws(CommandError) {
         do throws(ClusterError) {

@@ -61,7 +61,7 @@ extension RESPConnection {
         guard let login = state.pointee.access.login else {
             return adopt(state.pointee.access.isRevoked ? nil : implicitLogin(in: table), in: table)
         }
-        adopt(table.renewed(login), in: table)
+        adopt(table.renewed(login).flatMap { table.hasRoleOfUser($0) ? $0 : nil }, in: table)
         guard state.pointee.access.login == nil else { return }
         state.pointee.access.isRevoked = true
         state.pointee.closesWhenServed = true
@@ -99,7 +99,7 @@ extension RESPConnection {
             return false
         case .refused:
             // A name that no user has may be a password in the wrong place.
-            let shown = known.user(named: name) == nil ? "(unknown)" : name
+            let shown = known.user(named: name) == nil ? AuditBuffer.unknownUser : name
             record(.auth, of: "AUTH".utf8, by: shown)
             audit("wrong password, or the user is off", claiming: shown)
             throw .line("WRONGPASS invalid username-password pair or user is disabled.")

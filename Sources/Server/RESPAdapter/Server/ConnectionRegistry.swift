@@ -97,9 +97,13 @@ final class ConnectionRegistry: Sendable {
     }
 
     /// Nil when the server is full or stopping.
-    func admit(_ channel: any Channel, isTLS: Bool, at now: Instant) -> ClientInfo? {
+    ///
+    /// - Parameter isReplacing: The caller closes another connection, so the limit does not count.
+    func admit(
+        _ channel: any Channel, isTLS: Bool, at now: Instant, isReplacing: Bool = false
+    ) -> ClientInfo? {
         state.withLock { state in
-            guard state.clients.count < limit, !state.isStopping else { return nil }
+            guard isReplacing || state.clients.count < limit, !state.isStopping else { return nil }
             state.lastID += 1
             let info = ClientInfo(id: state.lastID, channel: channel, isTLS: isTLS, at: now)
             state.clients[info.id] = info

@@ -174,7 +174,14 @@ package final class RESPServer: Sendable {
         statistics.connectionsReceived.wrappingAdd(1, ordering: .relaxed)
         let pipeline = channel.pipeline.syncOperations
         if let tls { try pipeline.addHandler(TLSHandler(accepting: channel, tls)) }
-        if let info = context.registry.admit(channel, isTLS: tls != nil, at: NodeClock.now()) {
+        let (registry, now) = (context.registry, NodeClock.now())
+        var info = registry.admit(channel, isTLS: tls != nil, at: now)
+        // Nobody is refused while a stranger has a place.
+        if info == nil, let stranger = context.access.removeOldestUnauthenticated() {
+            info = registry.admit(channel, isTLS: tls != nil, at: now, isReplacing: true)
+            stranger.close(promise: nil)
+        }
+        if let info {
             try pipeline.addHandler(RESPConnection(context, info: info, thread: thread))
         } else {
             statistics.connectionsRejected.wrappingAdd(1, ordering: .relaxed)

@@ -98,6 +98,14 @@ final class ServerAccess: Sendable {
         }
     }
 
+    /// The caller closes it.
+    func removeOldestUnauthenticated() -> (any Channel)? {
+        unauthenticated.withLock { channels in
+            guard let oldest = channels.keys.min() else { return nil }
+            return channels.removeValue(forKey: oldest)
+        }
+    }
+
     func removeUnauthenticated(_ info: ClientInfo) {
         unauthenticated.withLock { $0[info.id] = nil }
     }

@@ -12,6 +12,7 @@ struct RunningAPI: Sendable {
     let port: UInt16
     let router: Router
     let api: ControlAPI
+    let audit: AuditBuffer
 
     func send(_ request: Request) async throws -> Reply {
         try await Client.send(request, to: port)
@@ -44,7 +45,7 @@ struct RunningAPI: Sendable {
         defer { auditing.cancel() }
         let running = RunningAPI(
             cluster: cluster, persistence: persistence, port: port,
-            router: ControlAPI.router(service, about: about), api: api)
+            router: ControlAPI.router(service, about: about), api: api, audit: service.audit)
         let result: Result<Void, any Error>
         do { result = .success(try await body(running)) } catch { result = .failure(error) }
         ticking.cancel()

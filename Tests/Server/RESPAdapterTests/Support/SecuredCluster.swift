@@ -67,7 +67,13 @@ final class SecuredCluster: Sendable {
         guard case .propose(let command) = call, case .changeAccess = command.action else {
             return try await ScriptedControlPlane.agreeing(call)
         }
-        return log.withLock { log in
+        return apply(command)
+    }
+
+    /// Changes users or tokens without a client.
+    @discardableResult
+    func apply(_ command: ClusterCommand) -> EngineAnswer {
+        log.withLock { log in
             log.index += 1
             let outcome = log.state.apply(command, at: log.index)
             var fixture = Self.fixture
