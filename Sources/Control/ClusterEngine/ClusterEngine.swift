@@ -54,6 +54,8 @@ package struct ClusterEngine: Sendable {
     var gossip: GossipCore
     var addresses = AddressBook()
     var joiner = Joiner()
+    /// The host keeps this up to date.
+    package var posture = AccessPosture.open
     var readmission = Readmission()
     var clones: CloneWatch
     var splitBrain: SplitBrainGuard

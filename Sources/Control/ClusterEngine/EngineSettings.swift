@@ -95,6 +95,10 @@ package struct EngineSettings: Sendable {
     /// only a node with an API needs it. Default false.
     package var keepsEvents = false
 
+    /// Whether the bus accepts messages in clear. Such a node joins no cluster that has users.
+    /// Default false.
+    package var acceptsClearMessages = false
+
     package init() {}
 
     /// The level that this binary announces, and at which it founds a cluster.

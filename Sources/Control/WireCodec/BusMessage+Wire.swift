@@ -229,7 +229,8 @@ extension Introduction: WireCodable {
         writer.bool(canAdmit)
         writer.bool(isInviting)
         writer.list(others)
-        if credentials != 0 { writer.uint64(credentials) }
+        if credentials != 0 || isClosedByFile { writer.uint64(credentials) }
+        if isClosedByFile { writer.uint64(1) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -241,7 +242,13 @@ extension Introduction: WireCodable {
             others: try reader.list("others", limit: Self.otherLimit))
         guard reader.remaining >= 8 else { return }
         credentials = try reader.uint64("credentials")
-        try reader.refuseDefaults("credentials", credentials == 0)
+        guard reader.remaining >= 8 else {
+            try reader.refuseDefaults("credentials", credentials == 0)
+            return
+        }
+        let flags = try reader.uint64("flags")
+        isClosedByFile = flags & 1 != 0
+        try reader.refuseDefaults("flags", flags != 1)
     }
 }
 

@@ -129,6 +129,8 @@ package struct Introduction: Hashable, Sendable {
     package let others: [NodeAddress]
     /// ``ClusterState/credentialDigest``; 0 without users, and from older versions.
     package var credentials: UInt64 = 0
+    /// Whether the sender has a bootstrap token file, and lets no anonymous client begin a meeting.
+    package var isClosedByFile = false
 
     /// The number of members that may fail at the same time, plus one.
     package static let otherLimit = 3

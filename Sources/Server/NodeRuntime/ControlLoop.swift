@@ -28,6 +28,7 @@ final class ControlLoop: BusReceiver {
     private var isRunning = false
     private var isTurnScheduled = false
     private var isStorageFull = false
+    private var accessGeneration: UInt64 = 0
     private let counters: BusCounters
     private var strangers = (since: Instant.zero, last: Instant.zero, recurrence: Recurrence())
     private var otherVersions = Recurrence()
@@ -131,6 +132,7 @@ final class ControlLoop: BusReceiver {
         guard isRunning else { return }
         // A request for the lease may follow, and must carry the present end of the stream.
         engine.streamCame(to: streamOffset)
+        followAccess()
         if engine.receive(message, from: peer, at: NodeClock.now()) { scheduleTurn() }
     }
 
@@ -271,8 +273,27 @@ final class ControlLoop: BusReceiver {
     private func input(_ body: (inout ClusterEngine, Instant) -> Void) {
         guard isRunning else { return }
         engine.streamCame(to: streamOffset)
+        followAccess()
         body(&engine, NodeClock.now())
         scheduleTurn()
+    }
+
+    private func followAccess() {
+        let generation = published.access.generation
+        guard generation != accessGeneration else { return }
+        accessGeneration = generation
+        engine.posture = published.access.posture
+    }
+
+    /// A node that takes the first user has checked only its own bus.
+    private func protectBus(for state: ClusterState) {
+        guard bus.guard.hasSecret, bus.guard.acceptsClear, state.hasCredentials else { return }
+        bus.requireSeals()
+        log.warning(
+            """
+            the cluster has users, so the bus refuses messages in clear; this node starts again \
+            only with --cluster-secret-phase required
+            """)
     }
 
     /// All inputs of one turn of the loop share its writes and messages.
@@ -321,6 +342,7 @@ extension ControlLoop: NodePorts {
     }
 
     func publish(_ view: ClusterView) {
+        protectBus(for: view.state)
         dispatcher.publish(view, through: self)
         if let witness { bus.setNotice(engine.deathNotice, in: cluster, with: witness) }
     }

@@ -2,6 +2,7 @@
 //
 //   lock              held (flock) while a process uses the directory; the directory is locked too
 //   ports.json        the ports in use, for scripts
+//   closed            present while the node needs credentials (`ClosedMark`)
 //
 // The directory is opened once, and every file in it is reached through that descriptor. So a node
 // continues in its directory after the directory is moved. It never writes into a new directory at

@@ -63,6 +63,7 @@ package final class NodeRuntime: ControlPlane {
     private let stored: StoredIdentity
     private let recovered: RecoveredLog<ClusterCommand>
     private let nodeLog: NodeLog
+    private let closedMark: ClosedMark
     private let log: Logger
     private let group: MultiThreadedEventLoopGroup
     private let loop: any EventLoop
@@ -85,6 +86,7 @@ package final class NodeRuntime: ControlPlane {
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         loop = group.next()
         published = PublishedState(view: .starting(stored.identity, boot: stored.boot))
+        closedMark = ClosedMark(in: directory.path, for: published.access, log: log)
     }
 
     /// Recovers the node from its directory.
@@ -148,8 +150,10 @@ package final class NodeRuntime: ControlPlane {
                 host: listening.host, port: listening.busPort, receiver: relay.value
             ).flatMapThrowing {
                 let address = listening.announced(busPort: bus.value.port)
+                var own = settings
+                own.acceptsClearMessages = protection?.phase != .required
                 let engine = try Self.makeEngine(
-                    stored, recovered, at: place, address: address, settings: settings)
+                    stored, recovered, at: place, address: address, settings: own)
                 guard protection?.phase == .required || !engine.knowsCredentials else {
                     throw Self.missingSecret
                 }
@@ -285,6 +289,7 @@ package final class NodeRuntime: ControlPlane {
         }
         try? await loop.submit { control.value.stop() }.get()
         running.writer.stop()
+        closedMark.save()
         directory.release()
         try? await group.shutdownGracefully()
     }

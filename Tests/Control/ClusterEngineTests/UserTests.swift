@@ -64,6 +64,70 @@ import WireCodec
         #expect(cluster.meet(0, 3) == .success(.met(cluster.id(3))))
     }
 
+    @Test func `a user that is committed just before the seal is not lost`() {
+        let cluster = VirtualCluster(nodes: 2, seed: 5)
+        cluster.run(for: .milliseconds(200))
+        // The disk is slow, so the node confirms the join before it has applied the user.
+        cluster.nodes[1].diskFreeAt = cluster.now.advanced(by: .milliseconds(50))
+        _ = cluster.call(1, .propose(.changeAccess(.putUsers([User(name: "ann")]))))
+        #expect(invite(1, at: 0, of: cluster) == .failure(.joinRefused(.discardsUsers)))
+        cluster.run(for: .seconds(1))
+        #expect(cluster.state(1)?.users["ann"] != nil && cluster.state(1)?.seal == nil)
+        let wasSealed = cluster.events.contains {
+            if case .joinTakenBack = $0.event { true } else { false }
+        }
+        #expect(wasSealed)
+    }
+
+    @Test func `a node with a token file is not taken over by one without`() throws {
+        let cluster = VirtualCluster(nodes: 3, seed: 6)
+        cluster.run(for: .milliseconds(200))
+        cluster.nodes[0].engine?.posture = .closedByFile
+        cluster.nodes[2].engine?.posture = .closedByFile
+        try add("evil", through: 1, of: cluster)
+        // A stranger can close an open node.
+        for posture in [AccessPosture.open, .closed] {
+            cluster.nodes[1].engine?.posture = posture
+            #expect(invite(0, at: 1, of: cluster) == .failure(.closedToMeeting))
+            #expect(cluster.meet(1, 0) == .failure(.closedToMeeting))
+        }
+        #expect(invite(0, at: 2, of: cluster) == .success(.met(cluster.id(0))))
+        #expect(cluster.state(0)?.users["evil"] == nil)
+    }
+
+    @Test func `a closed cluster takes in whom it invites, and nodes with its users`() throws {
+        let cluster = VirtualCluster(nodes: 4, seed: 7)
+        cluster.run(for: .milliseconds(200))
+        for node in [0, 3] { try add("ann", through: node, of: cluster) }
+        // Node 1 is open, and node 2 has been removed from a closed cluster.
+        for node in [0, 2, 3] { cluster.nodes[node].engine?.posture = .closed }
+        for node in [1, 2] {
+            #expect(cluster.meet(node, 0) == .failure(.closedToMeeting))
+            #expect(invite(node, at: 0, of: cluster) == .success(.met(cluster.id(node))))
+        }
+        #expect(cluster.meet(3, 0) == .success(.met(cluster.id(0))))
+    }
+
+    @Test func `a node whose bus accepts messages in clear joins no cluster with users`() throws {
+        let cluster = VirtualCluster(nodes: 1, seed: 8)
+        cluster.settings.acceptsClearMessages = true
+        let clear = cluster.addNode()
+        cluster.run(for: .milliseconds(200))
+        try add("ann", through: 0, of: cluster)
+        #expect(cluster.meet(0, clear) == .failure(.joinNeedsProtectedBus))
+        #expect(cluster.meet(clear, 0) == .failure(.joinNeedsProtectedBus))
+        #expect(cluster.state(0)?.nodes.count == 1)
+    }
+
+    private func invite(_ other: Int, at node: Int, of cluster: VirtualCluster)
+        -> Result<EngineAnswer, ClusterError>?
+    {
+        let address = cluster.nodes[other].address
+        let target = JoinTarget(
+            host: address.host, respPort: address.respPort, busPort: address.busPort)
+        return cluster.answer(node, .meet(target, .invite))
+    }
+
     /// B50 of the field reports.
     @Test func `no user is written while a member could not read it`() {
         let cluster = VirtualCluster(nodes: 2, seed: 4, old: [0])

@@ -137,4 +137,54 @@ import WireCodec
             await one.stop()
         }
     }
+
+    @Test func `a token file keeps out a node that has only the secret`() async throws {
+        let protection = BusProtection(ring: try ring(first))
+        let closed = try await start("a", 7_001, protection)
+        let other = try await start("b", 7_002, protection)
+        closed.runtime.published.access.setBootstrapTokens([])
+        await #expect(throws: ClusterError.self) { _ = try await other.meet(closed) }
+        other.runtime.published.access.setBootstrapTokens([])
+        _ = try await other.meet(closed)
+        await other.stop()
+        await closed.stop()
+    }
+
+    @Test func `a node that has left a closed cluster is closed after a restart`() async throws {
+        let protection = BusProtection(ring: try ring(first))
+        let one = try await start("a", 7_001, protection)
+        let other = try await start("b", 7_002, protection)
+        _ = try await other.meet(one)
+        await expectTogether([one, other])
+        one.runtime.published.access.configure(hasClusterSecret: true)
+        try await one.service.changeUser(named: "default") { $0.isEnabled = false }
+        await other.sees("the user") { $0.state.users["default"] != nil }
+        try await one.service.removeNode(other.id)
+        let cluster = one.service.view.state.id
+        await other.sees("its removal") { $0.state.id != cluster }
+        await other.stop()
+        let again = try await start("b", 7_002, protection)
+        #expect(again.service.view.state.users["default"] == nil)
+        #expect(again.runtime.published.access.table.anonymous == nil)
+        await again.stop()
+        await one.stop()
+    }
+
+    @Test func `with the first user, a member refuses messages in clear`() async throws {
+        let ring = try ring(first)
+        let one = try await start("a", 7_001, BusProtection(ring: ring))
+        let other = try await start("b", 7_002, BusProtection(ring: ring, phase: .sending))
+        _ = try await other.meet(one)
+        await expectTogether([one, other])
+        one.runtime.published.access.configure(hasClusterSecret: true)
+        try await one.service.changeUser(named: "ann") { $0.isEnabled = true }
+        await other.sees("the user") { $0.state.users["ann"] != nil }
+        let stranger = RawSocket(.datagram, to: other.address.busPort)
+        stranger.send([UInt8]("EMBG in clear".utf8))
+        let counters = other.runtime.busCounters
+        await other.sees("a refusal") { _ in counters.disbelieved.value == 1 }
+        try await other.service.addSlotsHere(slots(0, 9))
+        await other.stop()
+        await one.stop()
+    }
 }

@@ -20,6 +20,7 @@
 // its own cluster and keeps its slots and keys. It cancels when
 //   - the target refuses,
 //   - the operator asks for it,
+//   - it has users, and does not know that the target has the same ones,
 //   - ``EngineSettings/sealTimeout`` has passed,
 //   - the contact has moved to another cluster; then the joiner seals itself for that cluster,
 //   - the contact is sealed too, and the joiner's cluster id is smaller than the target's. In a
@@ -48,6 +49,7 @@ extension ClusterEngine {
             isInviting: meetings.isInviting || state.jobs.contains { !$0.status.isEnded },
             others: someOthers)
         introduction.credentials = state.credentialDigest
+        introduction.isClosedByFile = posture == .closedByFile
         return introduction
     }
 
@@ -92,8 +94,16 @@ extension ClusterEngine {
         {
             return .joinRefused(.withdrawn)
         }
-        guard introduction.intent == .confirm else { return nil }
+        if isBusTooOpen(for: introduction) { return .joinNeedsProtectedBus }
+        guard introduction.intent == .confirm else {
+            let own = self.introduction(introduction.intent, at: now)
+            return posture.accepts(introduction, as: own) ? nil : .closedToMeeting
+        }
         return obstacle(to: introduction.identity).map { .joinRefused($0) }
+    }
+
+    private func isBusTooOpen(for other: Introduction) -> Bool {
+        settings.acceptsClearMessages && other.credentials != 0
     }
 
     /// The reason why the log would refuse to admit this node; nil when it would admit it.
@@ -143,15 +153,18 @@ extension ClusterEngine {
         guard introduction.canAdmit else {
             return notifyMeetings(with: peer.cluster, .joinRefused(.leaderless))
         }
-        seal(into: peer, introduction.others, at: now)
+        guard !isBusTooOpen(for: introduction) else {
+            return notifyMeetings(with: peer.cluster, .joinNeedsProtectedBus)
+        }
+        seal(into: introduction, at: now)
     }
 
     // MARK: 3) Sealing
 
-    private mutating func seal(
-        into target: PeerIdentity, _ others: [NodeAddress], at now: Instant
-    ) {
-        joiner.prepare([target.address] + others)
+    private mutating func seal(into introduction: Introduction, at now: Instant) {
+        let target = introduction.identity
+        joiner.prepare([target.address] + introduction.others)
+        joiner.targetCredentials = introduction.credentials
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
         proposeInternally(.seal(seal), at: now)
@@ -163,6 +176,10 @@ extension ClusterEngine {
 
     mutating func continueJoin(at now: Instant) {
         guard let seal = state.seal, let node = state.nodes[local.id] else { return }
+        // A user may have been committed between the confirmation and the seal. None follows it.
+        guard !state.hasCredentials || state.credentialDigest == joiner.targetCredentials else {
+            return takeBack(seal, .joinRefused(.discardsUsers), at: now)
+        }
         switch joiner.nextStep(for: seal, settings: settings, at: now) {
         case nil: break
         case .giveUp: takeBack(seal, .unreachable(address: seal.contact.resp), at: now)
@@ -215,8 +232,12 @@ extension ClusterEngine {
         own.sealedFor = nil
         let verdict = JoinRule.verdict(left: own, right: introduction)
         takeBack(seal, .joinRefused(.sealed(target: contact.cluster)), at: now)
-        if verdict == .leftJoins, introduction.canAdmit {
-            self.seal(into: contact, introduction.others, at: now)
+        // Nobody has begun a meeting with that cluster, so it must have the same access.
+        let isAlike =
+            own.credentials == introduction.credentials
+            && own.isClosedByFile == introduction.isClosedByFile
+        if verdict == .leftJoins, introduction.canAdmit, isAlike {
+            self.seal(into: introduction, at: now)
         }
     }
 

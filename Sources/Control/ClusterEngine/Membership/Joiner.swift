@@ -36,6 +36,8 @@ struct Joiner: Sendable {
     /// The operator has cancelled the join into this cluster. Until the given time it does not
     /// begin again.
     private var declined: (target: ClusterID, until: Instant)?
+    /// The ``ClusterState/credentialDigest`` that the target has confirmed; 0 after a restart.
+    var targetCredentials: UInt64 = 0
 
     private static let confirmationLimit = 8
     private static let contactLimit = 8

@@ -1,4 +1,4 @@
-import ClusterEngine
+package import ClusterEngine
 package import EmberCluster
 import RaftConsensus
 import SecretHashing
@@ -43,6 +43,26 @@ package final class AccessGate: Sendable {
 
     /// Whether the bus of this node refuses peers without the secret.
     var hasClusterSecret: Bool { state.withLock { $0.hasClusterSecret } }
+
+    /// Whether the log, or that of a former cluster, has closed this node.
+    package var wasClosed: Bool { state.withLock { $0.wasClosed } }
+
+    package var posture: AccessPosture {
+        state.withLock { state -> AccessPosture in
+            let role: AccessRole = state.table.anonymous?.principal.role ?? .viewer
+            if role >= .operator { return .open }
+            if state.bootstrapTokens != nil { return .closedByFile }
+            return state.table.isKnown || state.wasClosed ? .closed : .open
+        }
+    }
+
+    /// An earlier process has found ``wasClosed``. To be called before any port is open.
+    package func stayClosed() {
+        update { state in
+            state.wasClosed = true
+            return true
+        }
+    }
 
     /// Calls `observer` after each change of the table, on the thread that made it. It must not
     /// block.

@@ -272,6 +272,13 @@ final class Bus {
         restartStreams()
     }
 
+    /// Goes to the phase `required`. All streams restart, because they may be in clear.
+    func requireSeals() {
+        `guard`.requireSeals()
+        lastNotice = nil
+        restartStreams()
+    }
+
     /// This node belongs to another cluster now, so every stream must restart with a new hello.
     func restartStreams() {
         closeStreams { _, _ in true }

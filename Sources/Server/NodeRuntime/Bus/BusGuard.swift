@@ -26,7 +26,7 @@ package struct BusProtection: Equatable, Sendable {
 ///
 /// Confined to the control event loop.
 final class BusGuard {
-    private let phase: BusProtection.Phase?
+    private var phase: BusProtection.Phase?
     private var sealer: DatagramSealer?
     private var opener: DatagramOpener?
 
@@ -41,6 +41,11 @@ final class BusGuard {
     func replaceRing(_ ring: KeyRing) {
         sealer?.ring = ring
         opener?.ring = ring
+    }
+
+    /// Nothing is done on a node that has no secret.
+    func requireSeals() {
+        if hasSecret { phase = .required }
     }
 
     var hasSecret: Bool { phase != nil }
@@ -87,7 +92,7 @@ final class BusGuard {
         IncomingStream(opener: opener.map { StreamOpener(ring: $0.ring) }, guard: self)
     }
 
-    fileprivate var acceptsClear: Bool { phase != .required }
+    var acceptsClear: Bool { phase != .required }
 
     fileprivate func trusts(_ stream: StreamOpener) -> Bool {
         opener.map { stream.isTrusted(by: $0.ring) } ?? false
@@ -110,7 +115,10 @@ struct IncomingStream {
     mutating func receive(
         _ bytes: some Collection<UInt8>
     ) throws(BusSecurityError) -> [UInt8] {
-        try input.receive(bytes) { `guard`.trusts($0) }
+        let plain = try input.receive(bytes) { `guard`.trusts($0) }
+        // The stream may be older than the phase.
+        if input.isClear, !`guard`.acceptsClear { throw .clear }
+        return plain
     }
 }
 
@@ -133,6 +141,10 @@ struct StreamInput: Sendable {
     /// The first bytes to send; nil without a secret.
     var greeting: [UInt8]? {
         if case .undecided(let opener, _) = mode { opener.greeting } else { nil }
+    }
+
+    fileprivate var isClear: Bool {
+        if case .clear = mode { true } else { false }
     }
 
     /// - Parameter isTrusted: Whether the sender's secret is still one of the cluster's. By default

@@ -1,0 +1,41 @@
+// Who may begin a meeting with a closed node (DESIGN D16).
+//
+// The cluster secret shows that a peer is a node. It does not show who has told that node to meet
+// this one: an open node obeys anybody. That a peer is closed shows nothing either, because a
+// stranger can close an open node with users of its own. But no client can give a node a token
+// file, or the users of another cluster without knowing their passwords.
+
+import EmberCluster
+import WireCodec
+
+/// Whether a client without credentials may change the cluster at this node.
+package enum AccessPosture: Equatable, Sendable {
+    case open
+    /// Closed by the log, or by that of a former cluster.
+    case closed
+    /// Closed, and the node has a bootstrap token file.
+    case closedByFile
+
+    /// Whether a node that has introduced itself as `own` takes part in a meeting that `asker` has
+    /// begun.
+    func accepts(_ asker: Introduction, as own: Introduction) -> Bool {
+        if self == .open || asker.isClosedByFile { return true }
+        guard asker.credentials != 0 else { return false }
+        if asker.credentials == own.credentials { return true }
+        // A removed node has nothing to lose, and nobody can log in there to begin a meeting.
+        return self == .closed && own.slots.isEmpty
+            && JoinRule.verdict(left: asker, right: own) == .rightJoins
+    }
+}
+
+// Members at every feature level can read these in a job.
+extension ClusterError {
+    static let closedToMeeting = ClusterError.unsupported(
+        "the other node needs credentials, and meets only nodes that are closed by a bootstrap "
+            + "token file or have the same users; give every node such a file, or begin the join "
+            + "at the other node")
+
+    static let joinNeedsProtectedBus = ClusterError.unsupported(
+        "one side has users, and they need a protected bus; start the other node with "
+            + "--cluster-secret-file, in the phase 'required'")
+}
