@@ -6,7 +6,7 @@ set -euo pipefail
 #
 #   require_swift                  a toolchain of at least `swift_minimum` is first in PATH
 #   ensure_packages PROBE=PACKAGE  Debian packages whose probe is missing (see `is_present`)
-#   ensure_python_tools FILE       a private environment in .build/venv, first in PATH
+#   ensure_python_tools FILE [DIR] a private environment in .build/DIR (venv), first in PATH
 #   build_jobs                     how many compilers this machine can run at once
 #   build_release PRODUCT [OPTION…]  the product in release; sets `program` to it
 
@@ -118,15 +118,16 @@ ROOT
 # Several tools of PyPI, away from the system's Python. The list is kept beside the environment, so
 # that a changed list is installed again and an unchanged one costs nothing.
 ensure_python_tools() {
-    local list=$1 venv=$repository/.build/venv
+    local list=$1 name=.build/${2:-venv}
+    local venv=$repository/$name
     if ! cmp --silent "$list" "$venv/installed.txt" || ! "$venv/bin/python3" -c '' 2>/dev/null; then
         ensure_packages py:ensurepip=python3-venv
-        note "installing Python tools into .build/venv"
+        note "installing Python tools into $name"
         mkdir -p "$repository/.build"
         /usr/bin/python3 -m venv --clear "$venv"
         "$venv/bin/python3" -m pip install --quiet --disable-pip-version-check \
             --requirement "$list" >&2 ||
-            fail "pip could not install $list into .build/venv; check the network and run again"
+            fail "pip could not install $list into $name; check the network and run again"
         cp "$list" "$venv/installed.txt"
     fi
     export PATH=$venv/bin:$PATH

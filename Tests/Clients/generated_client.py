@@ -1,0 +1,58 @@
+"""Drives four blank nodes with the generated client; `generated` runs it."""
+
+import ssl
+import sys
+import time
+
+from ember_client import AuthenticatedClient, models
+from ember_client.api.access import create_token, set_user
+from ember_client.api.cluster import bootstrap_cluster
+from ember_client.api.shards import get_shard, list_shards, start_failover
+from ember_client.api.slots import start_migration, start_rebalance
+
+api, bootstrap_token, *addresses = sys.argv[1:]
+
+
+def connect(token):
+    return AuthenticatedClient(api, token, verify_ssl=ssl.create_default_context(cafile="ca.crt"))
+
+
+def run(operation, client, body):
+    job = operation.sync(client=client, body=body, wait="60s", idempotency_key=operation.__name__)
+    assert isinstance(job, models.Operation) and job.state == "succeeded", job
+
+
+def slot_counts():
+    return sorted(shard.slot_count for shard in list_shards.sync(client=client).shards)
+
+
+admin = connect(bootstrap_token)
+nodes = [models.NodeTarget(address=address) for address in addresses]
+run(bootstrap_cluster, admin, models.ClusterManifest(nodes=nodes, replicas_per_shard=1))
+assert list_shards.sync(client=connect("wrong")).status == 401
+
+set_user.sync("deploy", client=admin, body=models.UserRequest(role=models.UserRole.OPERATOR))
+made = create_token.sync(client=admin, body=models.TokenRequest(name="deploy", user="deploy"))
+client = connect(made.secret)
+assert slot_counts() == [8192, 8192]
+
+source, target = list_shards.sync(client=client).shards
+slots = models.SlotRange(start=source.slots[0].start, end=source.slots[0].start + 999)
+run(start_migration, client, models.MigrationRequest(slots=[slots], target_shard_id=target.id))
+assert slot_counts() == [7192, 9192]
+
+plan = start_rebalance.sync(client=client, body=models.RebalanceRequest(), dry_run=True)
+assert isinstance(plan, models.Plan) and plan.plan and not plan.blockers, plan
+assert slot_counts() == [7192, 9192]
+request = models.RebalanceRequest(plan=plan.plan, based_on_revision=plan.based_on_revision)
+run(start_rebalance, client, request)
+assert slot_counts() == [8192, 8192]
+
+deadline = time.monotonic() + 60
+while not get_shard.sync(source.id, client=client).in_sync_replica_ids:
+    assert time.monotonic() < deadline, "the replica does not catch up"
+    time.sleep(0.2)
+request = models.FailoverRequest(shard_id=source.id, expected_primary_id=source.primary_id)
+run(start_failover, client, request)
+assert get_shard.sync(source.id, client=client).primary_id == source.replica_ids[0]
+assert start_failover.sync(client=client, body=request).status == 412
