@@ -32,6 +32,7 @@ def try_redis_py(protocol):
 
 
 async def try_glide():
+    glide.Logger.set_logger_config(glide.LogLevel.ERROR)
     tls = glide.TlsAdvancedConfiguration(root_pem_cacerts=Path("ca.crt").read_bytes())
     client = await glide.GlideClusterClient.create(
         glide.GlideClusterClientConfiguration(

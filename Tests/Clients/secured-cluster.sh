@@ -10,7 +10,8 @@ source "$(dirname "${BASH_SOURCE[0]}")/../../deploy/lib/prepare.sh"
 
 ensure_packages curl=curl jq=jq openssl=openssl
 ensure_python_tools "$repository/Tests/Clients/python-tools.txt" venv-clients
-if [[ -n ${EMBER_NODE:-} ]]; then program=$(realpath "$EMBER_NODE"); else build_release ember-node; fi
+[[ -n ${EMBER_NODE:-} ]] || build_release ember-node
+program=$(realpath "${EMBER_NODE:-$program}")
 unset EMBER_NODE # A node would read it as a setting.
 
 umask 077
@@ -19,9 +20,11 @@ cd "$folder"
 export CURL_CA_BUNDLE=$folder/ca.crt no_proxy=127.0.0.1
 
 stop_nodes() {
-    ((${#pids[@]} == 0)) || kill "${pids[@]}" || fail "a process has ended by itself"
+    local pid has_crashed=0
+    for pid in "${pids[@]}"; do kill "$pid" || has_crashed=1; done
     wait
     pids=()
+    ((has_crashed == 0)) || fail "a process has ended by itself; the logs are in $folder"
 }
 finish() {
     local status=$?
