@@ -9,6 +9,7 @@ import json
 import os
 import pathlib
 import re
+import secrets
 import shutil
 import signal
 import socket
@@ -33,12 +34,13 @@ class Trouble(Exception):
 class Server:
     """A program that runs until the end of the `with` block."""
 
-    def __init__(self, name, words, directory):
+    def __init__(self, name, words, directory, **environment):
         self.name = name
         self.log = directory / f"{name}.log"
         with self.log.open("wb") as log:
             self.process = subprocess.Popen(
-                words, cwd=directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                words, cwd=directory, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
+                env={**os.environ, **environment})
 
     def __enter__(self):
         return self
@@ -127,6 +129,22 @@ def ask(port, *words):
         return connection.recv(4_096)
 
 
+def secret_file(path):
+    """Writes a cluster secret or a bootstrap token, and returns the path."""
+    path.touch(0o600)
+    path.write_text(secrets.token_hex(32))
+    return path
+
+
+def certificate(directory):
+    """Makes a P-256 certificate for loopback, and returns the files of it and of its key."""
+    files = directory / "server.crt", directory / "server.key"
+    run("openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+        "-subj", "/CN=ember", "-addext", "subjectAltName=IP:127.0.0.1",
+        "-out", files[0], "-keyout", files[1])
+    return files
+
+
 def acknowledge_failovers(host, port):
     """Without this, five failovers of a shard would block its next one."""
     url = f"http://{host}:{port + 1_000}/v1/failovers"
@@ -138,11 +156,11 @@ def acknowledge_failovers(host, port):
             urllib.request.urlopen(request, timeout=10).close()
 
 
-def request_rate(port, command, pipeline, count):
+def request_rate(port, command, pipeline, count, *options, **environment):
     """Requests per second of 50 connections, by redis-benchmark."""
     # Enough keys that no store is measured on one cache line.
     output = run("redis-benchmark", "-h", "127.0.0.1", "-p", port, "-t", command, "-n", count,
-                 "-c", 50, "-P", pipeline, "-r", 100_000, "--csv")
+                 "-c", 50, "-P", pipeline, "-r", 100_000, "--csv", *options, **environment)
     fields = output.strip().splitlines()[-1].replace('"', "").split(",")
     if fields[0].lower() != command:
         raise Trouble(f"redis-benchmark says: {output.strip()[-200:]}")
@@ -158,13 +176,16 @@ class Table:
     def __init__(self):
         self.rows = []
 
-    def compare(self, what, ours, theirs, higher_is_better, bar=None):
+    def compare(self, what, ours, theirs, higher_is_better, bar=None, aim=None):
         ratios = [a / b if higher_is_better else b / a for a, b in zip(ours, theirs)]
         ratio = statistics.median(ratios)
+        limit, verdict = self.verdict(bar, bar is not None and ratio >= bar, "≥", "")
+        if aim is not None:
+            limit += f", aim {aim:g}"
+            verdict += ", aim met" if ratio >= aim else ", aim missed"
         self.rows.append((
             what, number(statistics.median(ours)), number(statistics.median(theirs)),
-            f"{ratio:.2f}", " ".join(f"{each:.2f}" for each in ratios),
-            *self.verdict(bar, bar is not None and ratio >= bar, "≥", "")))
+            f"{ratio:.2f}", " ".join(f"{each:.2f}" for each in ratios), limit, verdict))
 
     def limit(self, what, values, unit, bar):
         worst = max(values)
@@ -206,11 +227,12 @@ def report(text):
 class Cluster:
     """Nodes as `deploy/local-cluster` makes them."""
 
-    def __init__(self, program, directory, shards=3, replicas=0):
+    def __init__(self, program, directory, shards=3, replicas=0, **environment):
         self.ports = free_ports(shards * (replicas + 1))
         self.replicas = replicas
         self.directory = directory / "cluster"
         self.program = program
+        self.environment = environment
         # Of nodes that were ended, for their return.
         self.commands = {}
 
@@ -221,7 +243,7 @@ class Cluster:
     def command(self, word):
         run(REPOSITORY / "deploy" / "local-cluster", word, "--nodes", len(self.ports),
             "--replicas", self.replicas, "--base-port", self.base_port, "--dir", self.directory,
-            EMBER_NODE=self.program)
+            EMBER_NODE=self.program, **self.environment)
 
     def __enter__(self):
         self.command("start")

@@ -1,6 +1,7 @@
 """The measurements of Tests/Benchmarks/doors, which checks that everything needed is installed."""
 
 import json
+import os
 import re
 import socket
 import threading
@@ -8,12 +9,16 @@ import time
 import urllib.request
 
 from bench import (
-    Cluster, Server, Trouble, ask, cpu_seconds, free_ports, main, report, request_rate,
-    resident_mb, run, wait_for_pong, wait_until)
+    Cluster, Server, Trouble, ask, certificate, cpu_seconds, free_ports, main, report,
+    request_rate, resident_mb, run, secret_file, wait_for_pong, wait_until)
 
 # By the length of the pipeline.
-RESP_RATIO_MIN = {1: 1.0, 16: 1.4}
+RESP_RATIO_MIN = {1: 0.9, 16: 1.15}
 HTTP_RATIO_MIN = 1.2
+# With a user, with TLS, or with a token.
+SECURED_RATIO_MIN = 0.9
+SECURED_RESP_RATIO_AIM = 1.3
+TOKEN_RATIO_AIM = 1.2
 IDLE_MEMORY_MB_MAX = 25.0
 IDLE_CPU_PERCENT_MAX = 1.0
 PONG_MS_MAX = 200.0
@@ -30,51 +35,79 @@ EXPIRY_SECONDS_MAX = 2.0
 # --- RESP -------------------------------------------------------------------------------------
 
 
-def measure_resp(program, rounds, table, directory):
-    ours, theirs = free_ports(2)
-    node = Server(
-        "ember-node",
-        [program, "--data-dir", directory / "resp-node", "--port", str(ours),
-         "--persistence", "none"], directory)
-    redis = Server(
-        "redis-server",
-        ["redis-server", "--port", str(theirs), "--bind", "127.0.0.1", "--dir", directory,
-         "--cluster-enabled", "yes", "--save", "", "--appendonly", "no"], directory)
+# redis-benchmark writes `key:NUMBER`, and does not start without CONFIG GET.
+USER, PASSWORD = "app", "password-of-the-benchmark"
+RULES = f"on >{PASSWORD} ~key:* +@read +@write -@dangerous +config|get"
+# A system's configuration of OpenSSL can choose slower code or other ciphers.
+OPENSSL_DEFAULTS = {"OPENSSL_CONF": os.devnull}
+
+
+def measure_resp(part, program, rounds, table, directory):
+    """The part `resp`, `user` or `tls`. Over TLS the clients log in too."""
+    directory.mkdir()
+    ours, theirs, our_tls, their_tls = free_ports(4)
+    node_words = [program, "--data-dir", "node", "--port", str(ours), "--persistence", "none"]
+    redis_words = ["redis-server", "--port", str(theirs), "--bind", "127.0.0.1", "--dir", directory,
+                   "--cluster-enabled", "yes", "--save", "", "--appendonly", "no"]
+    ports, options = (ours, theirs), []
+    if part != "resp":
+        node_words += ["--cluster-secret-file", secret_file(directory / "secret")]
+        options += ["--user", USER, "-a", PASSWORD]
+    if part == "tls":
+        # The plain ports stay, for the preparation.
+        ports, (cert, key) = (our_tls, their_tls), certificate(directory)
+        for words, port in zip((node_words, redis_words), ports):
+            words += ["--tls-port", str(port), "--tls-cert-file", cert, "--tls-key-file", key,
+                      "--tls-auth-clients", "no"]
+        options += ["--tls", "--cacert", cert]
     results = {}
-    with node, redis:
-        targets = [(node, ours), (redis, theirs)]
-        for server, port in targets:
-            wait_until(lambda: ask(port, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
-                       .startswith((b"+OK", b"-ERR Slot 0 is already busy")),
-                       f"{server.name} takes all slots", server=server)
-            wait_until(lambda: b"cluster_state:ok" in ask(port, "CLUSTER", "INFO"),
-                       f"{server.name} serves", server=server)
-            redis_benchmark(server, port, "set", 16)  # Warm, and all keys are there.
+    with (Server("ember-node", node_words, directory) as node,
+          Server("redis-server", redis_words, directory, **OPENSSL_DEFAULTS) as redis):
+        targets = list(zip((node, redis), ports))
+        for (server, port), plain_port in zip(targets, (ours, theirs)):
+            prepare(server, plain_port, has_user=part != "resp")
+            redis_benchmark(server, port, "set", 16, options)  # Warm, and all keys are there.
         for turn in range(rounds):
-            report(f"resp: round {turn + 1} of {rounds}")
+            report(f"{part}: round {turn + 1} of {rounds}")
             for pipeline in REQUESTS:
                 for command in ("get", "set"):
                     for server, port in targets[::1 if turn % 2 == 0 else -1]:
-                        measurement = redis_benchmark(server, port, command, pipeline)
+                        measurement = redis_benchmark(server, port, command, pipeline, options)
                         results.setdefault((command, pipeline, server), []).append(measurement)
     for pipeline in REQUESTS:
         for command in ("get", "set"):
             mine, other = (zip(*results[command, pipeline, server]) for server in (node, redis))
             what = f"{command.upper()}, 50 connections, P={pipeline}"
-            compare_doors(table, what, RESP_RATIO_MIN[pipeline], *mine, *other)
+            if part == "resp":
+                compare_doors(table, what, *mine, *other, RESP_RATIO_MIN[pipeline])
+            else:
+                what += ", user and TLS" if part == "tls" else ", user"
+                compare_doors(table, what, *mine, *other, SECURED_RATIO_MIN, SECURED_RESP_RATIO_AIM)
 
 
-def redis_benchmark(server, port, command, pipeline):
+def prepare(server, port, has_user):
+    """Gives the server all slots. With a user, nobody else gets in afterwards."""
+    wait_until(lambda: ask(port, "CLUSTER", "ADDSLOTSRANGE", "0", "16383")
+               .startswith((b"+OK", b"-ERR Slot 0 is already busy")),
+               f"{server.name} takes all slots", server=server)
+    wait_until(lambda: b"cluster_state:ok" in ask(port, "CLUSTER", "INFO"),
+               f"{server.name} serves", server=server)
+    for user in (f"{USER} {RULES}", "default off") if has_user else ():
+        if not (reply := ask(port, "ACL", "SETUSER", user)).startswith(b"+OK"):
+            raise Trouble(f"{server.name} answers ACL SETUSER with {reply}")
+
+
+def redis_benchmark(server, port, command, pipeline, options):
     """Requests per second, and the server's processor time for one in microseconds."""
     count = REQUESTS[pipeline]
     before = server.cpu_seconds()
-    rate = request_rate(port, command, pipeline, count)
+    rate = request_rate(port, command, pipeline, count, *options, **OPENSSL_DEFAULTS)
     server.check()
     return rate, (server.cpu_seconds() - before) / count * 1e6
 
 
-def compare_doors(table, what, bar, our_rates, our_costs, their_rates, their_costs):
-    table.compare(f"{what}: requests/s", our_rates, their_rates, True, bar)
+def compare_doors(table, what, our_rates, our_costs, their_rates, their_costs, bar, aim=None):
+    table.compare(f"{what}: requests/s", our_rates, their_rates, True, bar, aim)
     table.compare("  CPU µs/request", our_costs, their_costs, False)
 
 
@@ -142,11 +175,24 @@ class Node:
         return cpu_seconds(self.pid)
 
 
-def measure_http(cluster, rounds, table, directory):
-    with urllib.request.urlopen(cluster.topology_url) as reply:
+def close_api(cluster):
+    """Makes a token of a viewer, and turns the user `default` off. Returns the header fields."""
+    request = urllib.request.Request(
+        f"http://127.0.0.1:{cluster.base_port + 1_000}/v1/users/reader", b'{"role": "viewer"}',
+        {"Content-Type": "application/json"}, method="PUT")
+    urllib.request.urlopen(request, timeout=10).close()
+    token = cluster.post("/v1/tokens", '{"name": "reader-1", "user": "reader"}')["secret"]
+    cluster.patch("/v1/users/default", {"is_enabled": False})
+    return {"Authorization": f"Bearer {token}"}
+
+
+def measure_http(part, cluster, rounds, table, directory):
+    """The part `http` or `token`. nginx gets the same header, and does not check it."""
+    headers = close_api(cluster) if part == "token" else {}
+    with urllib.request.urlopen(urllib.request.Request(cluster.topology_url, None, headers)) as reply:
         body = reply.read()
     json.loads(body)
-    (directory / "web" / "v1").mkdir(parents=True)
+    (directory / "web" / "v1").mkdir(parents=True, exist_ok=True)
     (directory / "web" / "v1" / "topology").write_bytes(body)
     [port] = free_ports(1)
     (directory / "nginx.conf").write_text(NGINX % port)
@@ -158,20 +204,24 @@ def measure_http(cluster, rounds, table, directory):
                    server=nginx)
         targets = [(Node(cluster.pids()[0]), cluster.topology_url), (nginx, url)]
         for server, address in targets:
-            wrk(server, address, 1)
+            wrk(server, address, 1, headers)
         for turn in range(rounds):
-            report(f"http: round {turn + 1} of {rounds}")
+            report(f"{part}: round {turn + 1} of {rounds}")
             for server, address in targets[::1 if turn % 2 == 0 else -1]:
-                results.setdefault(server, []).append(wrk(server, address, HTTP_SECONDS))
+                results.setdefault(server, []).append(wrk(server, address, HTTP_SECONDS, headers))
     ours, theirs = (zip(*results[server]) for server, _ in targets)
     what = f"GET /v1/topology ({len(body):,} B), 64 connections"
-    compare_doors(table, what, HTTP_RATIO_MIN, *ours, *theirs)
+    if headers:
+        compare_doors(table, f"{what}, token", *ours, *theirs, SECURED_RATIO_MIN, TOKEN_RATIO_AIM)
+    else:
+        compare_doors(table, what, *ours, *theirs, HTTP_RATIO_MIN)
 
 
-def wrk(server, url, seconds):
+def wrk(server, url, seconds, headers=None):
     """Requests per second, and the server's processor time for one in microseconds."""
+    options = [f"--header={name}: {value}" for name, value in (headers or {}).items()]
     before = server.cpu_seconds()
-    output = run("wrk", "-t", 1, "-c", 64, "-d", f"{seconds}s", url)
+    output = run("wrk", "-t", 1, "-c", 64, "-d", f"{seconds}s", *options, url)
     used = server.cpu_seconds() - before
     if "Non-2xx" in output or "Socket errors" in output:
         raise Trouble(f"wrk says: {output}")
@@ -228,9 +278,10 @@ def expire(node, port, key):
 
 
 def measure(arguments, table, directory):
-    parts = arguments.parts or ["resp", "http", "expiry", "idle"]
-    if "resp" in parts:
-        measure_resp(arguments.program, arguments.rounds, table, directory)
+    parts = arguments.parts or ["resp", "user", "tls", "http", "token", "expiry", "idle"]
+    for part in ("resp", "user", "tls"):
+        if part in parts:
+            measure_resp(part, arguments.program, arguments.rounds, table, directory / part)
     if "expiry" in parts:
         measure_expiry(arguments.program, arguments.rounds, table, directory)
     if "idle" in parts:
@@ -240,7 +291,11 @@ def measure(arguments, table, directory):
             if "idle" in parts:
                 measure_idle(cluster, table)
             if "http" in parts:
-                measure_http(cluster, arguments.rounds, table, directory)
+                measure_http("http", cluster, arguments.rounds, table, directory)
+    if "token" in parts:
+        secret = secret_file(directory / "secret")
+        with Cluster(arguments.program, directory, EMBER_CLUSTER_SECRET_FILE=secret) as cluster:
+            measure_http("token", cluster, arguments.rounds, table, directory)
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ from bench import Server, Trouble, ask, free_ports, wait_until  # noqa: E402
 
 SLOTS = 16_384
 # The highest feature level of the new version.
-LEVEL = 3
+LEVEL = 4
 
 
 class Node:
@@ -167,7 +167,8 @@ class Upgrade:
         node.start(self.old)
         node.server.process.wait(timeout=20)
         said = node.server.log.read_text(errors="replace")
-        if "start the version that wrote it" not in said:
+        # Versions of the first level do not know the names of later ones.
+        if not re.search(r"start (the version that wrote it|ember-node \S+ or later)", said):
             raise Trouble(f"the old version does not say why it cannot start: {said[-500:]}")
 
 
