@@ -189,7 +189,8 @@ def close_api(cluster):
 def measure_http(part, cluster, rounds, table, directory):
     """The part `http` or `token`. nginx gets the same header, and does not check it."""
     headers = close_api(cluster) if part == "token" else {}
-    with urllib.request.urlopen(urllib.request.Request(cluster.topology_url, None, headers)) as reply:
+    request = urllib.request.Request(cluster.topology_url, headers=headers)
+    with urllib.request.urlopen(request) as reply:
         body = reply.read()
     json.loads(body)
     (directory / "web" / "v1").mkdir(parents=True, exist_ok=True)
@@ -221,7 +222,7 @@ def wrk(server, url, seconds, headers=None):
     """Requests per second, and the server's processor time for one in microseconds."""
     options = [f"--header={name}: {value}" for name, value in (headers or {}).items()]
     before = server.cpu_seconds()
-    output = run("wrk", "-t", 1, "-c", 64, "-d", f"{seconds}s", *options, url)
+    output = run("wrk", "-t", 1, "-c", 64, "-d", f"{seconds}s", "--timeout", "30s", *options, url)
     used = server.cpu_seconds() - before
     if "Non-2xx" in output or "Socket errors" in output:
         raise Trouble(f"wrk says: {output}")

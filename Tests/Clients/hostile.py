@@ -93,7 +93,7 @@ class Node(Server):
         request = urllib.request.Request(
             f"{scheme}://127.0.0.1:{self.ports[port]}{path}", body and json.dumps(body).encode(),
             headers)
-        with urllib.request.urlopen(request, timeout=SERVICE_SECONDS_MAX, context=self.tls) as reply:
+        with urllib.request.urlopen(request, None, SERVICE_SECONDS_MAX, context=self.tls) as reply:
             return json.load(reply)
 
     def serves(self):
