@@ -5,16 +5,12 @@ import Testing
 struct CompatibilityTests {
     private static let file = Contract.repository.appending(path: "openapi/v1-baseline.txt")
     private static let isRewriting = ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1"
-    private static var exists: Bool { FileManager.default.fileExists(atPath: file.path) }
 
-    @Test(.enabled(if: exists || isRewriting, "EMBER_REWRITE=1 writes the first baseline"))
-    func `the contract keeps every promise of the baseline`() throws {
+    @Test func `the contract keeps every promise of the baseline`() throws {
         let present = Baseline(try Contract.load())
-        if Self.exists {
-            let baseline = try Baseline(text: String(contentsOf: Self.file, encoding: .utf8))
-            let breaks = baseline.breaks(in: present)
-            try #require(breaks == [], "this breaks /v1; see Compatibility in openapi/README.md")
-        }
+        let baseline = try Baseline(text: String(contentsOf: Self.file, encoding: .utf8))
+        let breaks = baseline.breaks(in: present)
+        try #require(breaks == [], "this breaks /v1; see Compatibility in openapi/README.md")
         // Only additions come this far, so rewriting cannot hide a break.
         if Self.isRewriting {
             try present.text.write(to: Self.file, atomically: true, encoding: .utf8)
