@@ -22,6 +22,19 @@ import Testing
         #expect(group.members[leader]!.reads == [.ready(ReadToken(1), index: LogIndex(1))])
     }
 
+    @Test func `a round of an earlier term confirms no read`() throws {
+        let group = Group(voters: [1, 2, 3])
+        let id = group.elect()
+        group.converge()
+        var leader = group.core(id)
+        let late = AppendReply(outcome: .stale, round: 1_000)
+        leader.receive(
+            RaftMessage(term: leader.term, body: .appendReply(late)),
+            from: RaftID(id == RaftID(1) ? 2 : 1), at: leader.nextDeadline)
+        try leader.readIndex(ReadToken(1))
+        #expect(leader.takeActions().reads == [])
+    }
+
     @Test func `reads between two drains share one round`() throws {
         let group = Group(voters: [1, 2, 3])
         var leader = group.core(group.elect())

@@ -123,8 +123,11 @@ extension RaftCore {
     mutating func receiveAppendReply(_ reply: AppendReply, from peer: RaftID, at now: Instant) {
         guard let position = leadership?.position(of: peer) else { return }
         noteContact(withPeerAt: position, by: reply, at: now)
-        let acked = max(leadership?.peers[position].ackedRound ?? 0, reply.round)
-        leadership?.peers[position].ackedRound = acked
+        // A stale request was of an earlier term, whose rounds confirm nothing in this one.
+        if reply.outcome != .stale {
+            let acked = max(leadership?.peers[position].ackedRound ?? 0, reply.round)
+            leadership?.peers[position].ackedRound = acked
+        }
         switch reply.outcome {
         case .accepted(let match):
             // A peer cannot have more than the leader: such a claim is not of this log.

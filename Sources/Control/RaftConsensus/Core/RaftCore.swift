@@ -204,9 +204,8 @@ extension RaftCore {
         if Mutant.staleTermUnanswered.isPlanted { return }
         switch message.body {
         case .vote: send(.voteReply(VoteReply(isGranted: false)), to: peer)
-        case .append(let request):
-            send(.appendReply(AppendReply(outcome: .stale, round: request.round)), to: peer)
-        case .snapshot: send(.appendReply(AppendReply(outcome: .stale, round: 0)), to: peer)
+        case .append, .snapshot:
+            send(.appendReply(AppendReply(outcome: .stale, round: 0)), to: peer)
         case .preVote, .preVoteReply, .voteReply, .appendReply, .timeoutNow, .snapshotReply: break
         }
     }
