@@ -2,7 +2,7 @@ package import EmberCluster
 
 /// The latest refusals of one node, for `ACL LOG`.
 package struct AccessLog: Sendable {
-    /// What was refused. The raw values are the words of Redis.
+    /// A refused request. The raw values are the words of Redis.
     package struct Refusal: Hashable, Sendable {
         package enum Reason: String, Sendable { case auth, command, key, channel }
 

@@ -6,7 +6,7 @@ package import Keyspace
 /// refused, because `-flushal` would otherwise forbid nothing. The verdict on a command follows
 /// from its row in the command table alone.
 package enum CommandNames {
-    /// What client libraries send to connect and to find the nodes. Redis has no category for it.
+    /// Client libraries send these commands to connect and to find nodes. Redis lacks the category.
     package static let handshakeCategory = "handshake"
 
     /// The members of that category. A container stands for its subcommands.
@@ -34,7 +34,7 @@ package enum CommandNames {
             return
         }
         if isCommand(subject.text) { return }
-        // What is left is a first argument, which can only be allowed.
+        // The rule must name a first argument. Such a rule can allow, but not deny.
         guard rule.allows, let bar = subject.lastIndex(of: UInt8(ascii: "|")) else {
             throw .unknownName
         }

@@ -216,7 +216,7 @@ package final class Permissions: Sendable {
             let needed = KeyRights(neededFor: access)
             return positions.first { !matches(frame[$0], needed, allowed, &matcher) }
         }
-        // Nobody knows the keys of this request.
+        // The key specs do not find all keys of this request.
         guard !spec.access.contains(.incomplete) else { return 0 }
         let needed = KeyRights(neededFor: spec.access)
         // A request that names its keys wrongly gets the error of its command.

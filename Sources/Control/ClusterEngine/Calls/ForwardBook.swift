@@ -1,6 +1,6 @@
 package import EmberCluster
 
-/// What became of a ``ForwardedRequest``.
+/// The result of a ``ForwardedRequest``.
 package enum ForwardOutcome: Equatable, Sendable {
     case answered(ForwardedReply)
     /// The stream to the node broke, or could not be opened.

@@ -150,7 +150,7 @@ struct JobController: Sendable {
         for group in groups {
             let shard = group[0].shard
             for node in group where node.shard != shard {
-                // Nobody hears the refusal of an entry that the engine proposes.
+                // The engine gets no answer if an entry of its own is refused.
                 let command = ClusterCommand.replicate(node.id, shard, expecting: nil)
                 if case .refused(let error) = trial.apply(command, at: trial.revision + 1) {
                     return [.end(.failed(error))]

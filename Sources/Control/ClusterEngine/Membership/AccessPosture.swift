@@ -1,4 +1,4 @@
-// Who may begin a meeting with a closed node (DESIGN D16).
+// These rules decide which nodes may begin a meeting with a closed node (DESIGN D16).
 //
 // The cluster secret shows that a peer is a node. It does not show who has told that node to meet
 // this one: an open node obeys anybody. That a peer is closed shows nothing either, because a

@@ -232,7 +232,7 @@ extension ClusterEngine {
         own.sealedFor = nil
         let verdict = JoinRule.verdict(left: own, right: introduction)
         takeBack(seal, .joinRefused(.sealed(target: contact.cluster)), at: now)
-        // Nobody has begun a meeting with that cluster, so it must have the same access.
+        // No client has asked to meet that cluster, so it must have the same access.
         let isAlike =
             own.credentials == introduction.credentials
             && own.isClosedByFile == introduction.isClosedByFile
