@@ -39,6 +39,8 @@ package final class ControlAPI: Sendable {
         package var ownHosts: [String] = []
         /// Whether `/metrics` and the checks of the probes are shown without credentials.
         package var hasPublicMetrics = false
+        /// The lines that `GET /v1/nodes/{id}/logs` shows.
+        package var log = RecentLog()
 
         package init(
             about: About, server: HTTPServerConfiguration = HTTPServerConfiguration(),
@@ -89,7 +91,7 @@ package final class ControlAPI: Sendable {
     package func open(_ service: ClusterService, metrics sources: [MetricsSource] = []) {
         service.keepEvents()
         let forwarder = Forwarder(service)
-        let router = Self.router(service, settings.about, metrics, forwarder)
+        let router = Self.router(service, settings, metrics, forwarder)
         service.published.answerForwarded(with: forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
@@ -119,16 +121,16 @@ package final class ControlAPI: Sendable {
 
     /// The routes, as the contract test compares them with the OpenAPI document.
     package static func router(_ service: ClusterService, about: Settings.About) -> Router {
-        router(service, about, MetricsCollector(), Forwarder(service))
+        router(service, Settings(about: about), MetricsCollector(), Forwarder(service))
     }
 
     private static func router(
-        _ service: ClusterService, _ about: Settings.About, _ metrics: MetricsCollector,
+        _ service: ClusterService, _ settings: Settings, _ metrics: MetricsCollector,
         _ forwarder: Forwarder
     ) -> Router {
         ControlHandlers(
-            service: service, about: about, polls: LongPolls(service), forwarder: forwarder,
-            metrics: metrics
+            service: service, about: settings.about, polls: LongPolls(service),
+            forwarder: forwarder, metrics: metrics, log: settings.log
         ).router
     }
 }

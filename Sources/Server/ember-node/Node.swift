@@ -258,6 +258,7 @@ struct Node: Service {
         var api = ControlAPI.Settings(
             about: .init(version: Self.version, commit: BuildCommit.ofThisProgram), server: server,
             observer: observer)
+        api.log = logQueue.recent
         api.allowedHosts = settings.httpHosts
         api.hasPublicMetrics = settings.hasPublicMetrics
         api.ownHosts = [settings.bind, settings.announceHost]

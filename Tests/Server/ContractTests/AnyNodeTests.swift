@@ -61,6 +61,13 @@ private struct StubImports: KeyImports {
     private func expectSame(_ reply: Reply, as other: Reply, _ name: String) throws {
         #expect(reply.status == other.status, "\(name): \(reply.text)")
         #expect(reply.contentType == other.contentType, "\(name)")
+        if name == "getNodeMetrics" {
+            // Counters move from one scrape to the next.
+            let roles = [reply, other].map {
+                $0.text.split(separator: "\n").filter { $0.hasPrefix("ember_raft_role") }
+            }
+            return #expect(roles[0] == roles[1] && !roles[0].isEmpty)
+        }
         guard reply.contentType == "application/json" else {
             return #expect(reply.body == other.body, "\(name)")
         }

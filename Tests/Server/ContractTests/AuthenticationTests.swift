@@ -69,7 +69,7 @@ extension RunningAPI {
                 ["/v1/users", "/v1/tokens", "/v1/audit"].contains(where: operation.path.hasPrefix)
                 || [
                     "getSnapshot", "restoreCluster", "startImport", "listSlotKeys",
-                    "removeSetAside",
+                    "removeSetAside", "listNodeLogs",
                 ]
                 .contains(operation.id)
             #expect((role == "admin") == isAdmin, "\(operation.id)")

@@ -1,4 +1,5 @@
 import Glibc
+import HTTPAdapter
 import Synchronization
 import Testing
 
@@ -38,6 +39,7 @@ import Testing
         for number in 0..<total { queue.append(" info line \(number) of many\n", after: "now") }
         let dropped = queue.droppedTotal.load(ordering: .relaxed)
         #expect(dropped > 0)
+        #expect(queue.recent.lines.last?.text == "now info line 99999 of many")
         let lines = pipe.lines(until: "dropped")
         #expect(lines.first == "now info line 0 of many")
         #expect(
@@ -57,5 +59,6 @@ import Testing
         #expect(lines[0] == "0 warning the same")
         #expect(lines[1].hasSuffix("notice the line before was repeated times=49"))
         #expect(lines[2] == "50 info another")
+        #expect(queue.recent.lines.map(\.text) == lines.map(String.init))
     }
 }

@@ -33,7 +33,8 @@ extension ControlHandlers {
         case "verifyShard": forwarder.add(&route, at: primaryOfShard, within: .seconds(70))
         case "listSlotKeys": forwarder.add(&route, at: primaryOfSlot)
         case "listSlotStatistics": forwarder.add(&route, at: askedNode)
-        case "getNodeHealth", "getNodeVersion": forwarder.add(&route, at: nodeInPath)
+        case "getNodeHealth", "getNodeVersion", "getNodeMetrics", "listNodeLogs":
+            forwarder.add(&route, at: nodeInPath)
         case "listRaftMembers", "getRaftMember": forwarder.add(&route, at: leader, isOptional: true)
         case "getCluster", "getRaft", "listGossipMembers", "getSlot", "listSetAside",
             "removeSetAside":

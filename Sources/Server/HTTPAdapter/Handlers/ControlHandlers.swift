@@ -15,6 +15,7 @@ struct ControlHandlers: Sendable {
     let polls: LongPolls
     let forwarder: Forwarder
     let metrics: MetricsCollector
+    let log: RecentLog
 
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
@@ -207,6 +208,8 @@ struct ControlHandlers: Sendable {
 
     private func addMonitoring(to router: inout Router) {
         router.on(.get, "/v1/cluster/problems", "listProblems", deferred: listProblems)
+        router.on(.get, "/v1/nodes/{id}/logs", "listNodeLogs", immediate: listNodeLogs)
+        router.on(.get, "/v1/nodes/{id}/metrics", "getNodeMetrics", immediate: getNodeMetrics)
         router.on(
             .get, "/v1/discovery/prometheus", "getScrapeTargets",
             immediate: getScrapeTargets)

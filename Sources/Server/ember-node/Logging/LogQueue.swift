@@ -3,6 +3,7 @@
 
 import EmberCluster
 import Glibc
+import HTTPAdapter
 import HostSystem
 import Synchronization
 
@@ -29,6 +30,8 @@ final class LogQueue: Sendable {
     let format: LogFormat
     /// Number of dropped lines since the start.
     let droppedTotal = Atomic<Int>(0)
+    /// It also has the lines that were dropped.
+    let recent = RecentLog()
     private let descriptor: Int32
     private let state = Mutex(State())
     private let wake = Semaphore()
@@ -49,6 +52,7 @@ final class LogQueue: Sendable {
             }
             logRepeats(&state)
             state.last = text
+            recent.append((time + text).utf8)
             if state.bytes.count + text.utf8.count > Self.byteLimit {
                 state.droppedCount += 1
                 droppedTotal.add(1, ordering: .relaxed)
@@ -118,7 +122,9 @@ final class LogQueue: Sendable {
 
     private func logRepeats(_ state: inout State) {
         guard state.repeatCount > 0 else { return }
-        state.bytes += notice("the line before was repeated", state.repeatCount)
+        let line = notice("the line before was repeated", state.repeatCount)
+        recent.append(line)
+        state.bytes += line
         state.repeatCount = 0
     }
 

@@ -32,6 +32,7 @@ struct RunningAPI: Sendable {
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         settings.hasPublicMetrics = hasPublicMetrics
+        for line in ["node started", "leader elected"] { settings.log.append(line.utf8) }
         let api = ControlAPI(settings)
         let port = try api.start()
         api.open(service)
