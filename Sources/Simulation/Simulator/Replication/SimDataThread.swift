@@ -200,10 +200,13 @@ extension World {
 
     /// Does what the runtime's backlog does for the threads that append to it.
     func observeBacklog(of node: SimNode, _ process: SimProcess) {
-        process.driver.store.log.onChange = { [unowned self, unowned node, unowned process] in
+        let log = process.driver.store.log
+        log.onChange = { [unowned self, unowned node, unowned process] in
             if process.replicas == nil { process.published.effects.write(through: $0) }
             if $1 { hand(.task(.effectsAppended), to: process, of: node) }
         }
+        // The keys were loaded before anybody observed the backlog.
+        log.onChange(log.offset, false)
     }
 
     /// The data thread asks for a change, and hears what became of it.
