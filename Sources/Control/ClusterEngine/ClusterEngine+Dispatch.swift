@@ -30,6 +30,7 @@ extension ClusterEngine {
             guard to == local.raftID, !readmission.isPending, isReadable(body, from: peer)
             else { return }
             if isForcedSoleVoter, body.isOfLeader { return secondLeaderFound(peer, at: now) }
+            if body.asksForVote, dissent.deniesVote(to: peer.node, at: now) { return }
             if case .append(let request) = body.body {
                 recovery.noteCommitted(through: request.commit)
             }

@@ -41,7 +41,7 @@ extension ClusterEngine {
             }
         case .topologyHeard(let hint, let node):
             if hint.revision == state.revision {
-                topologyDiffers(from: node, hint)
+                topologyDiffers(from: node, hint, at: now)
             } else {
                 want(LogIndex(hint.revision), from: state.nodes[node]?.address, at: now)
             }

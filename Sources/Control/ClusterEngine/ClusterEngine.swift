@@ -36,6 +36,7 @@ package struct ClusterEngine: Sendable {
     var raft: RaftCore<ClusterCommand>
     var recovery = LogRecovery()
     var follower = LogFollower()
+    var dissent = Dissent()
     var guide = LeaderGuide()
     var snapshots = SnapshotShelf()
 

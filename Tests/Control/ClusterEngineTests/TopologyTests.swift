@@ -173,6 +173,35 @@ import Testing
         #expect(cluster.run(for: .seconds(2)) { cluster.isAgreed && cluster.holdsLease(observer) })
     }
 
+    /// Makes the topology of a voter wrong while the leader dies. Returns that voter.
+    private func corruptVoterAndKillLeader(of cluster: VirtualCluster) -> Int {
+        let leader = cluster.leaders[0]
+        let wrong = (leader + 1) % cluster.nodes.count
+        cluster.kill(leader)
+        cluster.corrupt(wrong) { state in
+            let shard = state.shards[0].id
+            _ = state.apply(
+                .unassignSlots(state.slots.slots(of: shard), from: shard), at: state.revision)
+        }
+        return wrong
+    }
+
+    @Test(arguments: 120..<132 as Range<UInt64>)
+    func `a voter whose state went wrong is not elected`(seed: UInt64) {
+        let cluster = VirtualCluster.bootstrapped(5, seed: seed)
+        #expect(cluster.convergeVoters(5, standbys: 0))
+        let wrong = corruptVoterAndKillLeader(of: cluster)
+        #expect(cluster.run(for: .seconds(5)) { !cluster.leaders.isEmpty })
+        #expect(cluster.leaders != [wrong])
+    }
+
+    @Test func `two voters that differ elect a leader in the end`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 113)
+        #expect(cluster.convergeVoters(3, standbys: 0))
+        _ = corruptVoterAndKillLeader(of: cluster)
+        #expect(cluster.run(for: .seconds(20)) { !cluster.leaders.isEmpty && cluster.isAgreed })
+    }
+
     @Test func `a joiner beyond the voters knows the cluster at once`() {
         let cluster = VirtualCluster.bootstrapped(9, seed: 112)
         #expect(cluster.convergeVoters(5, standbys: 2))

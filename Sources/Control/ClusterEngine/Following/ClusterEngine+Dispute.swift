@@ -10,8 +10,9 @@ import WireCodec
 extension ClusterEngine {
     /// Another node has another topology at this node's revision. The leader knows which one is
     /// right.
-    mutating func topologyDiffers(from node: NodeID, _ hint: TopologyHint) {
+    mutating func topologyDiffers(from node: NodeID, _ hint: TopologyHint, at now: Instant) {
         outbox.log(.topologyDiffers(node, hint))
+        dissent.report(node, at: now)
         if !raft.isLeader { outbox.ask(.standing, as: 0, to: leaderAddress) }
     }
 
@@ -78,6 +79,17 @@ extension ClusterState {
         for entry in entries {
             guard case .command(let command) = entry.payload else { continue }
             _ = apply(command, at: entry.index.rawValue)
+        }
+    }
+}
+
+extension RaftMessage {
+    /// Whether a candidate sends this.
+    var asksForVote: Bool {
+        switch body {
+        case .preVote, .vote: true
+        case .append, .appendReply, .preVoteReply, .voteReply: false
+        case .snapshot, .snapshotReply, .timeoutNow: false
         }
     }
 }
