@@ -49,7 +49,9 @@ extension ControlHandlers {
 
 extension Job {
     /// The node that runs the import, or has run it last; nil for other jobs.
-    var importer: NodeID? {
+    ///
+    /// The optimizer of Swift 6.3.1 crashes when it inlines this.
+    @inline(never) var importer: NodeID? {
         if case .keyImport(let order) = kind { order.node } else { nil }
     }
 }
