@@ -199,7 +199,7 @@ let node: [Target] = [
 /// The real ports: sockets, disks, threads and clocks.
 let server: [Target] = [
     Layer.server.target("APIDocuments", ["EmberCluster"]),
-    // Embeds the contract and the files of /docs.
+    // Embeds the contract, and the files of /docs and of the console.
     Layer.server.cTarget("CStaticFiles"),
     Layer.server.target(
         "HTTPAdapter",

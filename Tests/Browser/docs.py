@@ -93,7 +93,6 @@ def check_pages(browser):
     contract = get("/openapi.json")
     names = [operation["operationId"] for item in contract["paths"].values()
              for operation in item.values() if "operationId" in operation]
-    assert browser.run("location.pathname") == "/docs", "GET / leads to the reference"
     assert browser.run("document.querySelectorAll('nav a').length") == len(names)
     browser.screenshot("overview")
     for name in names + [f"schema/{name}" for name in contract["components"]["schemas"]]:
@@ -178,7 +177,7 @@ signal.alarm(600)
 browser = Browser(sys.argv[2])
 try:
     browser.size(1500, 950)
-    browser.call("Page.navigate", url=url + "/")
+    browser.call("Page.navigate", url=url + "/docs")
     browser.wait("!!$('h1')")
     for check in (check_pages, check_search, check_changes, check_stream, check_token, check_phone,
                   check_policy):

@@ -1,54 +1,43 @@
-// To serve another file, embed it and give it a row. The compiler lists the embedded files among its
-// inputs, so a build notices when one changes.
+// To serve another file, give it a row. The compiler lists the embedded files among its inputs, so a
+// build notices when one changes. The bytes lie in read-only pages of the program, which the kernel
+// loads only when they are read.
 #include "static_files.h"
 
 #pragma clang diagnostic ignored "-Wc23-extensions"
 
-static const unsigned char contract[] = {
-#embed "../../../openapi/openapi.json"
-};
-static const unsigned char docs_page[] = {
-#embed "../../../openapi/docs/index.html"
-};
-static const unsigned char docs_style[] = {
-#embed "../../../openapi/docs/docs.css"
-};
-static const unsigned char docs_icon[] = {
-#embed "../../../openapi/docs/icon.svg"
-};
-static const unsigned char docs_main[] = {
-#embed "../../../openapi/docs/main.js"
-};
-static const unsigned char docs_contract[] = {
-#embed "../../../openapi/docs/contract.js"
-};
-static const unsigned char docs_dom[] = {
-#embed "../../../openapi/docs/dom.js"
-};
-static const unsigned char docs_reference[] = {
-#embed "../../../openapi/docs/reference.js"
-};
-static const unsigned char docs_request[] = {
-#embed "../../../openapi/docs/request.js"
-};
-
-#define JSON "application/json"
-#define HTML "text/html; charset=utf-8"
-#define CSS "text/css; charset=utf-8"
-#define SCRIPT "text/javascript; charset=utf-8"
-#define SVG "image/svg+xml"
-#define ROW(name, media_type, bytes) {name, media_type, bytes, sizeof bytes}
+typedef const unsigned char text[];
 
 static const struct ember_static_file files[] = {
-    ROW("openapi.json", JSON, contract),
-    ROW("docs/index.html", HTML, docs_page),
-    ROW("docs/docs.css", CSS, docs_style),
-    ROW("docs/icon.svg", SVG, docs_icon),
-    ROW("docs/main.js", SCRIPT, docs_main),
-    ROW("docs/contract.js", SCRIPT, docs_contract),
-    ROW("docs/dom.js", SCRIPT, docs_dom),
-    ROW("docs/reference.js", SCRIPT, docs_reference),
-    ROW("docs/request.js", SCRIPT, docs_request),
+    {"openapi.json", (text){
+#embed "../../../openapi/openapi.json" suffix(, 0)
+    }},
+    {"docs/contract.js", (text){
+#embed "../../../openapi/docs/contract.js" suffix(, 0)
+    }},
+    {"docs/docs.css", (text){
+#embed "../../../openapi/docs/docs.css" suffix(, 0)
+    }},
+    {"docs/dom.js", (text){
+#embed "../../../openapi/docs/dom.js" suffix(, 0)
+    }},
+    {"docs/index.html", (text){
+#embed "../../../openapi/docs/index.html" suffix(, 0)
+    }},
+    {"docs/main.js", (text){
+#embed "../../../openapi/docs/main.js" suffix(, 0)
+    }},
+    {"docs/reference.js", (text){
+#embed "../../../openapi/docs/reference.js" suffix(, 0)
+    }},
+    {"docs/request.js", (text){
+#embed "../../../openapi/docs/request.js" suffix(, 0)
+    }},
+    {"console/icon.svg", (text){
+#embed "../../../deploy/console/icon.svg" suffix(, 0)
+    }},
+    {"console/index.html", (text){
+#embed "../../../deploy/console/index.html" suffix(, 0)
+    }},
 };
 
 const size_t ember_static_file_count = sizeof files / sizeof files[0];

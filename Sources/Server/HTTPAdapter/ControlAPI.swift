@@ -62,7 +62,7 @@ package final class ControlAPI: Sendable {
         self.settings = settings
     }
 
-    /// Binds the port. Until ``open(_:metrics:)``, every path but `/livez` answers 503.
+    /// Binds the port. Until ``open(_:metrics:usage:)``, every path but `/livez` answers 503.
     /// - Returns: The port, which matters where the settings leave it open.
     @discardableResult
     package func start() throws(HTTPServerError) -> UInt16 {
@@ -87,11 +87,16 @@ package final class ControlAPI: Sendable {
     package var tlsPort: UInt16? { server.withLock { $0?.tlsPort } }
 
     /// Serves from now on. Called once.
-    /// - Parameter sources: add what others count to `/metrics`.
-    package func open(_ service: ClusterService, metrics sources: [MetricsSource] = []) {
+    /// - Parameters:
+    ///   - sources: add what others count to `/metrics`.
+    ///   - usage: runs for every request for this node's statistics.
+    package func open(
+        _ service: ClusterService, metrics sources: [MetricsSource] = [],
+        usage: @escaping NodeUsage.Source = { NodeUsage() }
+    ) {
         service.keepEvents()
         let forwarder = Forwarder(service)
-        let router = Self.router(service, settings, metrics, forwarder)
+        let router = Self.router(service, settings, metrics, forwarder, usage)
         service.published.answerForwarded(with: forwarder.answer)
         metrics.http.expect(router.routes)
         metrics.add(sources)
@@ -121,16 +126,18 @@ package final class ControlAPI: Sendable {
 
     /// The routes, as the contract test compares them with the OpenAPI document.
     package static func router(_ service: ClusterService, about: Settings.About) -> Router {
-        router(service, Settings(about: about), MetricsCollector(), Forwarder(service))
+        router(service, Settings(about: about), MetricsCollector(), Forwarder(service)) {
+            NodeUsage()
+        }
     }
 
     private static func router(
         _ service: ClusterService, _ settings: Settings, _ metrics: MetricsCollector,
-        _ forwarder: Forwarder
+        _ forwarder: Forwarder, _ usage: @escaping NodeUsage.Source
     ) -> Router {
         ControlHandlers(
             service: service, about: settings.about, polls: LongPolls(service),
-            forwarder: forwarder, metrics: metrics, log: settings.log
+            forwarder: forwarder, metrics: metrics, usage: usage, log: settings.log
         ).router
     }
 }

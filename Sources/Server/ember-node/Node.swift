@@ -72,7 +72,9 @@ struct Node: Service {
         }
         try directory.writePorts(address, tls: engine.tlsPorts)
         let sources = metrics(runtime, resp, service, keyspace, replication)
-        api.open(service, metrics: sources + [{ certificates.write(to: &$0) }])
+        api.open(
+            service, metrics: sources + [{ certificates.write(to: &$0) }],
+            usage: usage(resp, keyspace))
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }

@@ -10,6 +10,17 @@ import RESPAdapter
 import Synchronization
 
 extension Node {
+    /// The source of `/v1/nodes/stats`.
+    func usage(_ resp: RESPServer, _ keyspace: NodeKeyspace) -> NodeUsage.Source {
+        let memoryLimit = settings.resp.memoryLimit
+        return {
+            var usage = NodeUsage()
+            (usage.memoryBytes, usage.memoryByteLimit) = (keyspace.bytesUsed(), memoryLimit)
+            (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
+            return usage
+        }
+    }
+
     /// Each source runs at every scrape.
     func metrics(
         _ runtime: NodeRuntime, _ resp: RESPServer, _ service: ClusterService,

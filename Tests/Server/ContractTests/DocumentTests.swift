@@ -42,6 +42,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "TokenRequest": TokenRequestDocument.self, "TokenResult": TokenResultDocument.self,
     "Revocation": RevocationDocument.self, "Identity": IdentityDocument.self,
     "SetAsideList": SetAsideListDocument.self,
+    "NodeStatisticsList": NodeStatisticsListDocument.self, "SlotWeights": SlotWeightsDocument.self,
     "SlotStatisticsList": SlotStatisticsListDocument.self,
     "SlotAssignmentList": SlotAssignmentListDocument.self,
     "FailoverRequest": FailoverRequestDocument.self,

@@ -47,6 +47,13 @@ import Testing
         cluster.apply(.assignSlots([StubCluster.assignment(1, 16_100, 16_199)]))
     }
 
+    @Test(arguments: [(1, [16_100]), (1_000, [16_000, 16_100])])
+    func `a new client can ask for the latest events`(tail: Int, starts: [Int]) async throws {
+        let found = try await events("&types=slots_changed&tail=\(tail)", [:], Self.assign)
+        #expect(found.first?.type == "stream_started")
+        #expect(found.dropFirst().map { $0.slots.first?.start ?? 0 } == starts)
+    }
+
     @Test func `a new client begins with the present`() async throws {
         let events = try await events("", [:], Self.assign)
         #expect(events.map(\.type) == ["stream_started"])

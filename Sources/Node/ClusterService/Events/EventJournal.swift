@@ -92,6 +92,13 @@ package final class EventJournal: Sendable {
         state.withLock { Cursor(number: $0.last, position: $0.history?.end) }
     }
 
+    /// The number from which a reader gets the last `count` events before the place, or as many
+    /// as are kept.
+    package func number(_ count: UInt64, before place: Cursor) -> UInt64 {
+        let first = min(state.withLock { $0.first }, place.number)
+        return place.number - min(count, place.number - first)
+    }
+
     /// The events behind `number`, oldest first; nil if some of them are not kept.
     package func events(after number: UInt64) -> [ClusterEvent]? {
         state.withLock { state in

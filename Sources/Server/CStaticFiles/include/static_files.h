@@ -7,9 +7,8 @@
 struct ember_static_file {
     /// Its path in a URL, without the first slash.
     const char *name;
-    const char *media_type;
-    const void *bytes;
-    size_t size;
+    /// Its content, which ends with the first NUL.
+    const unsigned char *text;
 };
 
 extern const size_t ember_static_file_count;

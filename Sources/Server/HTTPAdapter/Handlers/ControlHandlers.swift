@@ -15,6 +15,7 @@ struct ControlHandlers: Sendable {
     let polls: LongPolls
     let forwarder: Forwarder
     let metrics: MetricsCollector
+    let usage: NodeUsage.Source
     let log: RecentLog
 
     /// Long polls end before the connection's deadline, and before common proxies time out.
@@ -38,6 +39,7 @@ struct ControlHandlers: Sendable {
         addOperationKinds(to: &router)
         addOperations(to: &router)
         addSetAside(to: &router)
+        addStatistics(to: &router)
         addUsers(to: &router)
         addTokens(to: &router)
         addProbes(to: &router)
@@ -215,8 +217,17 @@ struct ControlHandlers: Sendable {
             immediate: getScrapeTargets)
     }
 
+    private func addStatistics(to router: inout Router) {
+        forwarder.offer(Self.usageReport) { request throws(Problem) in
+            .ready(try reportUsage(request))
+        }
+        router.on(.get, "/v1/nodes/stats", "listNodeStatistics", deferred: listNodeStatistics)
+        router.on(.get, "/v1/slots/weights", "getSlotWeights", deferred: getSlotWeights)
+    }
+
     private func addPages(to router: inout Router) {
         router.on(.get, "/", "getIndex", immediate: getIndex)
+        router.on(.get, "/console/{file}", "getConsoleFile", immediate: getConsoleFile)
         router.on(.get, "/docs", "getDocs", immediate: getDocs)
         router.on(.get, "/docs/{file}", "getDocsFile", immediate: getDocsFile)
         router.on(.get, "/openapi.json", "getOpenAPI", immediate: getOpenAPI)

@@ -16,7 +16,7 @@ extension ControlHandlers {
 
     /// Sends what changes, until the client has enough or the node stops.
     func watchEvents(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        let query = try request.query("types", "duration")
+        let query = try request.query("types", "duration", "tail")
         let lifetime = try query.duration(
             "duration", in: .milliseconds(1)...Self.streamLifetimeLimit)
         let formats = EventFormat.allCases.map(\.rawValue)
@@ -26,7 +26,8 @@ extension ControlHandlers {
         }
         let reader = EventReader(
             service: service, format: format, types: try eventTypes(query),
-            lastID: request.headers["Last-Event-ID"])
+            lastID: request.headers["Last-Event-ID"],
+            tail: try query.integer("tail", in: 0...UInt64(EventHistory.limit)) ?? 0)
         let body = HTTPStreamBody(heartbeat: format.heartbeat) { stream in
             await reader.run(into: stream, for: lifetime)
         }
@@ -85,6 +86,8 @@ private struct EventReader: Sendable {
     let types: Set<EventType>
     /// The last event that the client has seen before.
     let lastID: String?
+    /// How many past events a new client gets.
+    let tail: UInt64
 
     /// - Parameter lifetime: Nil means as long as the client wants.
     func run(into stream: HTTPStream, for lifetime: Duration?) async {
@@ -106,7 +109,8 @@ private struct EventReader: Sendable {
             guard let seen = number, let events = journal.events(after: seen) else {
                 let end = journal.end
                 guard await write(marker(markerType, at: end), to: stream) else { return }
-                (number, markerType) = (end.number, .gap)
+                number = journal.number(markerType == .gap ? 0 : tail, before: end)
+                markerType = .gap
                 continue
             }
             for (next, event) in zip((seen + 1)..., events) {

@@ -1,4 +1,4 @@
-// The files that the program carries: the contract, and the reference that a browser draws from it.
+// The files that the program carries: the contract, its reference for a browser, and the console.
 
 import APIDocuments
 import CStaticFiles
@@ -9,12 +9,16 @@ import HostSystem
 extension ControlHandlers {
     func getIndex(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         _ = try request.query()
-        if request.headers["Accept"]?.hasPrefix("text/html") == true {
-            return HTTPResponse(status: 302, headers: [("Location", "/docs")])
-        }
-        return Self.document(
-            IndexDocument(docs: "/docs", openapi: "/openapi.json", cluster: "/v1/cluster"),
-            status: 200)
+        let isBrowser = request.acceptedType(of: ["application/json", "text/html"]) == "text/html"
+        let index = IndexDocument(docs: "/docs", openapi: "/openapi.json", cluster: "/v1/cluster")
+        var response = Self.document(index, status: 200)
+        if isBrowser { response = try staticFile("console/index.html", for: request) }
+        response.headers.append(("Vary", "Accept"))
+        return response
+    }
+
+    func getConsoleFile(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+        try staticFile("console/" + request.parameter("file"), for: request)
     }
 
     func getDocs(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
@@ -51,14 +55,27 @@ extension ControlHandlers {
         ("X-Content-Type-Options", "nosniff"), ("Referrer-Policy", "no-referrer"),
     ]
 
-    /// The replies, by the names in `static_files.c`.
+    /// By the extension of a file's name.
+    private static let mediaTypes: [Substring: String] = [
+        "json": "application/json", "html": "text/html; charset=utf-8",
+        "css": "text/css; charset=utf-8", "js": "text/javascript; charset=utf-8",
+        "svg": "image/svg+xml",
+    ]
+
+    /// The replies, by the names in `static_files.c`. They are made when the first one is needed.
     private static let staticFiles: [String: HTTPResponse] = {
         var replies: [String: HTTPResponse] = [:]
         for index in 0..<ember_static_file_count {
             let file = ember_static_file_at(index)
-            let body = ByteBlock(constant: file.bytes, count: file.size)
-            replies[String(cString: file.name)] = HTTPResponse(
-                status: 200, contentType: String(cString: file.media_type),
+            let name = String(cString: file.name)
+            guard let type = name.split(separator: ".").last.flatMap({ mediaTypes[$0] }) else {
+                preconditionFailure("\(name) has no media type")
+            }
+            var count = 0
+            while file.text[count] != 0 { count += 1 }
+            let body = ByteBlock(constant: UnsafeRawPointer(file.text), count: count)
+            replies[name] = HTTPResponse(
+                status: 200, contentType: type,
                 etag: EntityTag(revision: 1, of: nil, body: body).description,
                 headers: pageHeaders, body: body)
         }

@@ -38,7 +38,7 @@ extension ShardReplicationDocument {
 }
 
 extension LinkedReplicaDocument {
-    fileprivate init(_ node: NodeID, _ status: ReplicationStatus) {
+    init(_ node: NodeID, _ status: ReplicationStatus) {
         let replica = status.replicas.first { $0.node == node }
         self.init(
             node_id: node.description,
