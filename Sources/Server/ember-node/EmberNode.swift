@@ -27,6 +27,8 @@ enum EmberNode {
         if sources.wantsForcedConfiguration { return forceConfiguration(settings.dataDirectory) }
         // A write to a closed connection must fail, and not end the process.
         signal(SIGPIPE, SIG_IGN)
+        // A reload must not end a node that is still starting. The node traps the signal later.
+        signal(SIGHUP, SIG_IGN)
         await run(settings, tls, warnings: reader.warnings)
     }
 
@@ -40,7 +42,10 @@ enum EmberNode {
         if settings.hasWitness, witness == nil {
             log.warning("the system allows no witness; failovers wait until a lease has run out")
         }
-        let node = Node(settings: settings, tls: tls, witness: witness, log: log, logQueue: queue)
+        let systemd = getenv("NOTIFY_SOCKET").flatMap { NotifySocket(name: String(cString: $0)) }
+        let node = Node(
+            settings: settings, tls: tls, witness: witness, systemd: systemd, log: log,
+            logQueue: queue)
         let group = ServiceGroup(
             configuration: .init(
                 services: [.init(service: node)],

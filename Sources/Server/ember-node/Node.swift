@@ -24,6 +24,8 @@ struct Node: Service {
     let settings: NodeSettings
     let tls: TLSContext
     let witness: Witness?
+    /// Nil unless systemd has started the node, and waits for its word.
+    let systemd: NotifySocket?
     let log: Logger
     let logQueue: LogQueue
 
@@ -81,7 +83,7 @@ struct Node: Service {
         let imports = Task { await service.resumeImports() }
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
-        try await waitForShutdown(reloading: runtime, certificates)
+        try await waitForShutdown(of: service, reloading: runtime, certificates)
         imports.cancel()
         log.info("stopping")
         await handOver(service, resp)
@@ -167,9 +169,9 @@ struct Node: Service {
     private static let startTime = Duration.seconds(5)
 
     /// Reads secrets and certificates again at every SIGHUP, until it is time to stop.
-    private func waitForShutdown(reloading runtime: NodeRuntime, _ certificates: CertificateWatch)
-        async throws
-    {
+    private func waitForShutdown(
+        of service: ClusterService, reloading runtime: NodeRuntime, _ certificates: CertificateWatch
+    ) async throws {
         let (file, log) = (settings.secretFile, log)
         let hasCertificates = !tls.status.certificates.isEmpty
         let interval = Duration.seconds(settings.tlsReloadSeconds)
@@ -183,6 +185,7 @@ struct Node: Service {
             if hasCertificates {
                 group.addTask { try? await certificates.run(reloadingEvery: interval) }
             }
+            if let systemd { group.addTask { await SystemdNotifier.run(systemd, for: service) } }
             group.addTask { try? await runtime.directory.watch(on: runtime.published, log: log) }
             group.addTask {
                 try? await Task.sleep(for: Self.startTime)

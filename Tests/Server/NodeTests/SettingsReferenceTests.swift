@@ -15,15 +15,45 @@ import Testing
     }
 
     @Test func `the reference of the settings is current`() throws {
-        let file = root.appendingPathComponent(Self.path)
         let nodeTables = Setting.groups.map { nodeTable($0.title, $0.rows) }
         let parts = [Self.head] + nodeTables + [Self.clusterHead, try clusterTable()]
-        let text = parts.joined(separator: "\n\n") + "\n"
+        try expectCurrent(Self.path, parts.joined(separator: "\n\n") + "\n")
+    }
+
+    @Test func `the configuration file and the manual page of the package are current`() throws {
+        try expectCurrent(PackagedSettings.configurationPath, PackagedSettings.configuration)
+        let page = try String(
+            contentsOf: root.appendingPathComponent(PackagedSettings.manualPath), encoding: .utf8)
+        let current = try #require(PackagedSettings.manual(page))
+        try expectCurrent(PackagedSettings.manualPath, current)
+    }
+
+    @Test func `the configuration file sets nothing, and its defaults can be uncommented`() throws {
+        let file = NSTemporaryDirectory() + "/ember-\(UUID().uuidString).conf"
+        defer { try? FileManager.default.removeItem(atPath: file) }
+        func read(_ text: String) throws -> SettingSources {
+            try text.write(toFile: file, atomically: true, encoding: .utf8)
+            return SettingSources(arguments: ["--config", file, "--data-dir", "d"], environment: [])
+        }
+        let shipped = try read(PackagedSettings.configuration)
+        #expect(shipped.problems == [])
+        #expect(Array(shipped.values.keys) == ["data-dir"])
+        let uncommented = try read(
+            PackagedSettings.configuration.replacing(#/\n#(?=[a-z-]+ = \S)/#, with: "\n"))
+        #expect(uncommented.values["lease-ms"] != nil)
+        #expect(uncommented.values["port"] == nil)
+        // A setting such as cluster-secret-phase may be given only beside another one.
+        let problems = SettingsReader(uncommented).problems
+        #expect(problems.filter { !$0.contains(": needs --") } == [])
+    }
+
+    private func expectCurrent(_ path: String, _ text: String) throws {
+        let file = root.appendingPathComponent(path)
         if ProcessInfo.processInfo.environment["EMBER_REWRITE"] == "1" {
             try text.write(to: file, atomically: true, encoding: .utf8)
         }
         let isCurrent = try String(contentsOf: file, encoding: .utf8) == text
-        #expect(isCurrent, "run EMBER_REWRITE=1 swift test --filter SettingsReferenceTests")
+        #expect(isCurrent, "\(path): run EMBER_REWRITE=1 swift test --filter SettingsReferenceTests")
     }
 
     private static let head = """
