@@ -207,6 +207,13 @@ import Testing
         #expect(read(alone).1.first?.contains("needs --cluster-secret-file") == true)
     }
 
+    @Test func `a group may read a secret file of root, and no other`() {
+        #expect(SecretFile.isPrivate(mode: 0o440, owner: 0))
+        #expect(!SecretFile.isPrivate(mode: 0o440, owner: 1_000))
+        #expect(!SecretFile.isPrivate(mode: 0o660, owner: 0))
+        #expect(!SecretFile.isPrivate(mode: 0o444, owner: 0))
+    }
+
     @Test func `a bootstrap token needs a cluster secret, and a file that is private`() throws {
         let path = "/tmp/ember-token-\(UInt64.random(in: 0 ... .max))"
         defer { for file in [path, path + ".secret"] { unlink(file) } }

@@ -5,7 +5,7 @@ import BusSecurity
 import Glibc
 
 enum SecretFile {
-    /// - Throws: Also when anybody but its owner may read the file.
+    /// - Throws: Also when the file is not private; see ``isPrivate(mode:owner:)``.
     static func read(_ file: String) throws(SecretProblem) -> KeyRing {
         let text = try contents(of: file)
         do throws(SecretFileError) {
@@ -17,6 +17,12 @@ enum SecretFile {
 
     private static let byteLimit = 64 << 10
 
+    /// Only the owner has access, or the owner is root and one group may read. PostgreSQL has the
+    /// same rule. Kubernetes mounts secrets in the second way.
+    static func isPrivate(mode: mode_t, owner: uid_t) -> Bool {
+        mode & (owner == 0 ? 0o037 : 0o077) == 0
+    }
+
     static func contents(of file: String) throws(SecretProblem) -> String {
         let descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
         guard descriptor >= 0 else {
@@ -27,7 +33,7 @@ enum SecretFile {
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
             throw SecretProblem("\(file) is not a file")
         }
-        guard status.st_mode & 0o077 == 0 else {
+        guard isPrivate(mode: status.st_mode, owner: status.st_uid) else {
             throw SecretProblem("\(file) can be read by others; run: chmod 600 \(file)")
         }
         guard status.st_size <= byteLimit else {
