@@ -15,6 +15,11 @@ extension RealProcesses {
             let page = try Self.read(path)
             #expect(page.faults == [])
             try #require(!page.steps.isEmpty)
+            if let runner = page.runner {
+                let namesPage = try Self.text(of: runner).contains(path)
+                #expect(namesPage, "\(runner) does not read this page")
+                return
+            }
             let repository = try Environment.repository
             let head = try Self.text(of: "Tests/IntegrationTests/Fixtures/manual.sh")
             try await withLocalCluster(ports: ManualPage.portCount) { cluster in

@@ -9,10 +9,11 @@ import Foundation
 ///     ini NAME         It is saved as the file NAME. The same holds for `yaml`.
 ///     ini, yaml, swift It is only shown.
 ///
-/// Two comments, each on one line, steer the test:
+/// Three comments, each on one line, steer the test:
 ///
 ///     <!-- not run: REASON -->   The block on the next line cannot be run.
 ///     <!-- test: COMMAND -->     The test repeats the command here until it succeeds.
+///     <!-- run by: SCRIPT -->    The page needs more than CI has. This script runs its commands.
 struct ManualPage {
     struct Step: Equatable {
         /// Where it begins in the page, from 1.
@@ -27,6 +28,8 @@ struct ManualPage {
     private(set) var skipped: [String] = []
     /// What looks like a command, and is neither run nor marked.
     private(set) var faults: [String] = []
+    /// The script that runs the page in place of the test, from the root of the repository.
+    private(set) var runner: String?
     /// The lines outside of blocks.
     private var prose: [String] = []
 
@@ -47,6 +50,8 @@ struct ManualPage {
             } else if let command = Self.comment("test", in: line) {
                 let quoted = command.replacingOccurrences(of: "'", with: #"'\''"#)
                 steps.append(Step(line: index, script: "eventually '\(quoted)'"))
+            } else if let script = Self.comment("run by", in: line) {
+                runner = script
             } else if line.contains("```") || (line.hasPrefix("    ") && previous.isEmpty) {
                 faults.append("line \(index): an indented block is not run; use a fence")
             } else {
