@@ -76,6 +76,9 @@ extension RealProcesses {
                 #expect(values[#"ember_cluster_slots{state="served"}"#] == 16_384)
                 #expect(values[#"ember_cluster_nodes{health="alive"}"#] == 1)
                 #expect(values["ember_raft_is_leader"] == 1)
+                #expect(values["ember_keyspace_keys"] == 2)
+                #expect(values["ember_keyspace_expiring_keys"] == 1)
+                #expect(values["ember_resp_max_clients", default: 0] > 100)
             }
         }
 
@@ -84,8 +87,9 @@ extension RealProcesses {
                 let client = nodes[0].client
                 let reply = try await client.redis("cluster", "addslotsrange", "0", "16383")
                 #expect(reply == "OK")
-                for command in [["set", "a", "1"], ["get", "a"], ["get"], ["cluster", "nodes"]] {
-                    _ = try await run(["redis-cli", "-p", "\(client.port)"] + command)
+                for command in ["set a 1", "setex b 999 1", "get a", "get", "cluster nodes"] {
+                    let words = command.components(separatedBy: " ")
+                    _ = try await run(["redis-cli", "-p", "\(client.port)"] + words)
                 }
                 _ = try await client.get("/v1/nodes/nobody")
                 try await body(client)

@@ -41,6 +41,9 @@ extension Node {
                     "ember_keyspace_keys", "Keys of the slots that this node serves.",
                     keys.totalKeyCount)
                 page.gauge(
+                    "ember_keyspace_expiring_keys", "Those of its keys that have an expiry time.",
+                    keyspace.expiringKeyCount())
+                page.gauge(
                     "ember_keyspace_memory_bytes", "Memory of keys, values and tables.",
                     keyspace.bytesUsed())
                 page.gauge(

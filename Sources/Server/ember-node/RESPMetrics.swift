@@ -13,6 +13,15 @@ enum RESPMetrics {
         let totals = resp.totals
         page.gauge(
             "ember_resp_connected_clients", "Open Redis client connections.", resp.connections)
+        page.gauge(
+            "ember_resp_max_clients", "The most Redis client connections that the node takes.",
+            resp.connectionLimit)
+        page.gauge(
+            "ember_resp_blocked_clients", "Clients that wait in a command, or in CLIENT PAUSE.",
+            resp.blockedConnections)
+        page.gauge(
+            "ember_resp_buffered_bytes", "Requests kept for clients that do not read replies.",
+            resp.heldBytes)
         page.counter(
             "ember_resp_connections_received_total", "Redis client connections accepted.",
             totals.connectionsReceived)

@@ -102,7 +102,7 @@ struct InfoCommand {
         info.field("client_recent_max_input_buffer", statistics.recentMax(.input, at: now))
         info.field("client_recent_max_output_buffer", statistics.recentMax(.output, at: now))
         let blocked = statistics.blockedClients.load(ordering: .relaxed)
-        info.field("blocked_clients", blocked + statistics.pausedClients.load(ordering: .relaxed))
+        info.field("blocked_clients", statistics.waitingClients)
         info.field("tracking_clients", 0)
         info.field("clients_in_timeout_table", blocked)
         let pause = server.pause.current(at: now)

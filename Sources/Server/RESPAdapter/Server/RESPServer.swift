@@ -86,6 +86,15 @@ package final class RESPServer: Sendable {
     /// Open connections.
     package var connections: Int { context.registry.count }
 
+    /// The most connections that the server takes.
+    package var connectionLimit: Int { context.settings.connectionLimit }
+
+    /// Connections that wait in a blocking command, or for the end of `CLIENT PAUSE`.
+    package var blockedConnections: Int { context.statistics.waitingClients }
+
+    /// Bytes of requests that are kept for clients which do not read their replies.
+    package var heldBytes: Int { context.heldBytes.load(ordering: .relaxed) }
+
     /// The work of the server since its start.
     package var totals: RESPServerTotals { context.statistics.totals(of: context.keyspace) }
 

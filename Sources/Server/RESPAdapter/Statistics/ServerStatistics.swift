@@ -28,6 +28,9 @@ final class ServerStatistics: Sendable {
     let blockedClients = Atomic<Int>(0)
     /// Connections that `CLIENT PAUSE` holds back.
     let pausedClients = Atomic<Int>(0)
+    var waitingClients: Int {
+        blockedClients.load(ordering: .relaxed) + pausedClients.load(ordering: .relaxed)
+    }
     private let threads = Mutex<[ThreadCounters]>([])
     /// By the first word of the error. No client chooses that word, so there are few.
     private let errors = Mutex<[String: UInt64]>([:])

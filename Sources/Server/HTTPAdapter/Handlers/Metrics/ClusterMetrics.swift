@@ -36,7 +36,7 @@ enum ClusterMetrics {
             [
                 "cluster_id": view.state.id.description, "node_id": view.selfID.description,
                 "shard_id": view.selfNode?.shard.description ?? "", "role": role,
-                "address": view.selfAddress.respAuthority,
+                "address": view.selfAddress.respAuthority, "zone": view.selfNode?.zone ?? "",
             ], 1)
         page.gauge(
             "ember_node_boot_epoch", "How often this node's process has been started.",
