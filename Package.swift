@@ -31,6 +31,7 @@ enum Layer: String {
     case node = "Node"
     case server = "Server"
     case simulation = "Simulation"
+    case tools = "Tools"
 
     func target(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
         .target(name: name, dependencies: dependencies, path: path(name), swiftSettings: strict)
@@ -288,8 +289,20 @@ let simulation: [Target] = [
         ], exclude: ["corpus.txt", "kill-table.txt", "ledger.txt"]),
 ]
 
-/// These targets test or measure the whole, and belong to no layer.
+/// Clients of the REST API, for operators.
 let tools: [Target] = [
+    Layer.tools.systemLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-gnutls-dev"),
+    Layer.tools.executable(
+        "emberctl",
+        ["EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser]),
+
+    Layer.tools.tests(
+        "EmberctlTests",
+        ["emberctl", "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", argumentParser]),
+]
+
+/// These targets test or measure the whole, and belong to no layer.
+let checks: [Target] = [
     // A real `redis-server` for the tests that compare with it.
     .target(name: "RedisTools", path: "Tests/RedisTools", swiftSettings: strict),
     // Authorities and certificates for one test.
@@ -297,7 +310,8 @@ let tools: [Target] = [
         name: "TestCertificates", dependencies: ["TransportSecurity"],
         path: "Tests/TestCertificates", swiftSettings: strict),
     .testTarget(
-        name: "IntegrationTests", dependencies: ["ember-node", "RedisTools", "TestCertificates"],
+        name: "IntegrationTests",
+        dependencies: ["ember-node", "emberctl", "RedisTools", "TestCertificates"],
         exclude: ["Fixtures"],
         swiftSettings: strict),
     // The examples on the landing pages of the library products.
@@ -336,15 +350,18 @@ let package = Package(
         .library(name: "RaftConsensus", targets: ["RaftConsensus"]),
         .library(name: "SlotMigration", targets: ["SlotMigration"]),
         .executable(name: "ember-node", targets: ["ember-node"]),
+        .executable(name: "emberctl", targets: ["emberctl"]),
         .executable(name: "ember-sim", targets: ["ember-sim"]),
     ],
     dependencies: [
         .package(url: "https://github.com/apple/swift-nio", from: "2.101.2"),
         .package(url: "https://github.com/apple/swift-log", from: "1.16.2"),
         .package(url: "https://github.com/swift-server/swift-service-lifecycle", from: "2.13.0"),
-        // For ember-sim alone: it brings Foundation, which a node must not load.
+        // For emberctl and ember-sim alone: it brings Foundation, which a node must not load.
         .package(url: "https://github.com/apple/swift-argument-parser", from: "1.8.2"),
     ],
-    targets: [core, platform, control, data, node, server, simulation, tools].flatMap { $0 },
+    targets: [core, platform, control, data, node, server, simulation, tools, checks].flatMap {
+        $0
+    },
     swiftLanguageModes: [.v6]
 )

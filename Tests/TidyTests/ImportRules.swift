@@ -98,6 +98,13 @@ enum ImportRules {
             "Glibc", "Synchronization", "DataPath", "TransportSecurity", "SecretHashing",
         ],
 
+        // A client of the REST API. It knows the documents, and nothing of a node's insides.
+        "emberctl": [
+            "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
+            "FoundationEssentials", "Glibc", "Synchronization",
+        ],
+
+        "CCurl": [],
         "CMicrohttpd": [],
         "CSodium": [],
         "CIsal": [],

@@ -155,6 +155,7 @@ ensure_build_packages() {
         pc:jansson=libjansson-dev \
         pc:libsodium=libsodium-dev \
         pc:gnutls=libgnutls28-dev \
+        pc:libcurl=libcurl4-gnutls-dev \
         pc:libisal=libisal-dev \
         /usr/include/mimalloc.h=libmimalloc-dev
 }

@@ -96,6 +96,8 @@ final class TestNode {
         _ = try await process?.waitForEnd(within: timeout)
     }
 
+    var pid: pid_t? { process?.pid }
+
     func send(_ signal: Int32) { process?.send(signal) }
 
     /// The processes that the node has started, also those that have ended and are not removed.

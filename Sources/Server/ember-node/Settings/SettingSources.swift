@@ -83,6 +83,12 @@ struct SettingSources {
 
     // MARK: Environment
 
+    /// `emberctl` reads these. They may be set where a node runs.
+    private static let clientVariables: Set<String> = [
+        "EMBER_ENDPOINTS", "EMBER_TOKEN", "EMBER_TOKEN_FILE", "EMBER_CA_FILE", "EMBER_CERT_FILE",
+        "EMBER_KEY_FILE", "EMBER_CONTEXT", "EMBER_CONTEXTS_FILE",
+    ]
+
     private mutating func parse(environment: [String]) -> [String: Value] {
         var found: [String: Value] = [:]
         var serviceLinks: [String] = []
@@ -96,7 +102,7 @@ struct SettingSources {
                 configFile = configFile ?? Self.unquoted(text)
             } else if let setting = table.first(where: { $0.variable == name }) {
                 found[setting.name] = Value(text: Self.unquoted(text), origin: name)
-            } else {
+            } else if !Self.clientVariables.contains(name) {
                 // Other programs may use variables with this prefix, so this is only a warning.
                 warnings.append("unknown variable \(name); ember-node --help lists all")
             }

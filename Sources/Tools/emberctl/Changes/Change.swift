@@ -1,0 +1,121 @@
+import APIDocuments
+import ArgumentParser
+
+/// The options of every command that changes the cluster.
+struct ChangeOptions: ParsableArguments {
+    @Flag(name: [.short, .long], help: "Does not ask.")
+    var yes = false
+
+    @Flag(help: "Shows the plan, and changes nothing.")
+    var dryRun = false
+
+    @Option(help: ArgumentHelp("Why the change is made, for the audit.", valueName: "text"))
+    var reason: String?
+}
+
+/// A request that changes the cluster. It is planned with a dry run, shown, confirmed, and then
+/// sent on the condition that the cluster is still as the plan has found it.
+struct Change {
+    /// How often a change is planned anew because the cluster has changed meanwhile.
+    private static let planLimit = 20
+
+    var request: APIRequest
+    /// The steps for people. By default each step of the plan gets one line.
+    var describe: (PlanDocument, TopologyDocument) -> [StyledText] = { plan, topology in
+        plan.plan.map { $0.line(in: topology) }
+    }
+    /// Ties the request to the plan that was confirmed.
+    var bind: (inout APIRequest, PlanDocument) throws -> Void = { request, plan in
+        request.headers["If-Match"] = "\"\(plan.based_on_revision)\""
+    }
+    /// What is said when the plan is empty.
+    var whenEmpty: StyledText = "Nothing to do."
+
+    init(_ request: APIRequest) {
+        self.request = request
+    }
+
+    /// Returns the node's reply. Nil after `--dry-run`, and if there is nothing to do; the plan is
+    /// then the result of the command, and has been printed.
+    func apply(
+        with client: APIClient, _ options: ChangeOptions, output: OutputFormat
+    ) throws -> APIResponse? {
+        var confirmed: [StyledText]?
+        for _ in 0..<Self.planLimit {
+            let topology = try client.topology()
+            let plan = try dryRun(with: client)
+            let lines = self.lines(of: plan, in: topology)
+            if lines != confirmed {
+                if confirmed != nil { output.say("The cluster has changed, and so has the plan.") }
+                guard try review(plan, as: lines, options, output) else { return nil }
+                confirmed = lines
+            }
+            var bound = request
+            bound.headers["X-Reason"] = options.reason
+            try bind(&bound, plan)
+            do {
+                return try client.send(bound)
+            } catch let error as CommandError where error.code == .preconditionFailed {
+                continue
+            }
+        }
+        throw CommandError(
+            "the cluster changes faster than this can be planned",
+            hint: "wait for what runs; 'emberctl operation list' shows it")
+    }
+
+    private func dryRun(with client: APIClient) throws -> PlanDocument {
+        var dryRun = request
+        dryRun.query["dry_run"] = "true"
+        return try client.send(dryRun).decode()
+    }
+
+    private func lines(of plan: PlanDocument, in topology: TopologyDocument) -> [StyledText] {
+        var lines: [StyledText] = []
+        if !plan.plan.isEmpty {
+            lines.append(StyledText("Plan:", .bold))
+            for step in describe(plan, topology) { lines.append("  \(step)") }
+        }
+        for warning in plan.warnings { lines.append("\("warning:", .yellow) \(warning)") }
+        return lines
+    }
+
+    /// Shows the plan and asks. Returns whether it is to be applied.
+    private func review(
+        _ plan: PlanDocument, as lines: [StyledText], _ options: ChangeOptions,
+        _ output: OutputFormat
+    ) throws -> Bool {
+        let isApplied = !options.dryRun && !plan.plan.isEmpty && plan.blockers.isEmpty
+        if isApplied {
+            for line in lines { output.say(line) }
+            if !options.yes { try Terminal.confirm("Apply this plan?") }
+            return true
+        }
+        let last = plan.plan.isEmpty ? whenEmpty : "This was a dry run. Nothing was changed."
+        try output.print(plan) { plan.blockers.isEmpty ? lines + [last] : lines }
+        guard let first = plan.blockers.first else { return false }
+        throw CommandError(
+            first.message, details: plan.blockers.dropFirst().map(\.message),
+            hint: plan.blockers.lazy.compactMap(\.hint).first)
+    }
+}
+
+extension PlanStepDocument {
+    /// The step for people. An action of a later version is shown by its name.
+    func line(in topology: TopologyDocument) -> StyledText {
+        let name = topology.name(ofSubject: subject)
+        let count = Format.count(slots.reduce(0) { $0 + $1.end - $1.start + 1 }, "slot")
+        let ranges = "\(count) (\(Format.slots(slots)))"
+        return switch Action(rawValue: action) {
+        case .addNode?: "add \(name) to the cluster"
+        case .removeNode?: "remove \(name) from the cluster"
+        case .assignSlots?: "assign \(ranges) to \(name)"
+        case .unassignSlots?: "take \(ranges) from \(name)"
+        case .moveSlots?: "move \(ranges) to \(name)"
+        case .replicate?: "make \(name) a replica\(primary_address.map { " of \($0)" } ?? "")"
+        case .importKeys?: "import the keys of \(name)"
+        case .failOver?: "fail over \(name)"
+        default: "\(Format.words(action)): \(name)"
+        }
+    }
+}

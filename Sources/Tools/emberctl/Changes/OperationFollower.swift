@@ -1,0 +1,118 @@
+import APIDocuments
+import ArgumentParser
+import Glibc
+
+/// The options of every command that starts an operation.
+struct FollowOptions: ParsableArguments {
+    @Flag(help: "Returns when the operation has begun, and does not follow it.")
+    var noWait = false
+
+    @Option(
+        help: ArgumentHelp(
+            "Stops following after this time. The operation goes on.", valueName: "duration"))
+    var timeout: TimeSpan?
+}
+
+/// Follows an operation and shows its progress. The operation is in the cluster's log, so it goes
+/// on whatever happens to this program or to the node that it asks.
+struct OperationFollower {
+    let client: APIClient
+    let output: OutputFormat
+    var timeout: Duration?
+    /// Whether following ends when only the cut-over is missing.
+    var stopsAtCutOver = true
+
+    /// Follows the operation unless the options say otherwise, and prints its result.
+    static func finish(
+        _ operation: OperationDocument, with client: APIClient, _ options: FollowOptions,
+        output: OutputFormat
+    ) throws {
+        let follower = Self(client: client, output: output, timeout: options.timeout?.duration)
+        try follower.report(options.noWait ? operation : follower.follow(operation))
+    }
+
+    /// Returns the operation when it has ended, in whatever state, or waits for its cut-over.
+    ///
+    /// - Throws: After Ctrl-C, at the timeout, or without a node: with the way back as its hint.
+    func follow(_ operation: OperationDocument) throws -> OperationDocument {
+        do {
+            return try Interrupt.catching { try poll(operation) }
+        } catch var error as CommandError {
+            let wayBack = "follow it with 'emberctl operation wait \(operation.id)'"
+            guard error.status == .interrupted else {
+                error.hint = "the \(operation.kind) goes on; \(wayBack)"
+                throw error
+            }
+            Terminal.note("The \(operation.kind) goes on in the cluster.")
+            Terminal.note("  Follow it:  emberctl operation wait \(operation.id)")
+            Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
+            throw error
+        }
+    }
+
+    /// Prints the operation as the result of the command, and throws if it has not succeeded.
+    func report(_ operation: OperationDocument) throws {
+        let hasFailed = !operation.isRunning && operation.state != "succeeded"
+        try output.print(operation) { hasFailed ? [] : operation.outcome }
+        guard hasFailed else { return }
+        let detail = operation.error?.detail ?? ""
+        throw CommandError(
+            operation.state == "cancelled"
+                ? "the \(operation.kind) was cancelled"
+                : "the \(operation.kind) has failed: \(detail)",
+            details: operation.blockers.map(\.message).filter { !detail.contains($0) },
+            hint: operation.blockers.lazy.compactMap(\.hint).first
+                ?? "'emberctl operation show \(operation.id)' has the details")
+    }
+
+    private func poll(_ first: OperationDocument) throws -> OperationDocument {
+        let start = ContinuousClock.now
+        let bar = ProgressBar()
+        defer { bar.clear() }
+        var operation = first
+        var (lastNote, lastNoteTime) = ("", start)
+        while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver) {
+            if let timeout, ContinuousClock.now - start >= timeout {
+                throw CommandError(
+                    "the \(operation.kind) has not ended within \(Format.duration(timeout))",
+                    status: .timedOut)
+            }
+            let progress = operation.progress
+            bar.show(progress.label, fraction: progress.fraction, details: progress.details)
+            // A log gets a line now and then, in place of the bar.
+            if !Terminal.isInteractive(STDERR_FILENO), progress.summary != lastNote,
+                ContinuousClock.now - lastNoteTime >= .seconds(10)
+            {
+                (lastNote, lastNoteTime) = (progress.summary, .now)
+                Terminal.note("\(lastNote)")
+            }
+            operation = try read(operation.id)
+        }
+        return operation
+    }
+
+    /// Waits a moment for the end. A node that has just taken over may not know the operation yet.
+    private func read(_ id: String) throws -> OperationDocument {
+        var query = ["wait": "200ms"]
+        while true {
+            do {
+                return try client.get("/v1/operations/\(id)", query: query)
+            } catch let error as CommandError {
+                if let ended = error.problem?.operation { return ended }
+                guard error.code == .notFound, query["consistency"] == nil else { throw error }
+                query["consistency"] = "linearizable"
+            }
+        }
+    }
+}
+
+extension Change {
+    /// Applies a change that starts an operation, follows that, and prints its result.
+    func start(
+        with client: APIClient, _ options: ChangeOptions, _ follow: FollowOptions,
+        output: OutputFormat
+    ) throws {
+        guard let response = try apply(with: client, options, output: output) else { return }
+        try OperationFollower.finish(response.decode(), with: client, follow, output: output)
+    }
+}

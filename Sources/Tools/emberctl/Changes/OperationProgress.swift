@@ -1,0 +1,85 @@
+import APIDocuments
+
+/// How far an operation is, for people.
+struct OperationProgress: Hashable {
+    var label: String
+    /// From 0 to 1; nil if the operation does not say.
+    var fraction: Double?
+    /// Amounts, the rate, the ETA, and what it waits for.
+    var details: [String] = []
+
+    /// All of it on one line.
+    var summary: String {
+        let percent = fraction.map { ["\(Int(min(max($0, 0), 1) * 100))%"] } ?? []
+        return ([label] + percent + details).joined(separator: ", ")
+    }
+
+    mutating func add(eta milliseconds: Int64?) {
+        guard let milliseconds else { return }
+        details.append("ETA " + Format.duration(.seconds(milliseconds / 1_000 + 1)))
+    }
+}
+
+extension OperationDocument {
+    var isRunning: Bool { state == OperationState.running.rawValue }
+
+    /// Whether it has done all that it can do before somebody asks for the cut-over.
+    var awaitsCutOver: Bool {
+        guard isRunning else { return false }
+        guard let migration else { return self.import != nil && phase == "following" }
+        let states = migration.moves.compactMap(\.progress?.state)
+        return migration.options.cutover == CutOver.manual.rawValue
+            && states.contains(MoveState.ready.rawValue)
+            && !states.contains { $0 == "copying" || $0 == "securing" }
+    }
+
+    var progress: OperationProgress {
+        var progress = OperationProgress(label: Format.words(phase))
+        if let migration {
+            migration.describe(in: &progress)
+        } else if let keyImport = self.import {
+            progress.fraction = keyImport.percent.map { $0 / 100 }
+            progress.details = [Format.count(keyImport.keys_copied, "key")]
+            if let rate = keyImport.keys_per_second {
+                progress.details.append("\(Format.count(rate)) keys/s")
+            }
+            progress.add(eta: keyImport.eta_ms)
+        }
+        if let blocker = blockers.first { progress.details.append("waiting: \(blocker.message)") }
+        return progress
+    }
+
+    /// The last words of a command about an operation that runs, or has succeeded.
+    var outcome: [StyledText] {
+        if awaitsCutOver {
+            return [
+                "The \(kind) has copied the keys, and follows their changes.",
+                "  Finish it:  emberctl operation cutover \(id)",
+            ]
+        }
+        guard !isRunning else {
+            return ["The \(kind) runs.", "  Follow it:  emberctl operation wait \(id)"]
+        }
+        let time = Format.duration(from: created_at, to: ended_at)
+        var result = ""
+        if let migration {
+            result =
+                ": moved \(Format.count(migration.slots_moved, "slot")) "
+                + "with \(Format.count(migration.keys_moved, "key"))"
+        } else if let keyImport = self.import {
+            result = ": copied \(Format.count(keyImport.keys_copied, "key"))"
+        }
+        return ["The \(kind) has \("succeeded", .green) in \(time)\(result)."]
+    }
+}
+
+extension MigrationDocument {
+    fileprivate func describe(in progress: inout OperationProgress) {
+        if is_paused { progress.label = "paused" }
+        progress.fraction = percent / 100
+        progress.details = ["\(Format.count(slots_moved))/\(Format.count(slots_total)) slots"]
+        let rate = moves.reduce(0) { $0 + ($1.progress?.bytes_per_second ?? 0) }
+        if rate > 0 { progress.details.append(Format.bytes(rate) + "/s") }
+        progress.add(eta: eta_ms)
+    }
+}

@@ -1,0 +1,191 @@
+import APIDocuments
+import Synchronization
+
+/// A synchronous client of the REST API. Several threads may use it at once.
+///
+/// A request goes to the node that answered last. If that node is gone, or says "try again", the
+/// request goes to the next one. A `POST` keeps one idempotency key through all its attempts.
+/// Every error is a ``CommandError``, or what a callback has thrown.
+final class APIClient: Sendable {
+    /// The most nodes that one request tries, of those that were learned from the cluster.
+    private static let learnedLimit = 16
+
+    private struct State {
+        /// The one that answered last is the first.
+        var endpoints: [Endpoint]
+        /// Set by ``topology()``. Nodes of another cluster are skipped from then on.
+        var clusterID: String?
+        /// The endpoint that is known to be of that cluster.
+        var verified: Endpoint?
+        var idle: [HTTPConnection] = []
+    }
+
+    let credentials: Credentials
+    /// For how long a request is repeated.
+    let retryTimeout: Duration
+    private let state: Mutex<State>
+
+    init(endpoints: [Endpoint], credentials: Credentials, retryTimeout: Duration) {
+        precondition(!endpoints.isEmpty, "a client without endpoints")
+        self.credentials = credentials
+        self.retryTimeout = retryTimeout
+        state = Mutex(State(endpoints: endpoints))
+    }
+
+    /// The node that gets the next request.
+    var endpoint: Endpoint { state.withLock { $0.endpoints[0] } }
+
+    /// A client with the same credentials that talks to one node only.
+    func pinned(to endpoint: Endpoint) -> APIClient {
+        APIClient(endpoints: [endpoint], credentials: credentials, retryTimeout: retryTimeout)
+    }
+
+    /// The API of a node: with TLS if the present endpoint has it.
+    func endpoint(of node: TopologyNodeDocument) -> Endpoint {
+        let usesTLS = endpoint.usesTLS || node.http_tls_port == node.http_port
+        let port = usesTLS ? node.http_tls_port ?? node.http_port : node.http_port
+        return Endpoint(host: node.host, port: port, usesTLS: usesTLS)
+    }
+
+    // MARK: Requests
+
+    func get<T: Decodable>(
+        _ path: String, query: [String: String] = [:], as type: T.Type = T.self
+    ) throws -> T {
+        try send(APIRequest("GET", path, query: query)).decode(type)
+    }
+
+    /// The items of all pages of a list, or its first `limit` items.
+    func list<Page: Decodable, Item>(
+        _ path: String, _ items: KeyPath<Page, [Item]>, query: [String: String] = [:],
+        limit: Int = 1_000_000
+    ) throws -> [Item] {
+        var query = query
+        var all: [Item] = []
+        repeat {
+            query["page_size"] = String(min(max(limit - all.count, 1), 1_000))
+            let response = try send(APIRequest("GET", path, query: query))
+            let page = try response.decode(Page.self)[keyPath: items]
+            all += page
+            guard !page.isEmpty else { break }
+            query["page_token"] = try response.decode(PageEnd.self).next_page_token
+        } while query["page_token"] != nil && all.count < limit
+        return all
+    }
+
+    /// Reads the topology, and keeps its nodes as further endpoints.
+    @discardableResult
+    func topology() throws -> TopologyDocument {
+        let response = try send(APIRequest("GET", "/v1/topology"))
+        let topology = try response.decode(TopologyDocument.self)
+        // A node that announces a loopback address cannot be reached from another machine.
+        let learned = topology.nodes.filter { $0.health == "alive" }.map { endpoint(of: $0) }
+            .filter { !$0.isLoopback || response.endpoint.isLoopback }.prefix(Self.learnedLimit)
+        state.withLock { state in
+            let known = state.endpoints
+            state.endpoints += learned.filter { !known.contains($0) }
+            state.clusterID = topology.cluster_id
+            state.verified = response.endpoint
+        }
+        return topology
+    }
+
+    /// Returns a reply with a status of 2xx, and throws for every other one.
+    @discardableResult
+    func send(_ request: APIRequest) throws -> APIResponse {
+        try send(request, download: nil)
+    }
+
+    /// Streams the body of the reply. After `begin` the request is not repeated: a stream that
+    /// breaks throws an error with the status `unavailable`.
+    @discardableResult
+    func download(
+        _ request: APIRequest, begin: @escaping (APIResponse) throws -> Void = { _ in },
+        receive: @escaping (UnsafeRawBufferPointer) throws -> Void
+    ) throws -> APIResponse {
+        try send(request, download: Download(begin: begin, receive: receive))
+    }
+
+    // MARK: Retries
+
+    private func send(_ request: APIRequest, download: Download?) throws -> APIResponse {
+        var request = request
+        if request.method == "POST", request.headers["Idempotency-Key"] == nil {
+            let parts = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 16) }
+            request.headers["Idempotency-Key"] = "emberctl-" + parts.joined()
+        }
+        var retry = RetryState(for: request, until: .now + retryTimeout)
+        while true {
+            for endpoint in state.withLock({ $0.endpoints }) {
+                var hasBegun = false
+                let watched = download.map { download in
+                    let begin = { (response: APIResponse) throws in
+                        hasBegun = true
+                        try download.begin(response)
+                    }
+                    return Download(begin: begin, receive: download.receive)
+                }
+                do {
+                    let response = try attempt(request, at: endpoint, download: watched)
+                    if response.isSuccess { return response }
+                    try retry.record(response)
+                } catch let error as TransportError {
+                    demote(endpoint)
+                    guard !hasBegun else {
+                        throw CommandError(
+                            "the stream from \(endpoint) has broken: \(error.reason)",
+                            status: .unavailable)
+                    }
+                    try retry.record(error, at: endpoint)
+                }
+            }
+            try Interrupt.sleep(try retry.endRound())
+        }
+    }
+
+    private func attempt(
+        _ request: APIRequest, at endpoint: Endpoint, download: Download?
+    ) throws -> APIResponse {
+        let connection = state.withLock { $0.idle.popLast() } ?? HTTPConnection()
+        defer { state.withLock { $0.idle.append(connection) } }
+        try verify(endpoint, on: connection)
+        let response = try connection.perform(
+            request, at: endpoint, as: credentials, download: download)
+        state.withLock { state in
+            let others = state.endpoints.filter { $0 != endpoint }
+            state.endpoints = [endpoint] + others
+        }
+        return response
+    }
+
+    /// A removed node still answers at its address, but for a cluster of its own.
+    private func verify(_ endpoint: Endpoint, on connection: HTTPConnection) throws {
+        guard let expected = state.withLock({ $0.verified == endpoint ? nil : $0.clusterID })
+        else { return }
+        var reason = "It is not a member of the cluster"
+        do {
+            let response = try connection.perform(
+                APIRequest("GET", "/v1/cluster"), at: endpoint, as: credentials, download: nil)
+            if (try? response.decode(ClusterDocument.self))?.id == expected {
+                return state.withLock { $0.verified = endpoint }
+            }
+            if !response.isSuccess { reason = "It answers with status \(response.status)" }
+        } catch let error as TransportError {
+            reason = error.reason
+        }
+        throw TransportError(reason: reason, wasSent: false, isAboutTLS: false)
+    }
+
+    /// Makes the endpoint the last one to be tried.
+    private func demote(_ endpoint: Endpoint) {
+        state.withLock { state in
+            let others = state.endpoints.filter { $0 != endpoint }
+            state.endpoints = others + [endpoint]
+            if state.verified == endpoint { state.verified = nil }
+        }
+    }
+}
+
+private struct PageEnd: Decodable {
+    var next_page_token: String?
+}

@@ -1,0 +1,86 @@
+import APIDocuments
+
+/// Decides whether a request is sent again. A *round* tries each endpoint once.
+struct RetryState {
+    private let deadline: ContinuousClock.Instant
+    private let isRetried: Bool
+    private let isChange: Bool
+    private var pause = Duration.milliseconds(50)
+    /// The last "try again" of this round.
+    private var refusal: CommandError?
+    /// The nodes that have not answered in this round.
+    private var failures: [(endpoint: Endpoint, error: TransportError)] = []
+    /// A node has got the change, and its outcome is not known.
+    private var mayBeApplied = false
+
+    init(for request: APIRequest, until deadline: ContinuousClock.Instant) {
+        self.deadline = deadline
+        isRetried = request.isRetried
+        isChange = request.method != "GET" && request.query["dry_run"] == nil
+    }
+
+    /// Takes a reply that is no success, and throws if it is the last word.
+    mutating func record(_ response: APIResponse) throws {
+        guard let problem = try? response.decode(ProblemDocument.self) else {
+            // A proxy in front of the node sends these when the node is gone.
+            let isGone = (502...504).contains(response.status)
+            let error = TransportError(
+                reason: "Status \(response.status), and not from an ember-node", wasSent: isGone,
+                isAboutTLS: false)
+            return try record(error, at: response.endpoint)
+        }
+        var error = CommandError(problem)
+        guard problem.retryable, isRetried, problem.status != 424, ContinuousClock.now < deadline
+        else {
+            // The first attempt of a change without a key may be the cause of this refusal.
+            if mayBeApplied, problem.status != 424 { error.hint = ProblemCode.outcomeUnknown.hint }
+            throw error
+        }
+        if isChange, error.code == .outcomeUnknown { mayBeApplied = true }
+        refusal = error
+    }
+
+    /// Takes an attempt without a reply, and throws if the time is over.
+    mutating func record(_ error: TransportError, at endpoint: Endpoint) throws {
+        failures.append((endpoint, error))
+        if isChange, error.wasSent { mayBeApplied = true }
+        if ContinuousClock.now >= deadline { throw refusal ?? noAnswer }
+    }
+
+    /// Returns the pause before the next round, and throws if there is none. When no node answers
+    /// at all, only a change with an unknown outcome is worth waiting for.
+    mutating func endRound() throws -> Duration {
+        guard refusal != nil || mayBeApplied, ContinuousClock.now + pause < deadline else {
+            throw refusal ?? noAnswer
+        }
+        let asked = Duration.milliseconds(min(refusal?.problem?.retry_after_ms ?? 0, 2_000))
+        if let refusal { Terminal.showTransientLine("\(refusal.message); trying again") }
+        defer {
+            pause = min(pause * 2, .seconds(1))
+            refusal = nil
+            failures = []
+        }
+        return max(pause, asked)
+    }
+
+    private var noAnswer: CommandError {
+        CommandError(
+            "no node answers", details: failures.map { "\($0.endpoint): \($0.error.reason)" },
+            hint: hint, status: .unavailable)
+    }
+
+    private var hint: String? {
+        if mayBeApplied { return ProblemCode.outcomeUnknown.hint }
+        if failures.contains(where: \.error.isAboutTLS) {
+            return "check that the port speaks TLS, that --ca-file has signed the node's "
+                + "certificate, and that the certificate names this host"
+        }
+        if failures.contains(where: { $0.error.wasSent && $0.error.reason != "No answer in time" })
+        {
+            return "check that this is the HTTP port, by default 1000 above the Redis port; "
+                + "a node with TLS needs --ca-file, and perhaps --cert-file"
+        }
+        return "name the HTTP address of a running node with --endpoints, EMBER_ENDPOINTS "
+            + "or a context"
+    }
+}

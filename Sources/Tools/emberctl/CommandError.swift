@@ -1,0 +1,85 @@
+import APIDocuments
+
+/// How `emberctl` ends. Scripts depend on these numbers, and the manual lists them.
+enum ExitStatus: Int32, CaseIterable, Sendable {
+    case success = 0
+    case failure = 1
+    case usage = 2
+    case unhealthy = 3
+    case unavailable = 4
+    case denied = 5
+    case timedOut = 6
+    case notConfirmed = 7
+    case interrupted = 130
+
+    var meaning: String {
+        switch self {
+        case .success: "success"
+        case .failure: "the request was refused, or the operation has failed"
+        case .usage: "the command line, a variable or a context is wrong"
+        case .unhealthy: "the cluster is not healthy"
+        case .unavailable: "no node answers, or the cluster cannot act now"
+        case .denied: "the credentials are missing, wrong or too weak"
+        case .timedOut: "the time of --timeout is over"
+        case .notConfirmed: "the plan was not confirmed"
+        case .interrupted: "interrupted with Ctrl-C"
+        }
+    }
+}
+
+/// The end of a command that has not succeeded: what has happened, and what to do about it.
+struct CommandError: Error, CustomStringConvertible {
+    var status: ExitStatus
+    /// One clause. It is empty if the command has said everything already.
+    var message: String
+    /// One line for each cause.
+    var details: [String]
+    /// What to do next.
+    var hint: String?
+    /// The refusal of a node, for a caller that branches on its code.
+    var problem: ProblemDocument?
+
+    init(
+        _ message: String, details: [String] = [], hint: String? = nil,
+        status: ExitStatus = .failure
+    ) {
+        self.status = status
+        self.message = message
+        self.details = details
+        self.hint = hint
+    }
+
+    /// Ends with this status, and prints nothing.
+    init(_ status: ExitStatus) {
+        self.init("", status: status)
+    }
+
+    init(_ problem: ProblemDocument) {
+        let faults = (problem.errors ?? []).map { fault in
+            let place = fault.parameter ?? fault.pointer ?? ""
+            return place.isEmpty ? fault.message : "\(place): \(fault.message)"
+        }
+        let causes = faults + (problem.blockers ?? []).map(\.message)
+        self.init(problem.detail, details: causes.filter { !problem.detail.contains($0) })
+        self.problem = problem
+        hint = problem.blockers?.lazy.compactMap(\.hint).first ?? code?.hint
+        if problem.status == 401 || problem.status == 403 {
+            status = .denied
+        } else if problem.status == 429 || problem.status > 500 {
+            status = .unavailable
+        }
+    }
+
+    /// Nil unless a node has refused the request with a code that this version knows.
+    var code: ProblemCode? { problem.flatMap { ProblemCode(rawValue: $0.code) } }
+
+    var description: String { ([message] + details).joined(separator: "; ") }
+
+    /// Prints the error on standard error.
+    func report() {
+        Terminal.clearTransientLine()
+        if !message.isEmpty { Terminal.note("\("error:", .red) \(message)") }
+        for detail in details { Terminal.note("  \(detail)") }
+        if let hint { Terminal.note("\("hint:", .bold) \(hint)") }
+    }
+}

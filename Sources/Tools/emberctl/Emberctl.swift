@@ -1,0 +1,67 @@
+import ArgumentParser
+import EmberCluster
+import Glibc
+
+/// The command line of operators. It uses the public REST API and nothing else (D18).
+@main
+struct Emberctl: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "emberctl",
+        abstract: "Shows and changes an ember-cluster.",
+        discussion: """
+            A change shows its plan and asks before it does anything. Begin with 'emberctl status'.
+
+            Exit codes:
+            \(ExitStatus.allCases.map { "  \($0.rawValue): \($0.meaning)" }.joined(separator: "\n"))
+            """,
+        version: "emberctl \(FeatureLevel.highest.release)",
+        groupedSubcommands: [
+            CommandGroup(name: "Inspecting", subcommands: inspecting),
+            CommandGroup(name: "Changing", subcommands: changing),
+            CommandGroup(name: "Data", subcommands: data),
+            CommandGroup(name: "Access", subcommands: access),
+            CommandGroup(name: "Local", subcommands: local),
+        ].filter { !$0.subcommands.isEmpty })
+
+    /// Commands that show the cluster.
+    private static var inspecting: [any ParsableCommand.Type] {
+        []
+    }
+
+    /// Commands that change its nodes, slots and settings.
+    private static var changing: [any ParsableCommand.Type] {
+        []
+    }
+
+    /// Commands that copy keys in or out.
+    private static var data: [any ParsableCommand.Type] {
+        []
+    }
+
+    /// Commands about users and their rights.
+    private static var access: [any ParsableCommand.Type] {
+        []
+    }
+
+    /// Commands that concern this machine.
+    private static var local: [any ParsableCommand.Type] {
+        []
+    }
+
+    /// They stand here too, so that they may come before the name of a command.
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    static func main() {
+        do {
+            var command = try parseAsRoot()
+            try command.run()
+        } catch let error as CommandError {
+            error.report()
+            Glibc.exit(error.status.rawValue)
+        } catch {
+            guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
+            Terminal.note(StyledText(lines: fullMessage(for: error)))
+            Glibc.exit(ExitStatus.usage.rawValue)
+        }
+    }
+}

@@ -1,0 +1,77 @@
+import Glibc
+
+/// How to reach one cluster. Options, variables and saved contexts each give a part of it.
+struct Context: Codable, Hashable, Sendable {
+    /// A node with default settings, and the first node of a local cluster.
+    static let defaultEndpoints = ["127.0.0.1:\(Endpoint.defaultPort)", "127.0.0.1:8001"]
+
+    var endpoints: [String]?
+    /// The token itself. It goes before `token_file`.
+    var token: String?
+    var token_file: String?
+    var ca_file: String?
+    var cert_file: String?
+    var key_file: String?
+
+    static func split(_ list: String) -> [String] {
+        list.split { $0 == "," || $0.isWhitespace }.map(String.init)
+    }
+
+    /// Options go before variables, and variables before the context.
+    ///
+    /// Credentials must not reach a cluster that they are not meant for. So `--context` hides the
+    /// variables, and the current context counts only if nothing else names endpoints.
+    static func resolve(
+        _ options: Context, named name: String?, variables: (String) -> String?,
+        file: () throws -> ContextFile
+    ) throws -> Context {
+        if let name { return try options.completed(by: file().context(named: name)) }
+        let given = options.completed(
+            by: Context(
+                endpoints: variables("EMBER_ENDPOINTS").map(split), token: variables("EMBER_TOKEN"),
+                token_file: variables("EMBER_TOKEN_FILE"), ca_file: variables("EMBER_CA_FILE"),
+                cert_file: variables("EMBER_CERT_FILE"), key_file: variables("EMBER_KEY_FILE")))
+        if let name = variables("EMBER_CONTEXT") {
+            return try given.completed(by: file().context(named: name))
+        }
+        guard given.endpoints == nil else { return given }
+        let saved = try file()
+        return try saved.current.map { try given.completed(by: saved.context(named: $0)) } ?? given
+    }
+
+    /// Takes from the other one what this one does not say.
+    func completed(by other: Context) -> Context {
+        let tokenSource = token != nil || token_file != nil ? self : other
+        return Context(
+            endpoints: endpoints ?? other.endpoints, token: tokenSource.token,
+            token_file: tokenSource.token_file, ca_file: ca_file ?? other.ca_file,
+            cert_file: cert_file ?? other.cert_file,
+            key_file: key_file ?? (cert_file == nil ? other.key_file : nil))
+    }
+
+    /// Checks the addresses and reads the token. It does not connect.
+    func client(retryTimeout: Duration) throws -> APIClient {
+        for path in [ca_file, cert_file, key_file].compactMap({ $0 }) where access(path, R_OK) != 0
+        {
+            throw TextFile.error("read", path)
+        }
+        let credentials = Credentials(
+            token: try token ?? token_file.map(TextFile.secret), caFile: ca_file,
+            certFile: cert_file, keyFile: key_file)
+        return APIClient(
+            endpoints: try parsedEndpoints(), credentials: credentials, retryTimeout: retryTimeout)
+    }
+
+    private func parsedEndpoints() throws -> [Endpoint] {
+        let texts = endpoints ?? Self.defaultEndpoints
+        return try (texts.isEmpty ? [""] : texts).map { text in
+            guard let endpoint = Endpoint(text, usesTLS: ca_file != nil || cert_file != nil) else {
+                throw CommandError(
+                    "'\(text)' is not an endpoint",
+                    hint: "write HOST:PORT or https://HOST:PORT, with the node's HTTP port",
+                    status: .usage)
+            }
+            return endpoint
+        }
+    }
+}

@@ -1,0 +1,70 @@
+import ArgumentParser
+import Glibc
+
+/// The options of every command: which cluster, with which credentials, and the form of the output.
+struct GlobalOptions: ParsableArguments {
+    @Option(
+        name: [.customShort("e"), .long],
+        help: ArgumentHelp(
+            "HTTP addresses of nodes, separated by commas. [EMBER_ENDPOINTS]",
+            valueName: "host:port"))
+    var endpoints: String?
+
+    @Option(
+        help: ArgumentHelp("A saved context to use. [EMBER_CONTEXT]", valueName: "name"),
+        completion: .custom { _, _, _ in (try? ContextFile.load().contexts.keys.sorted()) ?? [] })
+    var context: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Has the API token; - is standard input. [EMBER_TOKEN_FILE, or EMBER_TOKEN]",
+            valueName: "file"), completion: .file())
+    var tokenFile: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "The authority of the nodes' certificates. It turns TLS on. [EMBER_CA_FILE]",
+            valueName: "file"), completion: .file())
+    var caFile: String?
+
+    @Option(
+        help: ArgumentHelp("A client certificate. [EMBER_CERT_FILE]", valueName: "file"),
+        completion: .file())
+    var certFile: String?
+
+    @Option(
+        help: ArgumentHelp("The key of that certificate. [EMBER_KEY_FILE]", valueName: "file"),
+        completion: .file())
+    var keyFile: String?
+
+    @Option(help: ArgumentHelp("For how long a request is retried.", valueName: "duration"))
+    var retryTimeout = TimeSpan(.seconds(20))
+
+    @Option(name: [.short, .long], help: ArgumentHelp("The output's form.", valueName: "format"))
+    var output = OutputFormat.table
+
+    /// What the options say about the connection.
+    var given: Context {
+        Context(
+            endpoints: endpoints.map(Context.split), token_file: tokenFile, ca_file: caFile,
+            cert_file: certFile, key_file: keyFile)
+    }
+
+    /// A client for the cluster that the options, the variables or a context name.
+    ///
+    /// - Parameter fallback: The endpoint if nothing names one.
+    func client(fallback: String? = nil) throws -> APIClient {
+        var resolved = try Context.resolve(
+            given, named: context, variables: Environment.variable, file: ContextFile.load)
+        resolved.endpoints = resolved.endpoints ?? fallback.map { [$0] }
+        return try resolved.client(retryTimeout: retryTimeout.duration)
+    }
+}
+
+/// The variables of the process.
+enum Environment {
+    /// Nil if it is not set, or empty.
+    static func variable(_ name: String) -> String? {
+        getenv(name).map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 }
+    }
+}

@@ -1,0 +1,41 @@
+import ArgumentParser
+
+/// A duration on the command line: `500ms`, `30s`, `5m`, `2h` or `7d`.
+struct TimeSpan: ExpressibleByArgument, Hashable, Sendable {
+    var duration: Duration
+
+    init(_ duration: Duration) {
+        self.duration = duration
+    }
+
+    init?(argument: String) {
+        let units = ["ms": 1, "s": 1_000, "m": 60_000, "h": 3_600_000, "d": 86_400_000]
+        guard let milliseconds = scaled(argument, by: units) else { return nil }
+        duration = .milliseconds(milliseconds)
+    }
+
+    var defaultValueDescription: String { Format.duration(duration) }
+}
+
+/// A number of bytes on the command line: `4096`, `500kB`, `20MB` or `1GiB`.
+struct ByteCount: ExpressibleByArgument, Hashable, Sendable {
+    var bytes: Int
+
+    init?(argument: String) {
+        let units = [
+            "": 1, "b": 1, "kb": 1_000, "mb": 1_000_000, "gb": 1_000_000_000, "kib": 1 << 10,
+            "mib": 1 << 20, "gib": 1 << 30,
+        ]
+        guard let bytes = scaled(argument, by: units) else { return nil }
+        self.bytes = bytes
+    }
+}
+
+/// A whole number times its unit. Nil beyond 2^50, so that sums of such values cannot overflow.
+private func scaled(_ text: String, by units: [String: Int]) -> Int? {
+    let digits = text.prefix { $0.isASCII && $0.isNumber }
+    guard let number = Int(digits), let unit = units[text.dropFirst(digits.count).lowercased()],
+        number <= (1 << 50) / unit
+    else { return nil }
+    return number * unit
+}

@@ -1,0 +1,71 @@
+import Glibc
+
+/// Small files, such as tokens and contexts.
+enum TextFile {
+    /// More than this is not the file that was meant.
+    private static let sizeLimit = 1 << 20
+
+    /// The error of the system call that has just failed.
+    static func error(_ verb: String, _ path: String) -> CommandError {
+        CommandError("cannot \(verb) \(path): \(String(cString: strerror(errno)))", status: .usage)
+    }
+
+    /// The path `-` is standard input.
+    static func read(_ path: String) throws -> String {
+        let descriptor = path == "-" ? dup(STDIN_FILENO) : open(path, O_RDONLY | O_CLOEXEC)
+        guard descriptor >= 0 else { throw error("read", path) }
+        defer { close(descriptor) }
+        var bytes: [UInt8] = []
+        var buffer = [UInt8](repeating: 0, count: 4_096)
+        while bytes.count <= sizeLimit {
+            let count = Glibc.read(descriptor, &buffer, 4_096)
+            guard count >= 0 else { throw error("read", path) }
+            guard count > 0 else { return String(decoding: bytes, as: UTF8.self) }
+            bytes += buffer[..<count]
+        }
+        throw CommandError("\(path) is larger than 1 MiB", status: .usage)
+    }
+
+    /// The one line of a file that holds a token or a password.
+    static func secret(_ path: String) throws -> String {
+        let lines = try read(path).split(whereSeparator: \.isNewline)
+        guard lines.count == 1 else {
+            throw CommandError(
+                "\(path) has \(lines.count) lines", hint: "it must hold the secret alone",
+                status: .usage)
+        }
+        return String(lines[0])
+    }
+
+    /// Writes a file with mode 600. After a crash it has its old content or the new one.
+    static func replace(_ path: String, with text: String) throws {
+        var template = Array((path + "." + String(repeating: "X", count: 6)).utf8CString)
+        let descriptor = mkstemp(&template)
+        guard descriptor >= 0 else { throw error("write", path) }
+        defer { close(descriptor) }
+        guard write(text, to: descriptor), fsync(descriptor) == 0, rename(template, path) == 0
+        else {
+            let failure = error("write", path)
+            unlink(template)
+            throw failure
+        }
+    }
+
+    /// Writes all of the text. On false, `errno` has the reason.
+    static func write(_ text: String, to descriptor: Int32) -> Bool {
+        var rest = Array(text.utf8)[...]
+        while !rest.isEmpty {
+            let count = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+            guard count > 0 || errno == EINTR else { return false }
+            rest = rest.dropFirst(max(count, 0))
+        }
+        return true
+    }
+
+    /// The path from the root. Symbolic links stay, because rotating a secret may change them.
+    static func absolute(_ path: String) -> String {
+        guard !path.hasPrefix("/"), let folder = getcwd(nil, 0) else { return path }
+        defer { free(folder) }
+        return String(cString: folder) + "/" + path
+    }
+}

@@ -1,0 +1,112 @@
+/// The appearance of a piece of text, as its ANSI code.
+enum Style: Int, Sendable {
+    case plain = 0
+    case bold = 1
+    case dim = 2
+    case red = 31
+    case green = 32
+    case yellow = 33
+    case cyan = 36
+}
+
+/// Text for a terminal: `"node \(address) is \(health, .red)"`.
+///
+/// Labels and key names come from others. So control characters in every interpolated value are
+/// shown as escapes such as `\x1b`, and no value can move the cursor or forge a line.
+struct StyledText: ExpressibleByStringInterpolation, Hashable, Sendable {
+    struct Span: Hashable, Sendable {
+        var text: String
+        var style: Style
+    }
+
+    struct StringInterpolation: StringInterpolationProtocol {
+        fileprivate var spans: [Span] = []
+
+        init(literalCapacity: Int, interpolationCount: Int) {}
+
+        mutating func appendLiteral(_ literal: String) {
+            spans.append(Span(text: literal, style: .plain))
+        }
+
+        mutating func appendInterpolation(_ value: some Any, _ style: Style = .plain) {
+            spans += StyledText(String(describing: value), style).spans
+        }
+
+        mutating func appendInterpolation(_ text: StyledText) {
+            spans += text.spans
+        }
+    }
+
+    private var spans: [Span]
+
+    init(_ text: String, _ style: Style = .plain) {
+        spans = [Span(text: Self.escaped(text), style: style)]
+    }
+
+    /// Keeps the line breaks of the text.
+    init(lines text: String) {
+        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
+        let escaped = lines.map { Self.escaped(String($0)) }
+        spans = [Span(text: escaped.joined(separator: "\n"), style: .plain)]
+    }
+
+    init(stringLiteral text: String) {
+        spans = [Span(text: text, style: .plain)]
+    }
+
+    init(stringInterpolation: StringInterpolation) {
+        spans = stringInterpolation.spans
+    }
+
+    /// Columns on a terminal.
+    var width: Int { spans.reduce(0) { $0 + $1.text.reduce(0) { $0 + Self.width(of: $1) } } }
+
+    /// The part that fits into so many columns.
+    func prefix(width: Int) -> StyledText {
+        var room = width
+        var cut = self
+        for index in spans.indices {
+            let kept = spans[index].text.prefix { character in
+                room -= Self.width(of: character)
+                return room >= 0
+            }
+            cut.spans[index].text = String(kept)
+        }
+        return cut
+    }
+
+    func rendered(inColor: Bool) -> String {
+        spans.map { span in
+            guard inColor, span.style != .plain, !span.text.isEmpty else { return span.text }
+            return "\u{1B}[\(span.style.rawValue)m\(span.text)\u{1B}[0m"
+        }.joined()
+    }
+
+    /// Whether a terminal would act on it: controls, line separators, and changes of direction.
+    static func isUnsafe(_ scalar: Unicode.Scalar) -> Bool {
+        switch scalar.value {
+        case ..<0x20, 0x7F...0x9F, 0x61C, 0x200E, 0x200F, 0x2028...0x202E, 0x2066...0x2069: true
+        default: false
+        }
+    }
+
+    private static func escaped(_ text: String) -> String {
+        guard text.unicodeScalars.contains(where: isUnsafe) else { return text }
+        return text.unicodeScalars.map { scalar in
+            guard isUnsafe(scalar) else { return String(scalar) }
+            let digits = String(scalar.value, radix: 16)
+            return scalar.value > 0xFF
+                ? "\\u{\(digits)}" : "\\x" + Format.padded(digits, to: 2, with: "0")
+        }.joined()
+    }
+
+    /// East Asian characters and emoji take two columns (Unicode Standard Annex 11).
+    private static func width(of character: Character) -> Int {
+        switch character.unicodeScalars.first?.value ?? 0 {
+        case 0x1100...0x115F, 0x2E80...0xA4CF, 0xAC00...0xD7A3, 0xF900...0xFAFF, 0xFF00...0xFF60,
+            0x1F300...0x1FAFF, 0x20000...0x3FFFD:
+            2
+        default: 1
+        }
+    }
+}

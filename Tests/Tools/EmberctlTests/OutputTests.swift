@@ -1,0 +1,64 @@
+import APIDocuments
+import Testing
+
+@testable import emberctl
+
+@Suite struct OutputTests {
+    private func plain(_ lines: [StyledText]) -> [String] {
+        lines.map { $0.rendered(inColor: false) }
+    }
+
+    @Test func `a value cannot send escapes or forge a line`() {
+        let hostile = "a\u{1B}[2J\r\n\u{9B}\u{202E}é"
+        let text: StyledText = "zone \(hostile, .red)\n"
+        let escaped = #"a\x1b[2J\x0d\x0a\x9b\u{202e}é"#
+        #expect(text.rendered(inColor: false) == "zone \(escaped)\n")
+        #expect(text.rendered(inColor: true) == "zone \u{1B}[31m\(escaped)\u{1B}[0m\n")
+    }
+
+    @Test func `columns are aligned, whatever their colour and script`() {
+        var table = Table(["ZONE", "KEYS", "NOTE"], rightAligned: ["KEYS"])
+        table.add([StyledText("東京都", .red), "7", ""])
+        table.add(["", "12,345", "x"])
+        #expect(plain(table.lines) == ["ZONE      KEYS  NOTE", "東京都       7", "        12,345  x"])
+    }
+
+    @Test func `JSON is indented, and its strings stay as they are`() {
+        let compact = #"{"a":[],"b":[1,{"c":"x\",{:\\"}],"d":"\#u{9B}"}"#
+        let expected = #"""
+            {
+              "a": [],
+              "b": [
+                1,
+                {
+                  "c": "x\",{:\\"
+                }
+              ],
+              "d": "\u009b"
+            }
+            """#
+        #expect(JSONText.indented(Array(compact.utf8)) == expected)
+    }
+
+    @Test func `quantities are short`() {
+        #expect(
+            [0, 999, 1_000, -1_234_567].map { Format.count($0) } == [
+                "0", "999", "1,000", "-1,234,567",
+            ])
+        #expect(
+            [1_023, 1_536, 1_048_575].map { Format.bytes($0) } == ["1023 B", "1.5 KiB", "1.0 MiB"])
+        let durations = [250, 42_000, 185_000, 3_600_000].map { Format.duration(.milliseconds($0)) }
+        #expect(durations == ["250ms", "42s", "3m05s", "1h"])
+        let ranges = [(0, 9), (20, 20), (30, 31)].map { SlotRangeDocument(start: $0.0, end: $0.1) }
+        #expect(Format.slots(ranges, limit: 2) == "0-9,20,+1")
+    }
+
+    @Test func `the bar gives way to the details in a narrow terminal`() {
+        let lines = [80, 36].map { ProgressBar.line("copying", 0.5, ["ETA 9s"], columns: $0) }
+        #expect(
+            plain(lines) == [
+                "copying  [============>           ]  50%  ETA 9s",
+                "copying  [=====>    ]  50%  ETA 9s",
+            ])
+    }
+}
