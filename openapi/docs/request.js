@@ -17,7 +17,8 @@ export function requestPanel(contract, operation) {
     .filter(({ parameter, control }) => !!parameter.required === isRequired && control !== dryRun)
     .map(({ parameter, control }) => el("label", el("code", parameter.name), control));
   const examples = contract.examples(operation.requestBody?.content["application/json"]);
-  const body = operation.requestBody && el("textarea", { spellcheck: false, ariaLabel: "Body" });
+  const body = operation.requestBody?.content["application/json"] &&
+    el("textarea", { spellcheck: false, ariaLabel: "Body" });
   const command = el("pre.command");
   const submit = el("button.primary", { type: "submit" });
   const output = el("div.output", { ariaLive: "polite" });

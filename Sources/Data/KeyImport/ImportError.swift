@@ -13,6 +13,8 @@ package enum ImportError: Error, Hashable, Sendable {
     /// The string at this offset is longer than this cluster stores.
     case tooLarge(offset: Int)
     case wrongChecksum
+    /// The files of an upload have another number of keys than its client has announced.
+    case wrongKeyCount(Int, announced: Int)
     /// The source does not speak the protocol of Redis.
     case protocolBroken
     case notReached(ImportAddress, String)
@@ -51,6 +53,8 @@ extension ImportError: CustomStringConvertible {
         case .tooLarge(let offset):
             "the RDB file has a string of more than 512 MiB at byte \(offset)"
         case .wrongChecksum: "the checksum of the RDB file is wrong"
+        case .wrongKeyCount(let count, let announced):
+            "the upload has \(count) keys, and \(announced) were announced"
         case .protocolBroken: "the source does not answer like a Redis server"
         case .notReached(let address, let reason): "\(address) cannot be reached: \(reason)"
         case .noFile(let name): "the data directory of the node has no file '\(name)'"

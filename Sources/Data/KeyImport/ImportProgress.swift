@@ -16,6 +16,10 @@ package struct ImportProgress: Hashable, Sendable {
     package var totalKeyCount: Int?
     /// Keys that were read from the snapshots.
     package var copiedKeyCount = 0
+    /// Keys of an upload that had expired when they were read, and were not written.
+    package var expiredKeyCount = 0
+    /// The first byte of an upload that the node does not have; nil for other sources.
+    package var nextOffset: Int?
     /// From the first of them to the last.
     package var copyTime = Duration.zero
     /// Bytes received from the sources.

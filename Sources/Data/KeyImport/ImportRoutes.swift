@@ -22,6 +22,8 @@ extension ImportAddress: CustomStringConvertible {
 package struct ImportRoutes: Sendable {
     /// The primaries with slots, ascending.
     let nodes: [(id: NodeID, address: ImportAddress)]
+    /// For each of ``nodes``, its replicas that are in sync.
+    let replicaCounts: [Int]
     /// The position in ``nodes`` for each slot; nil where nobody owns it.
     let owners: [Int?]
 
@@ -32,6 +34,7 @@ package struct ImportRoutes: Sendable {
 
     package init(_ state: ClusterState) {
         var nodes: [(id: NodeID, address: ImportAddress)] = []
+        var replicaCounts: [Int] = []
         var owners = [Int?](repeating: nil, count: HashSlot.count)
         // While a cluster changes to TLS, the node that imports may have no certificates yet.
         let prefersTLS = state.nodes.allSatisfy { $0.tls != nil }
@@ -43,8 +46,10 @@ package struct ImportRoutes: Sendable {
             let address = ImportAddress(
                 host: node.address.host, port: port, usesTLS: port == node.tls?.resp)
             nodes.append((node.id, address))
+            replicaCounts.append(shard.inSync.count { $0.node != node.id })
         }
         self.nodes = nodes
+        self.replicaCounts = replicaCounts
         self.owners = owners
     }
 }

@@ -31,7 +31,7 @@ package struct ImportSurvey: Hashable, Sendable {
     /// Modules may have data that belongs to no key. Only the snapshot shows that.
     package private(set) var hasModules = false
     /// Estimated memory of the keys of each slot, in bytes.
-    private var byteCounts = [Double](repeating: 0, count: HashSlot.count)
+    package private(set) var byteCounts = [Double](repeating: 0, count: HashSlot.count)
     /// The slot of the last key, and whether no key had a lower slot than the one before it.
     private var lastSlot = 0
     private var isInSlotOrder = true

@@ -47,11 +47,14 @@ public struct User: Identifiable, Hashable, Sendable {
         return user
     }
 
+    /// Whether anybody can log in as this user.
+    package var isOpen: Bool { isEnabled && needsNoPassword }
+
     /// For a change that names no role. Rules do not hold on HTTP, so a `default` that is open
     /// with restricted rules stops being an admin.
     package mutating func dropImpliedRole(changedFrom former: User) {
-        let isOpen = name == Self.defaultName && isEnabled && needsNoPassword
-        if isOpen, role == .admin, rules != Self.allRules, self != former { role = nil }
+        guard name == Self.defaultName, isOpen else { return }
+        if role == .admin, rules != Self.allRules, self != former { role = nil }
     }
 
     /// An import needs no credentials of a client, so it goes on when users change. It may send
@@ -60,7 +63,7 @@ public struct User: Identifiable, Hashable, Sendable {
         var user = User(name: importName)
         user.isEnabled = true
         user.rules = [
-            "~*", "+restore", "+del", "+exists", "+flushall", "+dbsize", "+info",
+            "~*", "+restore", "+del", "+exists", "+flushall", "+dbsize", "+info", "+wait",
             "+cluster|getkeysinslot", "+client|setname", "+client|kill",
         ]
         return user

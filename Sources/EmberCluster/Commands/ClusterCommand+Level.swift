@@ -33,8 +33,8 @@ extension Job.Kind {
         case .bootstrap, .join: .first
         case .failover(let order) where order.expectedPrimary != nil: .fourth
         case .migration(let plan) where !plan.drained.isEmpty: .third
-        case .keyImport(let order) where order.usesTLS: .fourth
-        case .failover, .migration, .keyImport: .second
+        case .keyImport(let order): order.level
+        case .failover, .migration: .second
         }
     }
 }

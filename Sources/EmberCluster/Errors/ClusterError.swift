@@ -110,6 +110,8 @@ public struct Blocker: Hashable, Sendable {
         case limitReached = "limit_reached"
         /// A token would have a higher role than its user.
         case roleTooHigh = "role_too_high"
+        /// The users of a backup would take the role `admin` from the client that restores them.
+        case locksOut = "locks_out"
     }
 
     /// For programs; it does not change between releases.

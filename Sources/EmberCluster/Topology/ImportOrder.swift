@@ -8,6 +8,8 @@ public struct ImportOrder: Hashable, Sendable {
         case server(host: String, port: UInt16)
         /// A file in the data directory of the node that runs the job.
         case file(String)
+        /// Files that a client sends to the node that runs the job. It needs feature level 4.
+        case upload(ImportUpload)
     }
 
     /// Stays the same when the job moves to another process.
@@ -24,6 +26,14 @@ public struct ImportOrder: Hashable, Sendable {
     public let isPartial: Bool
     /// Whether the source is reached with TLS. It needs feature level 4.
     public let usesTLS: Bool
+
+    /// Nil unless a client sends the keys.
+    public var upload: ImportUpload? {
+        if case .upload(let upload) = source { upload } else { nil }
+    }
+
+    /// The lowest feature level whose members can read the order.
+    var level: FeatureLevel { usesTLS || upload != nil ? .fourth : .second }
 
     /// The phase in which the job takes the last changes from a server. An operator sets it.
     public static let cutOverPhase = "cutting over"
@@ -46,6 +56,33 @@ public struct ImportOrder: Hashable, Sendable {
         self.merges = merges
         self.isPartial = isPartial
         self.usesTLS = usesTLS
+    }
+}
+
+/// RDB files that a client sends one after the other, such as those of a backup.
+///
+/// Its job never removes a key. If keys may have been lost, it writes all of them again.
+public struct ImportUpload: Hashable, Sendable {
+    /// Chosen by the client. Equal uploads must have the same bytes.
+    public let name: String
+    /// Of all files together.
+    public let byteCount: Int
+    /// Of all files together, with the keys that have expired and those of other slots.
+    public let keyCount: Int
+    /// Only the keys of these slots are taken.
+    public let slots: SlotSet
+
+    /// Bytes in a name.
+    public static let nameByteLimit = 128
+    /// The highest count of bytes or keys. Sums of such counts cannot overflow.
+    public static let countLimit = 1 << 50
+
+    /// Checks nothing. The job fails if the files do not match the counts.
+    public init(name: String, byteCount: Int, keyCount: Int, slots: SlotSet = .all) {
+        self.name = name
+        self.byteCount = byteCount
+        self.keyCount = keyCount
+        self.slots = slots
     }
 }
 
@@ -88,17 +125,23 @@ package struct ImportAccess: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension Job {
+    /// Nil unless the job is an import.
+    package var importOrder: ImportOrder? {
+        if case .keyImport(let order) = kind { order } else { nil }
+    }
+
     /// Whether the job has left its first phase. An import has checked by then that the cluster has
     /// no other keys.
     package var hasBegun: Bool { phase != "queued" }
 }
 
 extension ImportOrder.Source: CustomStringConvertible {
-    /// `host:port`, or the name of the file.
+    /// `host:port`, or the name of the file or the upload.
     public var description: String {
         switch self {
         case .server(let host, let port): NodeAddress.authority(host, port)
         case .file(let name): name
+        case .upload(let upload): upload.name
         }
     }
 }
@@ -107,7 +150,7 @@ extension ClusterState {
     /// Why the job cannot be made; nil if it can.
     func refusal(of order: ImportOrder) -> ClusterError? {
         guard hasInSyncSets else { return .needs(.second) }
-        guard !order.usesTLS || featureLevel >= .fourth else { return .needs(.fourth) }
+        guard featureLevel >= order.level else { return .needs(order.level) }
         return nodes[order.node] == nil ? .unknownNode(order.node) : nil
     }
 

@@ -11,6 +11,8 @@ package struct ImportRequest: Sendable {
     /// What this cluster does not store is left out.
     let isPartial: Bool
     let usesTLS: Bool
+    /// For an upload: the memory that the keys of each slot need, in bytes; nil if it is not known.
+    package var slotByteCounts: SlotWeights?
 
     package init(
         from source: ImportOrder.Source, _ credentials: SourceCredentials?, merges: Bool,
@@ -33,13 +35,20 @@ extension ClusterService {
     ) async throws(ClusterError) -> Job {
         try authorize(.admin)
         let order = order(for: request)
-        let state = try await stableState()
-        if let earlier = state.job(repeating: order, idempotencyKey) {
+        let view = try await planningView()
+        let state = view.state
+        if let earlier = state.job(repeating: order, idempotencyKey) ?? state.job(receiving: order)
+        {
             // Its first request may not have heard that the log has taken it.
             begin(earlier, request.credentials)
             return earlier
         }
         if let slot = state.slots.unassigned.ranges.first?.start { throw .slotUnassigned(slot) }
+        if let upload = order.upload {
+            var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
+            try await check(upload, of: request, in: view, into: &plan)
+            if let blocker = plan.blockers.first { throw blocker }
+        }
         let job = try await start(
             .keyImport(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
         begin(job, request.credentials)
@@ -60,9 +69,17 @@ extension ClusterService {
     ) async throws(ClusterError) -> ChangePlan {
         try authorize(.admin)
         let order = order(for: request)
+        let view = view
+        if let job = view.state.job(receiving: order) {
+            return ChangePlan(warnings: [.continuesUpload(job.id)], revision: view.state.revision)
+        }
         var plan = try Self.plan(.keyImport(order), idempotencyKey, in: view)
         if let slot = view.state.slots.unassigned.ranges.first?.start {
             plan.blockers.append(.slotUnassigned(slot))
+        }
+        if let upload = order.upload {
+            try await check(upload, of: request, in: view, into: &plan)
+            return plan
         }
         let survey = await imports.survey(order, request.credentials, importRoutes(view.state))
         plan.steps = survey.sources.map { .importKeys(from: $0) }
@@ -133,11 +150,16 @@ extension ClusterService {
     package func resumeImports() async {
         while !Task.isCancelled {
             let view = view
-            for job in view.state.jobs where job.status == .running && job.hasBegun {
-                guard case .keyImport(let order) = job.kind, order.node == view.selfID,
+            for job in view.state.jobs where job.status == .running {
+                guard let order = job.importOrder, order.node == view.selfID,
                     order.boot == view.boot
                 else { continue }
-                imports.resume(job.id, order, reportingTo: self)
+                if order.upload != nil {
+                    // Its request may not have heard that the log has taken it.
+                    begin(job, nil)
+                } else if job.hasBegun {
+                    imports.resume(job.id, order, reportingTo: self)
+                }
             }
             try? await Task.sleep(for: .milliseconds(500))
         }
@@ -212,7 +234,7 @@ extension ImportError {
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .protocolBroken, .refused,
-            .unknownRecord, .tooLarge, .leavesOut, .noMemory, .notEmpty, .noFile:
+            .wrongKeyCount, .unknownRecord, .tooLarge, .leavesOut, .noMemory, .notEmpty, .noFile:
             .unsupported("\(self)")
         }
     }

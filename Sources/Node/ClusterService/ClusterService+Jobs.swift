@@ -72,11 +72,11 @@ extension ClusterService {
     /// The manifest that gives a new cluster the layout of an old one: each shard that served slots
     /// has one of the nodes as its primary.
     ///
-    /// - Throws: What is wrong with the backup, or that it takes another number of nodes.
+    /// - Throws: That the backup takes another number of nodes.
     package static func manifest(
-        restoring backup: ClusterBackup, on nodes: [JoinTarget]
+        restoring backup: ClusterState, on nodes: [JoinTarget]
     ) throws(ClusterError) -> BootstrapManifest {
-        let layout = try backup.state().layout
+        let layout = backup.layout
         guard layout.count == nodes.count else {
             throw .invalidArgument(
                 pointer: "/nodes",

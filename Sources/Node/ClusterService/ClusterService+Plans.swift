@@ -27,6 +27,8 @@ package struct ChangePlan: Hashable, Sendable {
         case automate(ClusterID)
         case moveSlots([SlotRange], to: ShardID)
         case importKeys(from: String)
+        /// The shard gets the keys of these slots from an upload.
+        case receiveKeys([SlotRange], at: ShardID)
         /// Any change without a step of its own.
         case change(ChangeSummary)
     }
@@ -73,6 +75,16 @@ package struct ChangePlan: Hashable, Sendable {
         case leavesOut(LeftOut, isPartial: Bool)
         case keysAreSampled
         case sourceHasModules
+        /// This job runs already, and takes the rest of the upload.
+        case continuesUpload(JobID)
+        /// This job has not finished the same upload, and so many keys are there.
+        case repeatsUpload(JobID, keyCount: UInt64)
+        /// The slots of an upload have so many keys.
+        case overwritesKeys(count: UInt64)
+        /// The user `default` of a backup would open a closed cluster.
+        case keepsDefaultUser
+        /// The client uses the token of this name, and a backup has another one.
+        case keepsToken(String)
     }
 
     /// What would stop an import after it has begun.

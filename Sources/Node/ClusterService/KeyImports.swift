@@ -12,6 +12,10 @@ package protocol KeyImports: Sendable {
     /// Nil unless this process runs the job, or has run it last.
     func progress(of job: JobID) -> ImportProgress?
 
+    /// Gives a job of this process the next piece of its upload, and waits some seconds for room.
+    /// ``ImportProgress/nextOffset`` says whether the piece was taken.
+    func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async
+
     /// Runs a job that another process has begun, and that names this one now.
     func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService)
 
@@ -55,6 +59,7 @@ package struct NoImports: KeyImports {
         reportingTo service: ClusterService
     ) {}
     package func progress(of job: JobID) -> ImportProgress? { nil }
+    package func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     package func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
     package func fence(_ routes: ImportRoutes) async {}
     package func survey(

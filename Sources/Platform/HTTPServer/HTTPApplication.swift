@@ -32,6 +32,8 @@ package final class HTTPEndpoint: Sendable {
         /// JSON of at most `limit` bytes; nil means the server's limit. It may be absent, which is
         /// for the handler to judge.
         case json(limit: Int? = nil)
+        /// At most `limit` bytes of `application/octet-stream`. They may be absent.
+        case bytes(limit: Int)
         /// Whatever comes is read and forgotten.
         case discarded
 
@@ -113,8 +115,8 @@ package enum HTTPRefusal: Hashable, Sendable {
     /// The client has shown no certificate, and the path needs one.
     case certificateRequired
     case bodyNotAllowed
-    /// The body is not `application/json`; `received` is its Content-Type.
-    case unsupportedMediaType(received: String?)
+    /// The body is not of the endpoint's media type; `received` is its Content-Type.
+    case unsupportedMediaType(received: String?, expected: String = "application/json")
     case payloadTooLarge(limit: Int)
     /// All connections are in use, and this path is not one of the vital paths.
     case tooManyConnections

@@ -135,8 +135,10 @@ final class HTTPExchange {
     }
 
     private var bodyLimit: Int {
-        if case .json(let limit?) = match.endpoint.body { return limit }
-        return server.configuration.bodyLimit
+        switch match.endpoint.body {
+        case .json(let limit?), .bytes(let limit): limit
+        case .json(nil), .none, .discarded: server.configuration.bodyLimit
+        }
     }
 
     private func refusal(of framing: BodyFraming) -> HTTPRefusal? {
@@ -151,8 +153,13 @@ final class HTTPExchange {
             guard let type = header.contentType, Self.isJSON(type) else {
                 return .unsupportedMediaType(received: header.contentType)
             }
-            return framing.isLonger(than: bodyLimit) ? .payloadTooLarge(limit: bodyLimit) : nil
+        case (.length, .bytes), (.chunked, .bytes):
+            let expected = "application/octet-stream"
+            guard header.contentType?.isEqualIgnoringASCIICase(to: expected) == true else {
+                return .unsupportedMediaType(received: header.contentType, expected: expected)
+            }
         }
+        return framing.isLonger(than: bodyLimit) ? .payloadTooLarge(limit: bodyLimit) : nil
     }
 
     /// `application/json` and, for PATCH, `application/merge-patch+json`; parameters are ignored,

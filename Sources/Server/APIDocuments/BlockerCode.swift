@@ -23,6 +23,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case limitReached = "limit_reached"
     /// A token would have a higher role than its user.
     case roleTooHigh = "role_too_high"
+    /// The users of a backup would lock out the client that restores them.
+    case locksOut = "locks_out"
     /// Another token has the name.
     case nameTaken = "name_taken"
     /// The joining node has users of its own, which it would lose.

@@ -1,9 +1,11 @@
-/// Request: the keys of a Redis or Valkey server, or of an RDB file. One of the two is named.
+/// Request: the keys of a Redis or Valkey server, of an RDB file, or of an upload. One is named.
 public struct ImportRequestDocument: Codable, Hashable, Sendable {
     /// `host:port` of a primary, or of any node of a cluster.
     public var source: String?
     /// Name of an RDB file in the data directory of the node that gets the request.
     public var file: String?
+    /// RDB files that the client sends afterwards.
+    public var upload: UploadDocument?
     /// An ACL user of the source. It needs `password`.
     public var username: String?
     /// Stays in memory only. It crosses the bus, which is encrypted only with a cluster secret.
@@ -17,16 +19,62 @@ public struct ImportRequestDocument: Codable, Hashable, Sendable {
 
     /// The body of `POST /v1/imports`.
     public init(
-        source: String? = nil, file: String? = nil, username: String? = nil,
-        password: String? = nil, merge: Bool? = nil, partial: Bool? = nil, tls: Bool? = nil
+        source: String? = nil, file: String? = nil, upload: UploadDocument? = nil,
+        username: String? = nil, password: String? = nil, merge: Bool? = nil, partial: Bool? = nil,
+        tls: Bool? = nil
     ) {
         self.source = source
         self.file = file
+        self.upload = upload
         self.username = username
         self.password = password
         self.merge = merge
         self.partial = partial
         self.tls = tls
+    }
+}
+
+/// RDB files that a client sends one after the other, with `PUT /v1/imports/{id}/data`.
+public struct UploadDocument: Codable, Hashable, Sendable {
+    /// 1 to 128 printable ASCII characters. Equal uploads must have the same bytes.
+    public var name: String
+    /// Of all files together.
+    public var byte_count: Int
+    /// Of all files together, with the keys that have expired and those of other slots.
+    public var key_count: Int
+    /// Only the keys of these slots are taken. Left out: all slots.
+    public var slots: [SlotRangeInput]?
+    /// For each of the 16,384 slots, the memory that its keys need. Left out: equal shares of
+    /// `byte_count`.
+    public var slot_bytes: [UInt64]?
+
+    /// Bytes in the body of one request.
+    public static let pieceByteLimit = 2 << 20
+
+    /// The field `upload` of `POST /v1/imports`.
+    public init(
+        name: String, byte_count: Int, key_count: Int, slots: [SlotRangeInput]? = nil,
+        slot_bytes: [UInt64]? = nil
+    ) {
+        self.name = name
+        self.byte_count = byte_count
+        self.key_count = key_count
+        self.slots = slots
+        self.slot_bytes = slot_bytes
+    }
+}
+
+/// Request: the users and tokens of a backup, for a cluster that is formed.
+public struct UserRestoreRequestDocument: Codable, Hashable, Sendable {
+    /// As `GET /v1/raft/snapshot` has returned it.
+    public var snapshot: SnapshotDocument
+    /// The cluster of the snapshot refused clients without credentials, so this one must too.
+    public var was_closed: Bool?
+
+    /// The body of `POST /v1/cluster/restore_users`.
+    public init(snapshot: SnapshotDocument, was_closed: Bool? = nil) {
+        self.snapshot = snapshot
+        self.was_closed = was_closed
     }
 }
 
@@ -52,6 +100,10 @@ public struct ImportDocument: Codable, Hashable, Sendable {
     @Nullable public var keys_behind: Int?
     /// Things that this cluster does not store, with an example each.
     @Nullable public var left_out: [String]?
+    /// Of an upload: the keys that had expired, and were not written.
+    public var keys_expired: Int?
+    /// Of a running upload: the byte that the node wants next.
+    public var next_offset: Int?
 
     package init(
         node_id: String,

@@ -41,10 +41,12 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
     case preconditionFailed = "precondition_failed"
     /// Send less. `detail` has the limit.
     case payloadTooLarge = "payload_too_large"
-    /// Send `Content-Type: application/json`.
+    /// Send the `Content-Type` that `detail` names.
     case unsupportedMediaType = "unsupported_media_type"
     /// Reserved. This version does not send it.
     case notLeader = "not_leader"
+    /// Send the data of an upload to the node that runs its import: `import.node_url`.
+    case wrongNode = "wrong_node"
     /// Remove what `blockers` lists. `?dry_run=true` shows what is left.
     case blockedByGuard = "blocked_by_guard"
     /// Do what `detail` says, such as raising the feature level.
@@ -112,8 +114,9 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
         case .revisionCompacted: (410, "That revision is no longer kept")
         case .preconditionFailed: (412, "A precondition does not hold")
         case .payloadTooLarge: (413, "The body is too large")
-        case .unsupportedMediaType: (415, "The body must be application/json")
+        case .unsupportedMediaType: (415, "The body has the wrong media type")
         case .notLeader: (421, "This node does not lead")
+        case .wrongNode: (421, "Another node takes this request")
         case .blockedByGuard: (422, "Safety guards block the request")
         case .unsupported: (422, "The cluster cannot do this in its present state")
         case .slotsOverlap: (422, "Both sides own the same slots")
@@ -151,7 +154,7 @@ public enum ProblemCode: String, Hashable, Sendable, CaseIterable {
             .payloadTooLarge, .unsupportedMediaType, .blockedByGuard, .slotsOverlap,
             .bothHaveSeveralNodes, .peerJoiningElsewhere, .duplicateNode, .clusterFull,
             .protocolVersion, .idempotencyKeyReused, .preconditionRequired, .internalError,
-            .operationEnded, .unsupported, .operationFailed, .operationCancelled:
+            .operationEnded, .unsupported, .operationFailed, .operationCancelled, .wrongNode:
             false
         }
     }

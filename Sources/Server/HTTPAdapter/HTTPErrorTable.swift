@@ -19,6 +19,7 @@ extension BlockerCode {
         case .noClusterSecret: self = .noClusterSecret
         case .limitReached: self = .limitReached
         case .roleTooHigh: self = .roleTooHigh
+        case .locksOut: self = .locksOut
         }
     }
 }

@@ -61,7 +61,7 @@ package enum RESPErrorTable {
         case .primaryUnreachable:
             return "ERR Master is down or failed, please use CLUSTER FAILOVER FORCE"
         case .servesSlots, .hasReplicas, .lastNode, .olderRelease, .noCandidate, .noMemory,
-            .noClusterSecret, .limitReached, .roleTooHigh:
+            .noClusterSecret, .limitReached, .roleTooHigh, .locksOut:
             return "ERR \(blockers.map(\.message).joined(separator: "; "))"
         }
     }

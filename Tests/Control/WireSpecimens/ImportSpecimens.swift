@@ -17,8 +17,11 @@ extension Draw {
 
     mutating func importOrder() -> ImportOrder {
         let port = UInt16.random(in: .min ... .max, using: &generator)
+        let upload = ImportUpload(
+            name: text(), byteCount: int(1...1 << 40), keyCount: int(0...1 << 30), slots: slots())
+        let files: ImportOrder.Source = bool() ? .file(text()) : .upload(upload)
         return ImportOrder(
-            from: bool() ? .server(host: text(), port: port) : .file(text()), by: node(),
+            from: bool() ? .server(host: text(), port: port) : files, by: node(),
             boot: boot(), merges: bool(), isPartial: bool(), usesTLS: bool())
     }
 }

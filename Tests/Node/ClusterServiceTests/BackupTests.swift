@@ -46,11 +46,11 @@ import Testing
         let layout = state.layout
         let backup = ClusterBackup(state)
         let manifest = try ClusterService.manifest(
-            restoring: backup, on: targets(layout.count))
+            restoring: backup.state(), on: targets(layout.count))
         #expect(manifest.slots == layout)
         #expect(manifest.nodes == targets(layout.count))
         #expect(throws: ClusterError.self) {
-            try ClusterService.manifest(restoring: backup, on: targets(layout.count + 1))
+            try ClusterService.manifest(restoring: backup.state(), on: targets(layout.count + 1))
         }
     }
 }

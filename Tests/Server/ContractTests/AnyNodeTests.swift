@@ -30,6 +30,7 @@ private struct StubImports: KeyImports {
         reportingTo service: ClusterService
     ) {}
     func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
+    func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {}
     func fence(_ routes: ImportRoutes) async {}
     func survey(
         _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes

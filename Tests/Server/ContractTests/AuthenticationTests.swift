@@ -68,7 +68,8 @@ extension RunningAPI {
             let isAdmin =
                 ["/v1/users", "/v1/tokens", "/v1/audit"].contains(where: operation.path.hasPrefix)
                 || [
-                    "getSnapshot", "restoreCluster", "startImport", "listSlotKeys",
+                    "getSnapshot", "restoreCluster", "startImport", "uploadImportData",
+                    "restoreUsers", "listSlotKeys",
                     "removeSetAside", "listNodeLogs",
                 ]
                 .contains(operation.id)

@@ -36,6 +36,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "RebalanceRequest": RebalanceRequestDocument.self,
     "RaftMemberList": RaftMemberListDocument.self, "ImportRequest": ImportRequestDocument.self,
     "AuditRecordList": AuditRecordListDocument.self, "LogLineList": LogLineListDocument.self,
+    "UserRestoreRequest": UserRestoreRequestDocument.self,
     "User": UserDocument.self, "UserList": UserListDocument.self,
     "UserRequest": UserRequestDocument.self, "UserResult": UserResultDocument.self,
     "Token": TokenDocument.self, "TokenList": TokenListDocument.self,

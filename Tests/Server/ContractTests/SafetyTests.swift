@@ -238,7 +238,9 @@ import Testing
 
 extension RunningAPI {
     /// How often anything was asked to change.
-    fileprivate var effects: Int { cluster.changeCount + persistence.removalCount }
+    fileprivate var effects: Int {
+        cluster.changeCount + persistence.removalCount + uploads.bytes.count
+    }
 
     /// The newest change in the audit; nil if none comes.
     fileprivate func auditedChange() async -> AuditRecord? {

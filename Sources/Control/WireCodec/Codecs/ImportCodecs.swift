@@ -1,7 +1,7 @@
 import EmberCluster
 
 // An import stands in a record, so a later version can add fields at its end:
-//   source  uint8 kind, its host or file name, uint16 port
+//   source  uint8 kind, its host or name, uint16 port; an upload: varint bytes, varint keys, slots
 //   import  source, node, varint boot, merges, uint8 (1: is partial, 2: uses TLS)
 //   step    uint8 kind; 0: phase; 1: status, signed varint time; 2: node, varint boot
 //   access  job id, optional user, optional password, optional history, list of sources
@@ -19,6 +19,13 @@ extension ImportOrder.Source: WireCodable {
             writer.uint8(1)
             writer.text(name)
             writer.uint16(0)
+        case .upload(let upload):
+            writer.uint8(2)
+            writer.text(upload.name)
+            writer.uint16(0)
+            writer.varint(UInt64(upload.byteCount))
+            writer.varint(UInt64(upload.keyCount))
+            writer.value(upload.slots)
         }
     }
 
@@ -29,6 +36,13 @@ extension ImportOrder.Source: WireCodable {
         switch (kind, port) {
         case (0, _): self = .server(host: name, port: port)
         case (1, 0): self = .file(name)
+        case (2, 0):
+            let limit = ImportUpload.countLimit
+            self = .upload(
+                ImportUpload(
+                    name: name, byteCount: try reader.number("upload bytes", limit: limit),
+                    keyCount: try reader.number("upload keys", limit: limit),
+                    slots: try reader.value()))
         default: throw reader.error("import source", .unknownKind(UInt64(kind)))
         }
     }

@@ -118,12 +118,17 @@ extension ImportSession {
             if progress.copiedKeyCount == 0 { firstKeyAt = time.instant }
             progress.copiedKeyCount += 1
             progress.copyTime = firstKeyAt.duration(to: time.instant)
+            guard takesFromUpload(key) else { return }
             if isCurrent(inSnapshot: key.name, of: number) { write(key) } else { reread(key.name) }
         case .leftOut(let thing): try leaveOut(thing)
         case .keyCount(let count):
+            guard upload == nil else { return }
             progress.totalKeyCount = min(
                 (progress.totalKeyCount ?? 0) + count, RDBStream.keyCountLimit)
         case .copied:
+            if let announced = upload?.order.keyCount, progress.copiedKeyCount != announced {
+                throw .wrongKeyCount(progress.copiedKeyCount, announced: announced)
+            }
             if let bytes = sources[number].stream.acknowledgement {
                 send(sources[number].streamLink.link, bytes)
             }

@@ -3,7 +3,7 @@
 import EmberCluster
 
 extension ImportSession {
-    /// Bytes of keys that are written but not answered. Lower: primaries wait for this node.
+    /// Bytes of keys that are read but not taken. Lower: primaries wait for this node.
     /// Higher: more memory here.
     private static let pendingByteLimit = 8 << 20
     private static let returnedKeyLimit = 10_000
@@ -47,12 +47,16 @@ extension ImportSession {
             return targets.count - 1
         }
         owners = routes.owners.map { $0.map { positions[$0] } }
+        upload?.targets = zip(positions, routes.replicaCounts).map {
+            UploadState.Target(position: $0, replicaCount: $1)
+        }
     }
 
     /// Whether to read no more values for now.
     var isFull: Bool {
         newRoutes != nil || returned.count > Self.returnedKeyLimit
-            || targets.reduce(0) { $0 + $1.writer.pendingByteCount } > Self.pendingByteLimit
+            || targets.reduce(returnedByteCount) { $0 + $1.writer.pendingByteCount }
+                > Self.pendingByteLimit
     }
 
     func openTargetLinks() {
@@ -65,7 +69,7 @@ extension ImportSession {
 
     func write(_ key: ImportedKey) {
         if !awaitsTargets { (awaitsTargets, lastTaken) = (true, time.instant) }
-        guard let target = target(of: keySlot(key.name)) else { return returned.append(key) }
+        guard let target = target(of: keySlot(key.name)) else { return retryLater(key) }
         targets[target].writer.write(key)
     }
 
@@ -86,16 +90,24 @@ extension ImportSession {
             awaitsTargets = !returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
         case .returned(let key, let reason):
             progress.trouble = "node \(targets[number].node.short): \(reason)"
-            returned.append(key)
+            retryLater(key)
         case .listed(_, let names?): for name in names { reread(name) }
         case .listed(let slot, nil): refusedListings.insert(slot)
+        case .confirmed(let keyCount): upload?.confirm(number, keyCount: keyCount)
+        case .unconfirmed(let reason):
+            upload?.obstacle = "node \(targets[number].node.short): \(reason)"
         }
+    }
+
+    private func retryLater(_ key: ImportedKey) {
+        returned.append(key)
+        returnedByteCount += key.byteCount
     }
 
     /// The value that was not taken may be outdated by now, so servers are asked for it again.
     func retryReturned() {
         let keys = returned
-        returned = []
+        (returned, returnedByteCount) = ([], 0)
         for key in keys {
             if topology == nil { write(key) } else { reread(key.name) }
         }

@@ -61,6 +61,8 @@ package final class ImportSession {
     var sources: [Source] = []
     /// Nil for a file.
     package internal(set) var topology: SourceTopology?
+    /// Nil unless a client sends the keys.
+    var upload: UploadState?
     /// When the latest round of reports began.
     var polledAt = Instant.zero
     var sourceSlots = [SourceSlot](repeating: SourceSlot(), count: HashSlot.count)
@@ -75,6 +77,7 @@ package final class ImportSession {
     var targetCredentials: SourceCredentials?
     /// Keys that no primary has taken yet. They are tried again at the next tick.
     var returned: [ImportedKey] = []
+    var returnedByteCount = 0
     /// Slots whose keys in this cluster must all be read from the source again.
     var unlisted = SlotSet()
     /// The same, from the next tick on.
@@ -96,7 +99,7 @@ package final class ImportSession {
     /// With fewer keys on their way, operators may cut over.
     private static let followingBacklog = 10_000
     /// A primary that takes no key for so long does not recover by itself.
-    private static let stallTimeout = Duration.seconds(60)
+    static let stallTimeout = Duration.seconds(60)
 
     /// - Parameter topology: Its primaries are known.
     package init(
@@ -121,6 +124,17 @@ package final class ImportSession {
         sources = [Source(0, nil, SourceStream(file: byteCount), at: .zero)]
     }
 
+    /// An import of the files that a client sends. It ends by itself when all keys are written,
+    /// and the replicas have them.
+    package init(of upload: ImportUpload, merges: Bool) {
+        credentials = nil
+        isPartial = false
+        self.merges = merges
+        self.upload = UploadState(order: upload)
+        (progress.phase, progress.totalKeyCount) = (.copying, upload.keyCount)
+        sources = [Source(0, nil, SourceStream(files: upload.byteCount), at: .zero)]
+    }
+
     // MARK: Inputs
 
     /// No key is sent to the cluster after the deadline, until a later one is set. Another node may
@@ -133,6 +147,7 @@ package final class ImportSession {
             openSourceLinks()
             openTargetLinks()
             retryReturned()
+            try watchUpload()
             guard lastAcknowledgement.duration(to: now.instant) >= Self.acknowledgementInterval
             else { return }
             lastAcknowledgement = now.instant
@@ -257,7 +272,7 @@ package final class ImportSession {
             progress.trouble = silence
             lastTaken = time.instant
         } else if isWritten {
-            progress.trouble = nil
+            progress.trouble = upload?.obstacle
         } else if progress.phase == .copying, awaitsTargets,
             lastTaken.duration(to: time.instant) > Self.stallTimeout
         {
@@ -269,7 +284,7 @@ package final class ImportSession {
             guard let end = source.end, source.stream.isLive else { return false }
             return end <= source.stream.position?.offset ?? 0
         }
-        if isWritten, isRead { end(.finished) }
+        if isWritten, isRead, upload?.isConfirmed != false { end(.finished) }
     }
 
     private func noteProgress() {

@@ -53,6 +53,8 @@ package final class SourceStream {
 
     private var phase: Phase
     private let isFile: Bool
+    /// Bytes of the files before the present one; nil unless several files follow each other.
+    private var earlierByteCount: Int?
     private var input = InputBytes()
     private var snapshot = RDBStream()
     private var parser = RequestParser()
@@ -72,6 +74,12 @@ package final class SourceStream {
         phase = .snapshot(mark: [])
         isFile = true
         snapshotByteCount = byteCount
+    }
+
+    /// RDB files without anything between or behind them, of so many bytes together.
+    package convenience init(files byteCount: Int) {
+        self.init(file: byteCount)
+        earlierByteCount = 0
     }
 
     package init() {
@@ -148,7 +156,7 @@ package final class SourceStream {
                 case .key(let key): return .key(key)
                 case .leftOut(let thing): return .leftOut(thing)
                 case .keyCount(let count): return .keyCount(count)
-                case .end: phase = isFile ? .tail : .mark(mark)
+                case .end: endSnapshot(before: mark)
                 }
             case .tail:
                 let count = (snapshotByteCount ?? 0) - snapshot.offset
@@ -170,6 +178,16 @@ package final class SourceStream {
             case .ended: return nil
             }
         }
+    }
+
+    private func endSnapshot(before mark: [UInt8]) {
+        guard let earlier = earlierByteCount else {
+            phase = isFile ? .tail : .mark(mark)
+            return
+        }
+        earlierByteCount = earlier + snapshot.offset
+        if earlierByteCount == snapshotByteCount { phase = .mark([]) }
+        snapshot = RDBStream()
     }
 
     /// Whether the last bytes of a file are only line ends, or the mark that ends a snapshot on

@@ -10,11 +10,15 @@ struct KeyWriter: Sendable {
         case returned(ImportedKey, reason: String)
         /// The keys of a slot; nil if the primary does not serve it now.
         case listed(HashSlot, [[UInt8]]?)
+        /// The primary serves so many keys, and its replicas have all that it was sent.
+        case confirmed(keyCount: Int)
+        case unconfirmed(reason: String)
     }
 
     private enum Request: Sendable {
         case write(ImportedKey)
         case listing(HashSlot)
+        case confirmation(replicaCount: Int)
     }
 
     let node: NodeID
@@ -23,7 +27,7 @@ struct KeyWriter: Sendable {
     private var replies = ReplyReader()
     /// Replies to ``TargetFence`` that are missing.
     private var fenceReplyCount = TargetFence.requests.count
-    /// The replies to the first listing so far.
+    /// The replies to the first listing or confirmation so far.
     private var parts: [Reply] = []
     /// Slots whose keys are being listed.
     private(set) var listingCount = 0
@@ -75,6 +79,21 @@ struct KeyWriter: Sendable {
         asked.append(.listing(slot))
     }
 
+    /// Only a primary with a lease answers both requests without an error.
+    mutating func confirm(replicaCount: Int) {
+        requests += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
+        asked.append(.confirmation(replicaCount: replicaCount))
+    }
+
+    private static func answer(_ replies: [Reply], replicaCount: Int) -> Answer {
+        guard case .integer(let replicas) = replies[0], case .integer(let keys) = replies[1] else {
+            return .unconfirmed(reason: replies[0].error ?? replies[1].error ?? "no number")
+        }
+        return replicas >= replicaCount
+            ? .confirmed(keyCount: Int(min(max(0, keys), Int64(RDBStream.keyCountLimit))))
+            : .unconfirmed(reason: "a replica does not have all keys yet")
+    }
+
     private mutating func appendNumberWord(_ number: Int64) {
         var digits: [UInt8] = []
         appendDigits(number, to: &digits)
@@ -122,6 +141,12 @@ struct KeyWriter: Sendable {
                     throw .notTaken(reason)
                 }
                 return .listed(slot, parts.allSatisfy { $0.error == nil } ? parts[1].strings : nil)
+            case .confirmation(let replicaCount)?:
+                parts.append(reply)
+                guard parts.count == 2 else { continue }
+                defer { parts = [] }
+                _ = asked.popFirst()
+                return Self.answer(parts, replicaCount: replicaCount)
             }
         }
         return nil
@@ -136,6 +161,7 @@ struct KeyWriter: Sendable {
             switch request {
             case .write(let key): answers.append(.returned(key, reason: reason))
             case .listing(let slot): answers.append(.listed(slot, nil))
+            case .confirmation: answers.append(.unconfirmed(reason: reason))
             }
         }
         self = KeyWriter(to: node)
@@ -145,5 +171,5 @@ struct KeyWriter: Sendable {
 
 extension ImportedKey {
     /// About what it takes until it is written.
-    fileprivate var byteCount: Int { name.count + (payload?.count ?? 0) + 100 }
+    var byteCount: Int { name.count + (payload?.count ?? 0) + 100 }
 }

@@ -38,6 +38,83 @@ extension ClusterService {
         }
         return try await service.submit(.bootstrap(manifest), createdBy: author, waiting: timeout)
     }
+
+    /// Takes over the users and tokens of a backup in a cluster that is formed. They replace those
+    /// of the same name. The caller stays an admin, and the cluster is closed afterwards if it is
+    /// now, or if the backup's was.
+    ///
+    /// - Parameter wasClosed: The cluster of the backup refused clients without credentials. Its
+    ///   state does not show that if only the token files of its nodes had closed it.
+    /// - Throws: ``ClusterError/blocked(_:)`` without a cluster secret, and if the caller would be
+    ///   locked out.
+    package func restoreUsers(
+        of backup: ClusterState, wasClosed: Bool
+    ) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        if receipt != nil { return await outcome(count: 0) }
+        let view = try await planningView()
+        var warnings: [ChangePlan.Warning] = []
+        let users = restoredUsers(of: backup, wasClosed: wasClosed, in: view.state, &warnings)
+        let tokens = restoredTokens(of: backup, in: view.state, &warnings)
+        let command = ClusterCommand.changeAccess(.restore(users, tokens))
+        do throws(ClusterError) {
+            if !users.isEmpty || !tokens.isEmpty { try requireClusterSecret() }
+            try requireAdminRole(among: users)
+        } catch {
+            guard dryRunView != nil else { throw error }
+            throw endDryRun(with: ChangePlan(blockers: [error], revision: view.state.revision))
+        }
+        if let view = dryRunView {
+            let step = ChangePlan.Step.change(ChangeSummary(command, in: view.state.id))
+            var plan = try Self.plan(command, as: step, in: view)
+            plan.warnings = warnings
+            throw endDryRun(with: plan)
+        }
+        try await commit(command)
+        return await outcome(count: users.count)
+    }
+
+    private func restoredUsers(
+        of backup: ClusterState, wasClosed: Bool, in state: ClusterState,
+        _ warnings: inout [ChangePlan.Warning]
+    ) -> [User] {
+        var users = backup.users.filter { $0.name != User.defaultName }
+        let isOpen = user(named: User.defaultName, in: state)?.isOpen == true
+        let saved = backup.users[User.defaultName]
+        if let saved, !saved.isOpen || isOpen && !wasClosed {
+            users.append(saved)
+        } else if isOpen, wasClosed {
+            users.append(User(name: User.defaultName))
+        } else if saved != nil {
+            warnings.append(.keepsDefaultUser)
+        }
+        return users.isEmpty && backup.tokens.isEmpty ? [] : withDefault(users, in: state)
+    }
+
+    private func restoredTokens(
+        of backup: ClusterState, in state: ClusterState, _ warnings: inout [ChangePlan.Warning]
+    ) -> [Token] {
+        var tokens = backup.tokens.elements
+        guard case .token(let hash)? = caller.login?.credential,
+            let own = state.tokens.first(where: { $0.hash == hash }),
+            let saved = backup.tokens[own.name], saved.hash != hash
+        else { return tokens }
+        warnings.append(.keepsToken(own.name))
+        tokens.removeAll { $0.name == own.name }
+        return tokens
+    }
+
+    private func requireAdminRole(among users: [User]) throws(ClusterError) {
+        guard let login = caller.login,
+            let user = users.first(where: { $0.name == login.principal.name })
+        else { return }
+        let isAccepted = login.credential == .none ? user.isOpen : user.isEnabled
+        guard !isAccepted || user.role != .admin else { return }
+        let message =
+            "the backup's user '\(user.name)' would lock you out; send the token of "
+            + "--bootstrap-token-file, or one of an admin with another name"
+        throw .blocked([Blocker(code: .locksOut, subject: "user:\(user.name)", message: message)])
+    }
 }
 
 extension Job {

@@ -127,7 +127,7 @@ extension ClusterService {
 
     /// If only this node's token file keeps `default` off, the log takes that over with its first
     /// user. So the cluster stays closed without the file.
-    private func withDefault(_ users: [User], in state: ClusterState) -> [User] {
+    func withDefault(_ users: [User], in state: ClusterState) -> [User] {
         guard let fallback = user(named: User.defaultName, in: state), fallback.revision == 0,
             !fallback.isEnabled, !users.contains(where: { $0.name == fallback.name })
         else { return users }

@@ -42,6 +42,9 @@ package struct Finding: Hashable, Sendable {
         case replicaInPrimaryZone = "replica_in_primary_zone"
         /// The keys of a slot are split between two shards. Only `info` for the first ten minutes.
         case openSlot = "open_slot"
+        /// The last import was an upload, as of a restore, and has failed or was cancelled within
+        /// the last day. Keys may be missing.
+        case uploadUnfinished = "upload_unfinished"
         /// Automatic failovers are turned off in the cluster's settings.
         case failoverDisabled = "failover_disabled"
         /// An operator has paused automatic failovers.
@@ -82,7 +85,8 @@ package struct Finding: Hashable, Sendable {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
                 .failoverBlocked:
                 .critical
-            case .nodeDown, .lowFailureTolerance, .noPromotableReplica, .replicaBehind,
+            case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
+                .replicaBehind,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew:
@@ -102,7 +106,7 @@ package struct Finding: Hashable, Sendable {
 
     package let code: Code
     package var severity: Severity
-    /// `cluster:`, `node:`, `shard:` or `slot:`, and the id.
+    /// `cluster:`, `node:`, `shard:`, `slot:` or `operation:`, and the id.
     package let subject: String
     /// The same for as long as the finding lasts, and on every node.
     package var id: String

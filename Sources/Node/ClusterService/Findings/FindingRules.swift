@@ -21,6 +21,8 @@ package struct FindingRules: Sendable {
 
     /// A move of one slot by hand takes less time, in milliseconds.
     private static let openSlotGrace: Int64 = 600_000
+    /// An operator may have given up an upload, so its finding ends after so many milliseconds.
+    private static let uploadMemory: Int64 = 86_400_000
 
     package init(
         _ view: ClusterView, _ summary: ClusterSummary, wallTime: Int64, instant: Instant? = nil
@@ -47,6 +49,7 @@ package struct FindingRules: Sendable {
         case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)
         case .replicaInPrimaryZone: state.shards.flatMap(replicasInPrimaryZone)
         case .openSlot: state.openSlots.map(openSlot)
+        case .uploadUnfinished: uploadUnfinished
         case .failoverDisabled: failoverDisabled
         case .failoverPaused: failoverPaused
         case .joining: joining
@@ -108,6 +111,19 @@ package struct FindingRules: Sendable {
                 .secondLeader, of: "node:\(other)",
                 "\(name(other)) leads this cluster, too, with a log of its own",
                 remedy: ClusterEngine.secondLeaderRemedy)
+        ]
+    }
+
+    private var uploadUnfinished: [Finding] {
+        guard let job = state.unfinishedUpload, let end = job.endedAt,
+            let name = job.importOrder?.upload?.name, wallTime - end < Self.uploadMemory
+        else { return [] }
+        return [
+            Finding(
+                .uploadUnfinished, of: "operation:\(job.id)", since: end,
+                "the upload '\(name)' has not finished, so keys may be missing",
+                remedy: "run the same emberctl restore again",
+                [.request(method: "GET", path: "/v1/operations/\(job.id)")])
         ]
     }
 

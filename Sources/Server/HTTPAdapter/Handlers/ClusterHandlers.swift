@@ -78,15 +78,11 @@ extension RestoreRequestDocument {
         _ service: ClusterService
     ) throws(Problem) -> (ClusterState, BootstrapManifest) {
         let targets = try nodes.targets(service)
-        let backup = try snapshot.backup
+        let state = try snapshot.restoredState
         do throws(ClusterError) {
-            return try (backup.state(), ClusterService.manifest(restoring: backup, on: targets))
+            return (state, try ClusterService.manifest(restoring: state, on: targets))
         } catch {
-            guard case .invalidArgument(let pointer, let message) = error else {
-                throw Problem(error)
-            }
-            throw Problem(
-                fault: message, at: pointer == "/nodes" ? pointer : "/snapshot" + pointer)
+            throw Problem(error)
         }
     }
 }

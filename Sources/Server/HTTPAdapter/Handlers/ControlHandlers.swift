@@ -93,6 +93,9 @@ struct ControlHandlers: Sendable {
             body: .json(limit: Self.snapshotLimit), deadline: Self.waitDeadline,
             deferred: restoreCluster)
         router.on(
+            .post, "/v1/cluster/restore_users", "restoreUsers",
+            body: .json(limit: Self.snapshotLimit), deferred: restoreUsers)
+        router.on(
             .post, "/v1/nodes", "addNode", body: Self.smallBody,
             deadline: Self.waitDeadline, deferred: addNode)
         router.on(.delete, "/v1/nodes/{id}", "removeNode", deferred: removeNode)
@@ -162,8 +165,11 @@ struct ControlHandlers: Sendable {
             .post, "/v1/drains", "startDrain", body: Self.smallBody, deadline: Self.waitDeadline,
             deferred: startDrain)
         router.on(
-            .post, "/v1/imports", "startImport", body: Self.smallBody, deadline: Self.waitDeadline,
-            deferred: startImport)
+            .post, "/v1/imports", "startImport", body: .json(limit: Self.rangesLimit),
+            deadline: Self.waitDeadline, deferred: startImport)
+        router.on(
+            .put, "/v1/imports/{id}/data", "uploadImportData",
+            body: .bytes(limit: UploadDocument.pieceByteLimit), deferred: uploadImportData)
         router.on(.get, "/v1/rebalances", "listRebalances", choosing: reading(listRebalances))
         router.on(
             .get, "/v1/rebalances/{id}", "getRebalance", deadline: Self.waitDeadline,

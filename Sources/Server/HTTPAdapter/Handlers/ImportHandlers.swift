@@ -13,6 +13,20 @@ extension ControlHandlers {
         try await submit(.keyImport(request.json(ImportRequestDocument.self).checked), by: request)
     }
 
+    func uploadImportData(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        let query = try request.query("offset")
+        guard let offset = try query.integer("offset", in: 0...ImportUpload.countLimit) else {
+            throw Problem(parameter: "offset", "is required")
+        }
+        let id = try jobID(in: request)
+        let job = try await result(of: await service.upload(request.body, at: offset, to: id))
+        let view = service.view
+        guard let node = job.importer, node != view.selfID else { return try operation(job) }
+        let place = view.state.nodes[node].map { " at \($0.baseURL)" } ?? ""
+        throw Problem(.wrongNode, "Send the data to node \(node)\(place), which runs the import.")
+            .at(view)
+    }
+
     func listImports(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
         try list(.keyImport, request, reading)
     }
@@ -28,20 +42,26 @@ extension ImportRequestDocument {
         switch order.source {
         case .server: source = order.source.description
         case .file(let name): file = name
+        case .upload(let order):
+            upload = UploadDocument(
+                name: order.name, byte_count: order.byteCount, key_count: order.keyCount,
+                slots: order.slots == .all ? nil : order.slots.ranges.map { SlotRangeInput($0) })
         }
     }
 
     fileprivate var checked: ImportRequest {
         get throws(Problem) {
-            ImportRequest(
+            var request = ImportRequest(
                 from: try origin(), try credentials, merges: merge ?? false,
                 isPartial: partial ?? false, usesTLS: tls ?? false)
+            request.slotByteCounts = try upload?.slotByteCounts
+            return request
         }
     }
 
     private func origin() throws(Problem) -> ImportOrder.Source {
-        switch (source, file) {
-        case (let source?, nil):
+        switch (source, file, upload) {
+        case (let source?, nil, nil):
             let place = "/source"
             guard let (host, port) = NodeTargetDocument(address: source).parts else {
                 throw Problem(
@@ -50,13 +70,18 @@ extension ImportRequestDocument {
             guard let host = NodeAddress.host(host), let port = UInt16(exactly: port), port > 0
             else { throw Problem(fault: "names no host and port", at: place) }
             return .server(host: host, port: port)
-        case (nil, let file?):
+        case (nil, let file?, nil):
             guard file.utf8.count <= 255 else {
                 throw Problem(fault: "must be a file name of at most 255 bytes", at: "/file")
             }
             guard tls != true else { throw Problem(fault: "is only for a source", at: "/tls") }
             return .file(file)
-        default: throw Problem(fault: "names a source or a file, and not both", at: "")
+        case (nil, nil, let upload?):
+            for (flag, place) in [(tls, "/tls"), (partial, "/partial")] where flag == true {
+                throw Problem(fault: "is not for an upload", at: place)
+            }
+            return .upload(try upload.checked)
+        default: throw Problem(fault: "names one of a source, a file and an upload", at: "")
         }
     }
 
@@ -77,6 +102,40 @@ extension ImportRequestDocument {
     }
 }
 
+extension UploadDocument {
+    fileprivate var checked: ImportUpload {
+        get throws(Problem) {
+            guard (1...ImportUpload.nameByteLimit).contains(name.utf8.count),
+                name.utf8.allSatisfy({ (0x20...0x7E).contains($0) })
+            else {
+                let fault = "must have 1 to \(ImportUpload.nameByteLimit) printable characters"
+                throw Problem(fault: fault, at: "/upload/name")
+            }
+            guard slots?.isEmpty != true else {
+                throw Problem(fault: "names at least one slot", at: "/upload/slots")
+            }
+            let limit = ImportUpload.countLimit
+            return ImportUpload(
+                name: name,
+                byteCount: try byte_count.limited(to: 1...limit, at: "/upload/byte_count"),
+                keyCount: try key_count.limited(to: 0...limit, at: "/upload/key_count"),
+                slots: slots.map { SlotSet($0.map(\.range)) } ?? .all)
+        }
+    }
+
+    fileprivate var slotByteCounts: SlotWeights? {
+        get throws(Problem) {
+            guard let slot_bytes else { return nil }
+            guard slot_bytes.count == HashSlot.count else {
+                throw Problem(fault: "must have a number for each slot", at: "/upload/slot_bytes")
+            }
+            var weights = SlotWeights()
+            for slot in SlotSet.all.slots { weights[slot] = slot_bytes[slot.index] }
+            return weights
+        }
+    }
+}
+
 extension BlockerDocument {
     init(_ blocker: ChangePlan.ImportBlocker) {
         var subject = "address:\(blocker.source)"
@@ -89,7 +148,7 @@ extension BlockerDocument {
         case .leavesOut: (code, override) = (.unsupportedData, "partial")
         case .notRDB, .unknownVersion, .damaged, .unknownRecord, .tooLarge, .wrongChecksum,
             .protocolBroken, .noFile, .refused, .interrupted, .busy, .emptied, .historyLost,
-            .notTaken:
+            .notTaken, .wrongKeyCount:
             code = .sourceUnreadable
         }
         self.init(
@@ -99,7 +158,11 @@ extension BlockerDocument {
 
 extension ImportOrder.Source {
     var subject: String {
-        if case .file = self { "file:\(self)" } else { "address:\(self)" }
+        switch self {
+        case .server: "address:\(self)"
+        case .file: "file:\(self)"
+        case .upload: "upload:\(self)"
+        }
     }
 }
 
@@ -132,6 +195,8 @@ extension ImportDocument {
         bytes_copied = progress.byteCount
         keys_behind = progress.waitingKeyCount
         left_out = progress.leftOut.map(\.description)
+        if order.upload != nil { keys_expired = progress.expiredKeyCount }
+        if isRunning { next_offset = progress.nextOffset }
         keys_per_second = Int(Double(progress.copiedKeyCount) * 1_000 / elapsed)
         guard let total = progress.totalKeyCount, total > 0, progress.copiedKeyCount > 0 else {
             return

@@ -51,7 +51,5 @@ extension Job {
     /// The node that runs the import, or has run it last; nil for other jobs.
     ///
     /// The optimizer of Swift 6.3.1 crashes when it inlines this.
-    @inline(never) var importer: NodeID? {
-        if case .keyImport(let order) = kind { order.node } else { nil }
-    }
+    @inline(never) var importer: NodeID? { importOrder?.node }
 }

@@ -36,6 +36,7 @@ extension PlanStepDocument {
             zone = zones[target]
         case .change(let change): self.init(action: change.name, subject: change.subject, slots: [])
         case .importKeys(let source): self.init(.importKeys, "address:\(source)")
+        case .receiveKeys(let slots, at: let id): self.init(.importKeys, "shard:\(id)", slots)
         case .moveSlots(let slots, to: let id): self.init(.moveSlots, "shard:\(id)", slots)
         case .unassignSlots(let slots, from: let id):
             self.init(.unassignSlots, "shard:\(id)", slots)
@@ -80,6 +81,17 @@ extension ChangePlan.Warning {
         case .sourceHasModules:
             "the source has modules; if they keep data beside the keys, the import fails unless "
                 + "it may leave that out (partial)"
+        case .continuesUpload(let job): "operation \(job) has begun this upload, and goes on"
+        case .repeatsUpload(let job, let count):
+            "operation \(job) has not finished this upload; the \(count) keys that are there are "
+                + "written again"
+        case .overwritesKeys(let count):
+            "\(count) keys are there already; those of the same name are overwritten"
+        case .keepsDefaultUser:
+            "the user 'default' of the backup needs no password, and would open this cluster; it "
+                + "is left out"
+        case .keepsToken(let name):
+            "you use the token '\(name)', so it stays; the backup's token of that name is left out"
         case .losesLatestWrites: "writes that the new primary has not received are lost"
         case .takesIncompleteData:
             "no replica has complete data; all that the new primary lacks is lost"

@@ -26,7 +26,19 @@ extension SnapshotDocument {
     }
 
     /// - Throws: What cannot be read, with its place below `/snapshot`.
-    var backup: ClusterBackup {
+    var restoredState: ClusterState {
+        get throws(Problem) {
+            let backup = try backup
+            do throws(ClusterError) { return try backup.state() } catch {
+                guard case .invalidArgument(let pointer, let message) = error else {
+                    throw Problem(error)
+                }
+                throw Problem(fault: message, at: "/snapshot" + pointer)
+            }
+        }
+    }
+
+    private var backup: ClusterBackup {
         get throws(Problem) {
             let cluster: ClusterID = try cluster_id.identifier(at: "/snapshot/cluster_id")
             guard let checksum = UInt32(hexadecimal: crc32c) else {

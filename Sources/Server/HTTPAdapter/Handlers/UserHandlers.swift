@@ -74,6 +74,16 @@ extension ControlHandlers {
             RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
     }
 
+    func restoreUsers(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let body = try request.json(UserRestoreRequestDocument.self)
+        let backup = try body.snapshot.restoredState
+        let outcome = try await result(
+            of: await service.restoreUsers(of: backup, wasClosed: body.was_closed ?? false))
+        return try reply(
+            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+    }
+
     private func changeUser(
         _ request: HTTPRequest, isReplacing: Bool
     ) async throws(Problem) -> HTTPResponse {

@@ -18,7 +18,8 @@ enum AccessRequirement: Hashable, Sendable {
     private static let adminOperations: Set = [
         "listUsers", "getUser", "setUser", "updateUser", "deleteUser", "listTokens", "getToken",
         "createToken", "deleteToken", "listAuditRecords", "getSnapshot", "restoreCluster",
-        "startImport", "listSlotKeys", "removeSetAside", "listNodeLogs",
+        "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "removeSetAside",
+        "listNodeLogs",
     ]
 
     init(_ route: Route, metrics: AccessRequirement) {

@@ -57,9 +57,9 @@ extension Problem {
                 "This node wants a client certificate, except for /livez, /readyz and /role/*.")
         case .bodyNotAllowed:
             self.init(.invalidArgument, "This operation takes no body.")
-        case .unsupportedMediaType(let received):
+        case .unsupportedMediaType(let received, let expected):
             let got = received.map { "not as \($0)" } ?? "but has no Content-Type"
-            self.init(.unsupportedMediaType, "Send the body as application/json, \(got).")
+            self.init(.unsupportedMediaType, "Send the body as \(expected), \(got).")
         case .payloadTooLarge(let limit):
             self.init(.payloadTooLarge, "The body may have at most \(limit) bytes.")
         case .tooManyConnections:

@@ -57,12 +57,18 @@ struct ImportAttempt {
         let routes = run.service.importRoutes(run.service.view.state)
         var file: SourceFile?
         if case .file(let name) = order.source { file = try SourceFile(name, on: disk) }
-        let copy = try? await loop.submit { [file, security = run.security] in
+        let copy = try? await loop.submit {
+            [file, buffer = run.upload, security = run.security] in
             let copy: ImportLoop
             if let topology {
                 let session = ImportSession(
                     from: topology, credentials, isPartial: order.isPartial, merges: order.merges)
                 copy = ImportLoop(session, security, on: loop, showing: window)
+            } else if let upload = order.upload, let buffer {
+                let session = ImportSession(of: upload, merges: order.merges)
+                copy = ImportLoop(session, security, on: loop, showing: window) {
+                    ImportFile(buffer, on: loop, report: $0)
+                }
             } else {
                 guard let file else { preconditionFailure("an import without a source") }
                 let session = ImportSession(fileOf: file.byteCount, isPartial: order.isPartial)
@@ -159,7 +165,7 @@ struct ImportAttempt {
             await run.pause()
             let latest = run.service.view.state
             if let loss = latest.lossOfKeys(since: state) { return loss }
-            if latest.revision != state.revision {
+            if latest.revision != state.revision || latest.shards != state.shards {
                 let routes = run.service.importRoutes(latest)
                 loop.execute { [copy] in copy.value.follow(routes) }
             }
@@ -248,20 +254,23 @@ struct ImportAttempt {
                 return "the source has let its writers go on too early"
             }
         }
-        let count = run.order.merges ? nil : try? await run.targets(on: loop).keyCount()
-        await run.noteKeys(count ?? progress.copiedKeyCount)
+        let count = await finalKeyCount(progress)
+        // This node has applied all earlier entries when the log has answered.
+        while await !run.noteKeys(count), run.upload != nil, run.isRunning { await run.pause() }
         if let loss = run.service.view.state.lossOfKeys(since: state) { return loss }
         let isDone = await run.end(.succeeded, by: deadline)
         // The log may still take the end. After this entry it does not.
         if run.isRunning, await run.confirm(.cuttingOver) {
             return "the log did not answer in time"
         }
-        run.log.info(
-            "import ended",
-            metadata: [
-                "keys": "\(count ?? progress.copiedKeyCount)", "succeeded": "\(isDone)",
-            ])
+        run.log.info("import ended", metadata: ["keys": "\(count)", "succeeded": "\(isDone)"])
         return nil
+    }
+
+    private func finalKeyCount(_ progress: ImportProgress) async -> Int {
+        if run.upload != nil { return progress.keyCount }
+        let count = run.order.merges ? nil : try? await run.targets(on: loop).keyCount()
+        return count ?? progress.copiedKeyCount
     }
 
     /// - Returns: By when the log must have the end, while the writers of all sources wait.

@@ -1,10 +1,19 @@
 import KeyImport
 import NIOCore
-import NIOPosix
 
-/// Reads an RDB file of the data directory for an import, as fast as the keys are taken.
+/// The bytes of RDB files: a file of the data directory, or an upload.
+protocol PieceSource: Sendable {
+    typealias Taker = @Sendable (Result<[UInt8], ImportError>) -> Void
+
+    /// Calls `take` on the loop with the bytes that follow those of the last call.
+    func read(at offset: Int, on loop: any EventLoop, then take: @escaping Taker)
+    /// Nobody waits for a piece any more.
+    func close()
+}
+
+/// Reads RDB files for an import, as fast as the keys are taken.
 final class ImportFile {
-    private let file: SourceFile
+    private let file: any PieceSource
     private let loop: any EventLoop
     private let report: (Result<[UInt8], ImportError>) -> Void
     private var offset = 0
@@ -14,7 +23,7 @@ final class ImportFile {
     private var isEnded = false
 
     init(
-        _ file: SourceFile, on loop: any EventLoop,
+        _ file: any PieceSource, on loop: any EventLoop,
         report: @escaping (Result<[UInt8], ImportError>) -> Void
     ) {
         self.file = file
@@ -27,16 +36,16 @@ final class ImportFile {
         readPiece()
     }
 
-    func close() { isEnded = true }
+    func close() {
+        isEnded = true
+        file.close()
+    }
 
     func readPiece() {
         guard isReading, !isBusy, !isEnded else { return }
         isBusy = true
-        let (file, offset) = (file, offset)
         let bound = NIOLoopBound(self, eventLoop: loop)
-        NIOThreadPool.singleton.runIfActive(eventLoop: loop) {
-            Result { () throws(ImportError) in try file.piece(at: offset) }
-        }.whenSuccess { bound.value.take($0) }
+        file.read(at: offset, on: loop) { bound.value.take($0) }
     }
 
     private func take(_ piece: Result<[UInt8], ImportError>) {

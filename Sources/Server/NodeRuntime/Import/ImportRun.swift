@@ -17,6 +17,8 @@ struct ImportRun: Sendable {
     let disk: FileDisk
     let security: ImportSecurity
     let window: ImportLoop.Window
+    /// Nil unless a client sends the keys.
+    let upload: UploadBuffer?
     let log: Logger
     /// Another process has begun the job.
     let isResumed: Bool
@@ -132,7 +134,9 @@ struct ImportRun: Sendable {
             if state?.phase == ImportOrder.cutOverPhase { advice = Self.cutOverAdvice }
             await noteObstacle("\(reason)")
             // Keys that the source has removed meanwhile would stay.
-            guard !order.merges else { throw .interrupted("\(reason); start the import again") }
+            guard !order.merges || upload != nil else {
+                throw .interrupted("\(reason); start the import again")
+            }
             if window.value.progress.copiedKeyCount > 0 || isSteady {
                 failures = isSteady ? 1 : failures + 1
                 silentSince = nil
@@ -141,11 +145,13 @@ struct ImportRun: Sendable {
             silentSince = since
             guard since.duration(to: NodeClock.now()) < Self.timeout else { throw reason }
             guard failures < Self.attemptLimit else {
+                if upload != nil { throw .interrupted("\(reason); start the import again") }
                 throw .interrupted(
                     "\(reason); if this happens again and again, raise the source's "
                         + "client-output-buffer-limit for replicas")
             }
             window.reset()
+            upload?.rewind()
             await pause(.seconds(1))
         }
     }
@@ -157,6 +163,13 @@ struct ImportRun: Sendable {
         _ topology: inout SourceTopology?, _ client: SourceClient, isFirst: Bool,
         on loop: any EventLoop
     ) async throws(ImportError) -> Bool {
+        // The service has checked the keys of the cluster, and an upload removes none.
+        guard upload == nil else {
+            await fence(on: loop)
+            guard await confirm(.copying) else { return false }
+            await noteObstacle(nil)
+            return true
+        }
         if isFirst, !order.merges {
             await fence(on: loop)
             let count = try await targets(on: loop).keyCount()

@@ -17,12 +17,13 @@ final class ImportRunner: KeyImports {
     private struct Latest: Sendable {
         let job: JobID
         let window: ImportLoop.Window
+        let upload: UploadBuffer?
     }
 
     let tls: TLSContext
     private let disk: FileDisk
     private let log: Logger
-    private let latest = Mutex<Latest?>(nil)
+    private let current = Mutex<Latest?>(nil)
 
     init(_ disk: FileDisk, tls: TLSContext, log: Logger) {
         self.disk = disk
@@ -46,9 +47,10 @@ final class ImportRunner: KeyImports {
         _ service: ClusterService, isResumed: Bool
     ) {
         let window = ImportLoop.Window()
-        let isNew = latest.withLock { latest in
+        let upload = order.upload.map { _ in UploadBuffer() }
+        let isNew = current.withLock { latest in
             guard latest?.job != job else { return false }
-            latest = Latest(job: job, window: window)
+            latest = Latest(job: job, window: window, upload: upload)
             return true
         }
         guard isNew else { return }
@@ -56,19 +58,28 @@ final class ImportRunner: KeyImports {
         log[metadataKey: "job"] = "\(job)"
         let run = ImportRun(
             job: job, order: order, credentials: credentials, service: service, disk: disk,
-            security: ImportSecurity(context: tls, order: order), window: window, log: log,
-            isResumed: isResumed)
+            security: ImportSecurity(context: tls, order: order), window: window, upload: upload,
+            log: log, isResumed: isResumed)
         Task {
             await run.run()
+            upload?.rewind()
             // The job has gone to another process, and may come back.
-            if run.hasMoved { latest.withLock { if $0?.job == job { $0 = nil } } }
+            if run.hasMoved { current.withLock { if $0?.job == job { $0 = nil } } }
         }
     }
 
     func progress(of job: JobID) -> ImportProgress? {
-        let window = latest.withLock { latest in latest?.job == job ? latest?.window : nil }
-        return window?.value.progress
+        guard let latest = latest(of: job) else { return nil }
+        var progress = latest.window.value.progress
+        progress.nextOffset = latest.upload?.nextOffset
+        return progress
     }
+
+    func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {
+        await latest(of: job)?.upload?.write(bytes, at: offset)
+    }
+
+    private func latest(of job: JobID) -> Latest? { current.withLock { $0?.job == job ? $0 : nil } }
 
     func fence(_ routes: ImportRoutes) async {
         let security = ImportSecurity(context: tls)
@@ -90,6 +101,8 @@ final class ImportRunner: KeyImports {
                     survey = try await SourceClient(credentials, security, on: loop)
                         .survey(ImportAddress(host: host, port: port))
                 case .file(let name): survey = try await SourceFile(name, on: disk).survey()
+                // Its bytes are not here yet.
+                case .upload: break
                 }
             } catch {
                 survey.blockers.append(error)

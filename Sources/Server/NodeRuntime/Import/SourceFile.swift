@@ -3,11 +3,12 @@ import EmberCluster
 import Glibc
 import HostSystem
 import KeyImport
+import NIOCore
 import NIOPosix
 
 /// An RDB file of the data directory, open for one import or one dry run. It stays the same file
 /// when another one takes its name.
-final class SourceFile: Sendable {
+final class SourceFile: PieceSource {
     let name: String
     let byteCount: Int
     private let descriptor: Int32
@@ -27,7 +28,7 @@ final class SourceFile: Sendable {
         }
         var status = stat()
         guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFREG else {
-            _ = close(descriptor)
+            _ = Glibc.close(descriptor)
             throw .noFile(name)
         }
         self.name = name
@@ -36,12 +37,21 @@ final class SourceFile: Sendable {
         modifiedAt = status.st_mtim
     }
 
-    deinit { _ = close(descriptor) }
+    deinit { _ = Glibc.close(descriptor) }
+
+    func read(at offset: Int, on loop: any EventLoop, then take: @escaping Taker) {
+        NIOThreadPool.singleton.runIfActive(eventLoop: loop) { [self] in
+            Result { () throws(ImportError) in try piece(at: offset) }
+        }.whenSuccess(take)
+    }
+
+    /// A read may be under way, so the file stays open as long as this object.
+    func close() {}
 
     /// The next bytes from this offset on; none at the end. Blocks.
     ///
     /// - Throws: ``ImportError/interrupted(_:)`` if somebody has written to the file.
-    func piece(at offset: Int) throws(ImportError) -> [UInt8] {
+    private func piece(at offset: Int) throws(ImportError) -> [UInt8] {
         let bytes: [UInt8]
         do throws(DiskError) {
             bytes = try FileDisk.read(descriptor, name, from: offset, count: Self.pieceByteCount)

@@ -58,6 +58,10 @@ struct Provocation {
         case .replicaInPrimaryZone:
             for node in [nodes[0], nodes[3]] { cluster.apply(.labelNode(node, zone: "a")) }
             return (replica, false)
+        case .uploadUnfinished:
+            Exchanges.startUpload(in: cluster)
+            cluster.apply(.endJob(Exchanges.job, .cancelled, at: StubCluster.created))
+            return ("operation:\(Exchanges.job)", false)
         case .openSlot:
             openSlot()
             return ("slot:7", false)

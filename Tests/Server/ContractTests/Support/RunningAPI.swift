@@ -9,6 +9,7 @@ import JSONCoding
 struct RunningAPI: Sendable {
     let cluster: StubCluster
     let persistence: StubPersistence
+    let uploads: StubUploads
     let port: UInt16
     let router: Router
     let api: ControlAPI
@@ -22,13 +23,13 @@ struct RunningAPI: Sendable {
 
     /// Runs while `body` does.
     static func run(
-        over cluster: StubCluster = StubCluster(), imports: any KeyImports = NoImports(),
+        over cluster: StubCluster = StubCluster(), imports: (any KeyImports)? = nil,
         hasPublicMetrics: Bool = false, _ body: (RunningAPI) async throws -> Void
     ) async throws {
-        let persistence = StubPersistence()
+        let (persistence, uploads) = (StubPersistence(), StubUploads())
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
-            persistence: persistence, imports: imports)
+            persistence: persistence, imports: imports ?? uploads)
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         settings.hasPublicMetrics = hasPublicMetrics
@@ -45,7 +46,7 @@ struct RunningAPI: Sendable {
         let auditing = Task { await service.flushAudit() }
         defer { auditing.cancel() }
         let running = RunningAPI(
-            cluster: cluster, persistence: persistence, port: port,
+            cluster: cluster, persistence: persistence, uploads: uploads, port: port,
             router: ControlAPI.router(service, about: about), api: api, audit: service.audit)
         let result: Result<Void, any Error>
         do { result = .success(try await body(running)) } catch { result = .failure(error) }

@@ -21,6 +21,8 @@ final class StubCluster: ControlPlane {
         var silence = ForwardOutcome.silent
         /// The slots whose statistics the primaries report.
         var reportedSlots = SlotSet.all
+        /// What each primary reports as its room for keys, in bytes.
+        var room: UInt64?
         /// Nodes that report something else than that they are well, or nothing.
         var reports: [NodeAddress: ReportAnswer?] = [:]
     }
@@ -101,10 +103,11 @@ final class StubCluster: ControlPlane {
                     seen: state.withLock { $0.view.raft.applied.rawValue }))
         case .query(.moves, _): return .primaries(.moves(Self.moveStatuses))
         case .query(.room, let shards):
-            return .primaries(.rooms((shards ?? []).map { MemoryRoom(of: $0, byteCount: nil) }))
+            let room = state.withLock { $0.script.room }
+            return .primaries(.rooms((shards ?? []).map { MemoryRoom(of: $0, byteCount: room) }))
         case .query(.weights(let measure), _):
             var weights = SlotWeights()
-            for slot in SlotSet.all.slots {
+            for slot in state.withLock({ $0.script.reportedSlots }).slots {
                 weights[slot] = measure.weight(of: StubKeys().load(of: slot))
             }
             return .primaries(.weights(weights))

@@ -1,0 +1,93 @@
+// The rules of an import whose files a client sends. Such an import restores a backup, so nobody
+// can fetch a lost key from its source later. It ends only when each primary has confirmed that it
+// still serves, and that its replicas have the keys.
+
+import EmberCluster
+
+struct UploadState {
+    /// A primary with slots.
+    struct Target {
+        /// In the targets of the session.
+        let position: Int
+        let replicaCount: Int
+        /// Nil until the primary has confirmed.
+        var keyCount: Int?
+    }
+
+    let order: ImportUpload
+    /// New routes replace these, so every primary must confirm again.
+    var targets: [Target] = []
+    /// Keys without an expiry time that were written.
+    var persistentKeyCount = 0
+    /// When all keys were written for the first time.
+    var writtenAt: Instant?
+    /// Why the last confirmation has failed.
+    var obstacle: String?
+    var isConfirmed = false
+
+    mutating func confirm(_ position: Int, keyCount: Int) {
+        guard let index = targets.firstIndex(where: { $0.position == position }) else { return }
+        targets[index].keyCount = keyCount
+    }
+}
+
+extension ImportSession {
+    /// A client that sends nothing for so long is gone. One request may take half of this.
+    private static let uploadTimeout = Duration.seconds(60)
+
+    /// Whether the key is to be written. That is so for every key of another source.
+    func takesFromUpload(_ key: ImportedKey) -> Bool {
+        guard let slots = upload?.order.slots else { return true }
+        guard slots.count == HashSlot.count || slots.contains(keySlot(key.name)) else {
+            return false
+        }
+        if key.expiry == 0 {
+            upload?.persistentKeyCount += 1
+        } else if key.expiry < time.unixMilliseconds {
+            progress.expiredKeyCount += 1
+            return false
+        }
+        return true
+    }
+
+    func watchUpload() throws(ImportError) {
+        guard let upload else { return }
+        let source = sources[0]
+        guard source.stream.hasCopied else {
+            if source.isReading, source.heardAt.duration(to: time.instant) > Self.uploadTimeout {
+                throw .interrupted(
+                    "the client has sent nothing for a minute, after \(source.stream.byteCount) "
+                        + "of \(upload.order.byteCount) bytes; start the import again")
+            }
+            return
+        }
+        guard upload.writtenAt != nil || progress.waitingKeyCount == 0 else { return }
+        let since = upload.writtenAt ?? time.instant
+        self.upload?.writtenAt = since
+        guard since.duration(to: time.instant) <= Self.stallTimeout else {
+            throw .notTaken(upload.obstacle ?? "a primary does not answer")
+        }
+        if newRoutes == nil { collectConfirmations(upload) }
+    }
+
+    private func collectConfirmations(_ upload: UploadState) {
+        let open = upload.targets.filter { $0.keyCount == nil }
+        for target in open where targets[target.position].writer.isIdle {
+            targets[target.position].writer.confirm(replicaCount: target.replicaCount)
+        }
+        guard open.isEmpty else { return }
+        // Beside other keys the sum proves nothing.
+        let isAlone = !merges && upload.order.slots.count == HashSlot.count
+        let count = upload.targets.reduce(0) { $0 + ($1.keyCount ?? 0) }
+        guard isAlone, count < upload.persistentKeyCount else {
+            self.upload?.isConfirmed = true
+            self.upload?.obstacle = nil
+            return
+        }
+        // Slots may have moved between the answers, so all primaries are asked again.
+        self.upload?.obstacle =
+            "it has \(count) keys, and was sent \(upload.persistentKeyCount) that never expire; "
+            + "a client may have removed some"
+        for index in upload.targets.indices { self.upload?.targets[index].keyCount = nil }
+    }
+}

@@ -1,0 +1,151 @@
+// An import whose RDB files a client sends. This is how a backup of the keys is restored.
+
+import ClusterEngine
+package import EmberCluster
+
+extension ClusterService {
+    /// Gives a running upload its next piece. The job's progress says which byte it wants next.
+    ///
+    /// - Returns: The job. Nothing is taken if another node runs it.
+    /// - Throws: ``ClusterError/jobEnded(_:)``, and
+    ///   ``ClusterError/invalidArgument(pointer:message:)`` for bytes beyond the announced ones.
+    package func upload(
+        _ bytes: [UInt8], at offset: Int, to id: JobID
+    ) async throws(ClusterError) -> Job {
+        try authorize(.admin)
+        // The job may have been made through another node a moment ago.
+        if view.state.jobs[id] == nil { _ = try await planningView() }
+        let job = try job(id.description)
+        guard let order = job.importOrder, let upload = order.upload else {
+            throw .invalidArgument(pointer: "id", message: "names no import of an upload")
+        }
+        guard !job.status.isEnded else { throw .jobEnded(id) }
+        guard offset <= upload.byteCount - bytes.count else {
+            throw .invalidArgument(
+                pointer: "offset", message: "the upload ends after \(upload.byteCount) bytes")
+        }
+        let summary = ChangeSummary("import_keys", of: "operation:\(id)")
+        try endDryRun(before: summary)
+        guard order.node == view.selfID, !bytes.isEmpty else { return job }
+        // The audit has one record for an upload, and not one for each piece.
+        if offset == 0 { recordChange(summary) }
+        await imports.upload(bytes, at: offset, to: id)
+        return try self.job(id.description)
+    }
+
+    /// Adds the steps of an upload to the plan, and what stands in its way. It asks all primaries.
+    ///
+    /// - Throws: ``ClusterError/notReady(_:)`` if one of them does not answer.
+    func check(
+        _ upload: ImportUpload, of request: ImportRequest, in view: ClusterView,
+        into plan: inout ChangePlan
+    ) async throws(ClusterError) {
+        let state = view.state
+        let keys = try await weighSlots(.keys)
+        var shards: Set<ShardID> = []
+        for shard in state.shards {
+            let slots = state.slots.slots(of: shard.id).intersection(upload.slots)
+            guard !slots.isEmpty else { continue }
+            guard slots.subtracting(keys.slots).isEmpty else {
+                throw .notReady("the primary of shard \(shard.id.short) does not answer")
+            }
+            shards.insert(shard.id)
+            plan.steps.append(.receiveKeys(slots.ranges, at: shard.id))
+            if state.settings.requiresReplicas, !shard.hasOtherInSync {
+                plan.blockers.append(.lacksReplica(shard.id))
+            }
+        }
+        plan.checkKeys(keys.sum(of: upload.slots), beside: upload, merges: request.merges, state)
+        guard
+            case .primaries(.rooms(let rooms)) = try await control.call(.query(.room, of: shards)),
+            rooms.contains(where: { $0.byteCount != nil })
+        else { return }
+        let (used, needs) = (try await weighSlots(.memory), request.slotByteCounts ?? upload.spread)
+        for room in rooms.sorted(by: { $0.shard < $1.shard }) {
+            plan.checkMemory(room, used: used, needs: needs, in: upload.slots, state)
+        }
+    }
+}
+
+extension ClusterState {
+    /// The running job with the same upload. Any client that has the files may go on with it.
+    func job(receiving order: ImportOrder) -> Job? {
+        guard order.upload != nil else { return nil }
+        return jobs.first {
+            $0.status == .running && $0.phase != ImportOrder.cancelPhase
+                && $0.importOrder?.source == order.source
+        }
+    }
+
+    /// The last import, if it is an upload that has ended without all its keys.
+    var unfinishedUpload: Job? {
+        // Ids follow the clocks of the nodes, and revisions follow the log.
+        let last = jobs.filter { $0.importOrder != nil }.max { $0.revision < $1.revision }
+        guard let last, last.importOrder?.upload != nil, last.status.isEnded else { return nil }
+        return last.status == .succeeded ? nil : last
+    }
+}
+
+extension ChangePlan {
+    /// The slots must be empty, unless their keys can be those of an unfinished run of the upload.
+    fileprivate mutating func checkKeys(
+        _ count: UInt64, beside upload: ImportUpload, merges: Bool, _ state: ClusterState
+    ) {
+        guard count > 0 else { return }
+        if merges { return warnings.append(.overwritesKeys(count: count)) }
+        if let job = state.unfinishedUpload, let order = job.importOrder, order.upload == upload,
+            !order.merges, count <= upload.keyCount
+        {
+            return warnings.append(.repeatsUpload(job.id, keyCount: count))
+        }
+        let place = upload.slots.count == HashSlot.count ? "the cluster has" : "these slots have"
+        let message =
+            "\(place) \(count) keys already; remove them, or let keys of the same name be "
+            + "overwritten (merge)"
+        let blocker = Blocker(code: .holdsKeys, subject: "cluster:\(state.id)", message: message)
+        blockers.append(.blocked([blocker]))
+    }
+
+    /// The keys may take all of `--max-memory`, as they may have done in the cluster of the backup.
+    /// Those that are in the slots now count as overwritten.
+    fileprivate mutating func checkMemory(
+        _ room: MemoryRoom, used: SlotWeights, needs: SlotWeights, in slots: SlotSet,
+        _ state: ClusterState
+    ) {
+        guard let free = room.byteCount else { return }
+        let owned = state.slots.slots(of: room.shard)
+        // A room is what is left of nine tenths of the limit.
+        let limit = (min(free, SlotWeights.limit) + used.sum(of: owned)) / 9 * 10
+        let available = limit - min(limit, used.sum(of: owned.subtracting(slots)))
+        let needed = needs.sum(of: owned.intersection(slots))
+        guard needed > available else { return }
+        let address = state.shards[room.shard].flatMap { state.nodes[$0.primary] }?.address.resp
+        let message =
+            "shard \(room.shard.short) would get about \(needed) bytes of keys and has memory for "
+            + "\(available); raise --max-memory of \(address ?? "its primary"), or add shards"
+        blockers.append(
+            .blocked([Blocker(code: .noMemory, subject: "shard:\(room.shard)", message: message)]))
+    }
+}
+
+extension ClusterError {
+    fileprivate static func lacksReplica(_ shard: ShardID) -> ClusterError {
+        let message =
+            "shard \(shard.short) refuses writes: durability is sync, and no replica is in sync; "
+            + "add one, or set sync_without_replicas to degrade"
+        return .blocked([Blocker(code: .noCandidate, subject: "shard:\(shard)", message: message)])
+    }
+}
+
+extension ImportUpload {
+    /// The same share of the bytes for each slot.
+    fileprivate var spread: SlotWeights {
+        var weights = SlotWeights()
+        for slot in slots.slots { weights[slot] = UInt64(byteCount / slots.count) }
+        return weights
+    }
+}
+
+extension SlotWeights {
+    fileprivate func sum(of slots: SlotSet) -> UInt64 { slots.slots.reduce(0) { $0 + self[$1] } }
+}

@@ -1,0 +1,204 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import SecretHashing
+import Testing
+
+/// The rules of uploads and of restored users. The stub has three keys, in slot 5061.
+@Suite(.serialized) struct RestoreTests {
+    private static func upload(
+        _ name: String = "monday", _ fields: String = "", merges: Bool = false
+    ) -> Request {
+        .post(
+            "/v1/imports",
+            #"{"upload":{"name":"\#(name)","byte_count":10,"key_count":100\#(fields)},"#
+                + #""merge":\#(merges)}"#)
+    }
+
+    private func withFormedCluster(_ body: (RunningAPI) async throws -> Void) async throws {
+        try await RunningAPI.run { api in
+            Exchanges.prepare(api.cluster)
+            api.cluster.apply(.raiseLevel(.fourth, seen: 1_000))
+            api.cluster.follow { $0.holdsJobs = true }
+            try await body(api)
+        }
+    }
+
+    /// The blocker of the dry run must also refuse the request.
+    private func expect(
+        _ request: Request, blockedBy code: String?, warning: String? = nil, at api: RunningAPI,
+        _ place: SourceLocation = #_sourceLocation
+    ) async throws {
+        var dryRun = request
+        dryRun.target += "?dry_run"
+        let plan = try await api.send(dryRun).json()
+        #expect(plan["blockers"]?.array != nil, "\(plan)", sourceLocation: place)
+        #expect(plan["blockers"]?.array?.first?["code"]?.string == code, sourceLocation: place)
+        let warnings = plan["warnings"]?.strings ?? []
+        #expect(warnings.count == (warning == nil ? 0 : 1), sourceLocation: place)
+        #expect(warnings.allSatisfy { $0.contains(warning ?? "") }, sourceLocation: place)
+        let reply = try await api.send(request)
+        #expect((reply.status < 300) == (code == nil), "\(reply.text)", sourceLocation: place)
+    }
+
+    // MARK: Uploads
+
+    @Test func `an upload needs empty slots, unless it merges`() async throws {
+        try await withFormedCluster { api in
+            try await expect(Self.upload(), blockedBy: "holds_keys", at: api)
+            try await expect(
+                Self.upload("a", #","slots":[5061]"#), blockedBy: "holds_keys", at: api)
+            try await expect(Self.upload("a", #","slots":["0-5060"]"#), blockedBy: nil, at: api)
+        }
+        try await withFormedCluster { api in
+            try await expect(
+                Self.upload(merges: true), blockedBy: nil, warning: "3 keys are there", at: api)
+        }
+    }
+
+    @Test(arguments: [false, true])
+    func `only the upload that has filled an empty cluster may be repeated`(merged: Bool)
+        async throws
+    {
+        try await RunningAPI.run { api in
+            Exchanges.startUpload(in: api.cluster, at: 1, merges: merged)
+            try await expect(Self.upload(), blockedBy: nil, warning: "goes on", at: api)
+            #expect(api.cluster.published.view.state.jobs.count == 1)
+            try await expect(Self.upload("tuesday"), blockedBy: "conflicting_operation", at: api)
+            api.cluster.apply(.endJob(Exchanges.job, .failed(.noLeader), at: StubCluster.created))
+            try await expect(Self.upload("tuesday"), blockedBy: "holds_keys", at: api)
+            try await expect(
+                Self.upload(), blockedBy: merged ? "holds_keys" : nil,
+                warning: merged ? nil : "written again", at: api)
+        }
+    }
+
+    @Test func `an upload that has succeeded is not repeated`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.startUpload(in: api.cluster)
+            api.cluster.apply(.endJob(Exchanges.job, .succeeded, at: StubCluster.created))
+            try await expect(Self.upload(), blockedBy: "holds_keys", at: api)
+        }
+    }
+
+    @Test(arguments: [(1_000, nil), (1_001, "no_memory")] as [(Int, String?)])
+    func `the keys of a shard may take all its memory, and no more`(size: Int, code: String?)
+        async throws
+    {
+        try await withFormedCluster { api in
+            api.cluster.follow { $0.room = 900 }
+            let sizes = (0..<HashSlot.count).map { $0 == 9_000 ? "\(size)" : "0" }
+            let fields = #","slots":[9000],"slot_bytes":[\#(sizes.joined(separator: ","))]"#
+            try await expect(Self.upload("a", fields), blockedBy: code, at: api)
+        }
+    }
+
+    @Test func `an upload needs primaries that answer and take writes`() async throws {
+        let request = Self.upload("a", #","slots":["0-99"]"#)
+        try await withFormedCluster { api in
+            api.cluster.follow { $0.reportedSlots = SlotSet() }
+            #expect(try await api.send(request).status == 503)
+            api.cluster.follow { $0.reportedSlots = .all }
+            api.cluster.apply(.configure(SettingsChange(durability: .sync)))
+            try await expect(request, blockedBy: "no_candidate", at: api)
+        }
+        try await RunningAPI.run { api in
+            api.cluster.apply(.raiseLevel(.fourth, seen: 1_000))
+            try await expect(request, blockedBy: "slot_unassigned", at: api)
+        }
+    }
+
+    @Test func `pieces are taken in order, and within the announced size`() async throws {
+        try await RunningAPI.run { api in
+            Exchanges.startUpload(in: api.cluster)
+            for (bytes, offset, next) in [("ab", 0, 2), ("ab", 0, 2), ("x", 5, 2), ("cd", 2, 4)] {
+                let reply = try await api.send(Exchanges.piece(bytes, at: offset)).json()
+                #expect(reply["import"]?["next_offset"]?.integer == Int64(next))
+            }
+            #expect(try await api.send(Exchanges.piece("1234567", at: 4)).status == 400)
+            var text = Exchanges.piece("e", at: 4)
+            text.fields["Content-Type"] = "text/plain"
+            #expect(try await api.send(text).text.contains("application/octet-stream"))
+            var huge = Exchanges.piece("", at: 4)
+            (huge.body, huge.fields["Content-Length"]) = (nil, "\((2 << 20) + 1)")
+            #expect(try await api.send(huge).status == 413)
+            #expect(api.uploads.bytes == Array("abcd".utf8))
+        }
+    }
+
+    // MARK: Users
+
+    private static func user(_ name: String, _ role: AccessRole?, isOpen: Bool = false) -> User {
+        var user = User(name: name)
+        (user.isEnabled, user.role, user.needsNoPassword) = (true, role, isOpen)
+        return user
+    }
+
+    private static func token(_ name: String, secret: String) -> Token {
+        Token(
+            name: name, user: name, role: .admin, hash: SecretHash(hashing: secret.utf8),
+            createdAt: 0, createdBy: "bootstrap", expiresAt: nil)
+    }
+
+    private func status(of token: String?, at api: RunningAPI) async throws -> Int {
+        let fields = token.map { ["Authorization": "Bearer \($0)"] } ?? [:]
+        return try await api.send(.get("/v1/users", fields)).status
+    }
+
+    @Test func `users need a cluster secret, and so does a backup that was only closed`()
+        async throws
+    {
+        try await withFormedCluster { api in
+            for request in [
+                Exchanges.restoreUsers([Self.user("app", nil)]),
+                Exchanges.restoreUsers([], wasClosed: true),
+            ] {
+                try await expect(request, blockedBy: "no_cluster_secret", at: api)
+            }
+            try await expect(Exchanges.restoreUsers([]), blockedBy: nil, at: api)
+        }
+    }
+
+    @Test func `the backup of a closed cluster closes this one, but not for its operator`()
+        async throws
+    {
+        try await RunningAPI.run { api in
+            api.cluster.addUsers()
+            var request = Exchanges.restoreUsers([], wasClosed: true)
+            try await expect(request, blockedBy: "locks_out", at: api)
+            #expect(try await status(of: nil, at: api) == 200)
+            request.fields["Authorization"] = "Bearer admin"
+            try await expect(request, blockedBy: nil, at: api)
+            #expect(try await status(of: nil, at: api) == 401)
+            #expect(try await status(of: "admin", at: api) == 200)
+        }
+    }
+
+    @Test func `the backup of an open cluster does not open this one`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            var request = Exchanges.restoreUsers(
+                [Self.user("default", .admin, isOpen: true), Self.user("old", .admin)],
+                [Self.token("old", secret: "kept")])
+            request.fields["Authorization"] = "Bearer bootstrap"
+            try await expect(request, blockedBy: nil, warning: "would open", at: api)
+            #expect(try await status(of: nil, at: api) == 401)
+            #expect(try await status(of: "kept", at: api) == 200)
+        }
+    }
+
+    @Test func `the operator keeps token and role`() async throws {
+        try await RunningAPI.run { api in
+            api.cluster.close()
+            for (role, code) in [(AccessRole.viewer, "locks_out"), (.admin, nil)] {
+                var request = Exchanges.restoreUsers(
+                    [Self.user("admin", role)], [Self.token("admin", secret: "former")])
+                request.fields["Authorization"] = "Bearer admin"
+                try await expect(
+                    request, blockedBy: code, warning: code == nil ? "stays" : nil, at: api)
+            }
+            #expect(try await status(of: "admin", at: api) == 200)
+            #expect(try await status(of: "former", at: api) == 401)
+        }
+    }
+}

@@ -1,0 +1,37 @@
+import ClusterService
+import EmberCluster
+import KeyImport
+import Synchronization
+
+/// Runs no import, and keeps the pieces of an upload that follow each other.
+final class StubUploads: KeyImports {
+    private let received = Mutex<[UInt8]>([])
+
+    var bytes: [UInt8] { received.withLock { $0 } }
+
+    func upload(_ bytes: [UInt8], at offset: Int, to job: JobID) async {
+        received.withLock { if $0.count == offset { $0 += bytes } }
+    }
+
+    func progress(of job: JobID) -> ImportProgress? {
+        guard !bytes.isEmpty else { return nil }
+        var progress = ImportProgress()
+        progress.nextOffset = bytes.count
+        return progress
+    }
+
+    func begin(
+        _ job: JobID, _ order: ImportOrder, _ credentials: SourceCredentials?,
+        reportingTo service: ClusterService
+    ) {}
+    func resume(_ job: JobID, _ order: ImportOrder, reportingTo service: ClusterService) {}
+    func fence(_ routes: ImportRoutes) async {}
+    func survey(
+        _ order: ImportOrder, _ credentials: SourceCredentials?, _ routes: ImportRoutes
+    ) async -> ImportSurvey {
+        await NoImports().survey(order, credentials, routes)
+    }
+    func connect(by delivery: KeyDelivery) async throws(ImportError) -> any KeyTarget {
+        try await NoImports().connect(by: delivery)
+    }
+}
