@@ -87,7 +87,8 @@ struct KeyWriter: Sendable {
 
     private static func answer(_ replies: [Reply], replicaCount: Int) -> Answer {
         guard case .integer(let replicas) = replies[0], case .integer(let keys) = replies[1] else {
-            return .unconfirmed(reason: replies[0].error ?? replies[1].error ?? "no number")
+            let error = replies[0].error ?? replies[1].error
+            return .unconfirmed(reason: error?.description ?? "no number")
         }
         return replicas >= replicaCount
             ? .confirmed(keyCount: Int(min(max(0, keys), Int64(RDBStream.keyCountLimit))))
