@@ -35,6 +35,7 @@ RESP_ATTACKS = {
     "the largest request, without its end":
         b"*3\r\n$16384\r\n" + b"x" * 16_384 + b"\r\n$4000\r\n" + b"x" * 3_999,
     "wrong passwords": b"AUTH stranger wrong\r\n" * 10_000,
+    "6 KB of wrong passwords": b"AUTH stranger wrong\r\n" * 290,
 }
 POST = b"POST /v1/cluster/restore HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json\r\n"
 HTTP_ATTACKS = {

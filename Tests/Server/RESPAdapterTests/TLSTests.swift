@@ -64,6 +64,22 @@ import TransportSecurity
         }
     }
 
+    @Test func `a record full of guesses does not wait in the node`() async throws {
+        let settings = try authority.nodeSettings()
+        let tls = TLSListening(try TLSContext(settings), separatePort: 0)
+        try await SecuredCluster.run(configure: { $0.tls = tls }) { cluster, admin in
+            try await admin.expectInline("CONFIG SET requirepass x", is: "+OK\r\n")
+            let guesser = try await connect(cluster.nodes[0])
+            guesser.pour(String(repeating: "AUTH bad\r\n", count: 1_500))
+            let wrong = "-WRONGPASS invalid username-password pair or user is disabled.\r\n"
+            for _ in 0..<10 { try await guesser.expectReply(is: wrong) }
+            try await guesser.expectReply(
+                is: "-ERR too many failed logins; wait for the reply to AUTH before sending more\r\n"
+            )
+            try await guesser.waitForClose()
+        }
+    }
+
     @Test func `only records leave, one for each flush`() async throws {
         try await withTLSNode(authority.nodeSettings()) { node, _ in
             let tap = Tap()

@@ -44,6 +44,8 @@ extension RESPConnection {
     static let unauthenticatedBatchLimit = 2 << 10
     /// Bytes of one read from such a client. Otherwise NIO keeps 256 KiB for one that sends fast.
     private static let unauthenticatedReadSize = 1 << 10
+    /// Bytes of requests that may wait with a postponed `AUTH`. One record of TLS brings 16 KiB.
+    private static let unauthenticatedBacklogLimit = 6 << 10
 
     // MARK: Logins
 
@@ -177,6 +179,17 @@ extension RESPConnection {
         }
         state.pointee.phase = .closing
         return false
+    }
+
+    /// Ends the connection if too many bytes would wait with a postponed `AUTH`.
+    @inline(never)
+    func refusesToHold(_ byteCount: Int) -> Bool {
+        guard state.pointee.access.login == nil, byteCount > Self.unauthenticatedBacklogLimit
+        else { return false }
+        thread.state.pointee.reply.error(
+            text: "ERR too many failed logins; wait for the reply to AUTH before sending more")
+        state.pointee.phase = .closing
+        return true
     }
 
     // MARK: Permissions

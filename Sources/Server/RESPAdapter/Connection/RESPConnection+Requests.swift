@@ -39,6 +39,7 @@ extension RESPConnection {
                 if let id { dispatch(id, frame) }
                 if connection.pointee.phase != .serving, connection.pointee.isPostponed {
                     connection.pointee.isPostponed = false
+                    if !isLoggedIn, refusesToHold(rest.count) { consumed = input.count }
                     pause = .phaseChanged
                     break reading
                 }
