@@ -80,6 +80,7 @@ extension ClusterEngine {
         if guide.isLeaderMissing { condition.askedForLeader = guide.asked }
         let identity = local.identity
         condition.hasLeft = identity.isFounder && identity.generation > 1 && state.nodes.count < 2
+        condition.notFormed = formingObstacle
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
         return condition

@@ -16,6 +16,8 @@ extension ClusterEngine {
             if Mutant.tombstoneNotSent.isPlanted { return }
             return outbox.send(.removed(removal), to: peer.address)
         }
+        // A founder polls itself too, to find its place in the list.
+        if message.isOfForming { return dispatchForeign(message, from: peer, at: now) }
         // The sender of `findClone` may run on a copied disk, so its address is not recorded.
         if isSilent || peer.node == local.id || message.seeksClone {
             return dispatchOfClones(message, from: peer, at: now)
@@ -85,7 +87,7 @@ extension ClusterEngine {
             self.request(.admission(admission.by(peer, at: state)), for: origin, at: now)
         case .standing: standingAsked(as: id, by: peer, at: now)
         case .topology(let request): topologyAsked(request, id: id, by: peer, at: now)
-        case .findClone: break
+        case .findClone, .formation: break
         case .report: reportAsked(as: id, by: peer, at: now)
         case .transfer(let node): transfer(to: node, for: origin, at: now)
         case .quiesce(let quiesce): quiesceRequested(quiesce, as: id, by: peer, at: now)
@@ -99,7 +101,7 @@ extension ClusterEngine {
         }
     }
 
-    /// From another cluster only the steps of a join, and reports, are heard.
+    /// From another cluster only the steps of forming and joining, and reports, are heard.
     private mutating func dispatchForeign(
         _ message: BusMessage, from peer: PeerIdentity, at now: Instant
     ) {
@@ -113,6 +115,10 @@ extension ClusterEngine {
             introduced(introduction.withLevel(by: peer), answering: id, at: now)
         case .request(let id, .report): reportAsked(as: id, by: peer, at: now)
         case .reply(let id, .report(let report)): reportCame(report, to: id, from: peer, at: now)
+        case .request(let id, .formation(let status, let cluster)):
+            formationAsked(status, joining: cluster, as: id, by: peer, at: now)
+        case .reply(let id, .formation(let status, let enrollment)):
+            formationAnswered(status, enrollment, to: id, by: peer, at: now)
         case .reply(_, .joined(let acceptance)): joinAccepted(acceptance, from: peer, at: now)
         case .reply(_, .withdrawn(let nonce)): joinWithdrawn(with: nonce, from: peer, at: now)
         case .reply(let id, .refused(let error)):
@@ -127,6 +133,13 @@ extension BusMessage {
     /// list this member yet, but the node needs its messages to learn the committed entries.
     fileprivate func isOfMember(laterThan revision: Revision) -> Bool {
         if case .raft(let sender, _, _) = self { sender.rawValue > revision } else { false }
+    }
+
+    fileprivate var isOfForming: Bool {
+        switch self {
+        case .request(_, .formation), .reply(_, .formation): true
+        default: false
+        }
     }
 
     fileprivate var seeksClone: Bool {

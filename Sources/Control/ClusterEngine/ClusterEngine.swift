@@ -55,6 +55,7 @@ package struct ClusterEngine: Sendable {
     var gossip: GossipCore
     var addresses = AddressBook()
     var joiner = Joiner()
+    var founders: FounderPoll
     /// The host keeps this up to date.
     package var posture = AccessPosture.open
     var readmission = Readmission()
@@ -114,6 +115,7 @@ package struct ClusterEngine: Sendable {
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)
         clones = CloneWatch(settings: settings)
+        founders = FounderPoll(settings.forming, at: address)
         if settings.keepsEvents {
             let term = applied == .zero ? Term.zero : recovered.snapshot.term
             history = EventHistory(of: state, at: LogPosition(index: applied, term: term))
@@ -227,6 +229,7 @@ package struct ClusterEngine: Sendable {
         }
         followingUnreachable(address, at: now)
         meetingsUnreachable(address, failure, at: now)
+        founders.unreachable(address, failure)
         forwardsUnreachable(address, failure)
         if state.seal != nil { joiner.unreachable(address) }
         clock.markDirty(at: now)
@@ -307,6 +310,7 @@ package struct ClusterEngine: Sendable {
         continueJoin(at: now)
         completeRecovery(at: now)
         reportSelf(at: now)
+        continueForming(at: now)
         // 3) Searches: for the leader, for the entries that this node lacks, for a clone.
         watchSecondLeaders(at: now)
         seekLeader(at: now)

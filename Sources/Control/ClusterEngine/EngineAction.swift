@@ -87,6 +87,8 @@ package enum EngineEvent: Equatable, Sendable {
     case audited(AuditRecord)
     /// The new members of the Raft group. Nodes in `leaving` vote until the change is complete.
     case configurationChange(voters: [NodeID], learners: [NodeID], leaving: [NodeID])
+    /// This node has founders, and does not have its role in their cluster yet; the text says why.
+    case notFormed(String)
     case joined(ClusterID)
     case removed(from: ClusterID)
     /// This node has cancelled its join into that cluster and stays in its own.

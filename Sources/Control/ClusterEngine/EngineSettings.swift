@@ -11,6 +11,9 @@ package struct EngineSettings: Sendable {
     /// Where this node stands; voters are spread over zones. Default empty: no label.
     package var zone = ""
 
+    /// The nodes that form the cluster by themselves. Default: none, so an operator forms it.
+    package var forming = FormingSettings()
+
     /// The ports at which others reach this node with TLS. Default nil: it has none.
     package var tlsPorts: TLSPorts?
 

@@ -108,6 +108,9 @@ extension BusRequest: WireCodable {
         case .forward(let request): writer.kind(22, request)
         case .query(.statistics): writer.uint8(23)
         case .report: writer.uint8(30)
+        case .formation(let status, let cluster):
+            writer.kind(38, status)
+            writer.optional(cluster)
         case .query(.weights(let measure)): writer.kind(11, measure)
         case .query(.moves): writer.uint8(12)
         case .query(.room): writer.uint8(13)
@@ -132,6 +135,7 @@ extension BusRequest: WireCodable {
         case 9: self = .quiesce(try reader.value())
         case 10: self = .resume(try reader.value())
         case 30: self = .report
+        case 38: self = .formation(try reader.value(), joining: try reader.optional("cluster"))
         case 11: self = .query(.weights(try reader.value()))
         case 12: self = .query(.moves)
         case 13: self = .query(.room)
@@ -174,6 +178,9 @@ extension BusReply: WireCodable {
             writer.uint64(nonce)
         case .quiesced(let member): writer.kind(12, member)
         case .report(let report): writer.kind(30, report)
+        case .formation(let status, let enrollment):
+            writer.kind(38, status)
+            writer.optional(enrollment)
         case .queried(.weights(let weights)): writer.kind(13, weights)
         case .queried(.moves(let moves)):
             writer.uint8(14)
@@ -206,6 +213,7 @@ extension BusReply: WireCodable {
         case 11: self = .withdrawn(nonce: try reader.uint64("nonce"))
         case 12: self = .quiesced(try reader.value())
         case 30: self = .report(try reader.value())
+        case 38: self = .formation(try reader.value(), try reader.optional("enrollment"))
         case 13: self = .queried(.weights(try reader.value()))
         case 14: self = .queried(.moves(try reader.records("moves", limit: MoveStatus.countLimit)))
         // A primary speaks for its own shard only.

@@ -82,6 +82,9 @@ package enum BusRequest: Equatable, Sendable {
     case forward(ForwardedRequest)
     /// "How are you?", to any node. It is sent once; if it is lost, the node counts as silent.
     case report
+    /// A node that has founders describes itself to one of them, and may ask to be enrolled in the
+    /// receiver's cluster. It repeats this as a poll.
+    case formation(FormationStatus, joining: ClusterID?)
 }
 
 /// The answer to the ``BusRequest`` with the same id. Any request may get ``refused(_:)``.
@@ -108,6 +111,8 @@ package enum BusReply: Equatable, Sendable {
     case caughtUp
     case forwarded(ForwardedReply)
     case report(NodeReport)
+    /// The enrollment is nil if none was requested, or until the log has decided.
+    case formation(FormationStatus, Enrollment?)
 }
 
 /// The facts about a cluster that another one needs to see whether, and which way, one joins the
@@ -204,12 +209,12 @@ package struct LeaseRequest: Hashable, Sendable {
 }
 
 extension BusMessage {
-    /// The steps of a join, and reports, pass between clusters; everything else stays within one.
+    /// The steps of forming and joining, and reports, pass between clusters; nothing else does.
     package var frameKind: FrameKind {
         switch self {
         case .hello, .request(_, .introduce), .request(_, .join), .reply(_, .introduced),
             .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn), .request(_, .report),
-            .reply(_, .report):
+            .reply(_, .report), .request(_, .formation), .reply(_, .formation):
             .join
         case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: .message
         }

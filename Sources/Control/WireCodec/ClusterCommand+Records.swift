@@ -24,6 +24,7 @@ import EmberCluster
 //   57 audit         list of records, each an audit record
 //   59 create job    job record, with a purpose
 //   61 announce TLS  node, optional TLS ports
+//   68 formation     formation step
 
 extension ClusterCommand {
     /// The kinds that are followed by a record.
@@ -86,6 +87,9 @@ extension ClusterCommand {
         case .resumeSlots(let pause):
             writer.uint8(43)
             writer.record { $0.varint(pause) }
+        case .formation(let step):
+            writer.uint8(68)
+            writer.record { $0.value(step) }
         case .requested, .audit: encodeAuditRecord(into: &writer)
         case .createJob, .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport:
             encodeJobRecord(into: &writer)
@@ -196,6 +200,8 @@ extension ClusterCommand {
                 throw reader.error("purpose", .malformed("a job without one has another kind"))
             }
             self = .createJob(job)
+        case 68 where reader.level >= FeatureLevel.fourth.number:
+            self = .formation(try reader.value())
         case 57 where reader.level >= FeatureLevel.fourth.number:
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))

@@ -26,6 +26,7 @@ import EmberCluster
 //   16 access     varint revision, list of users, list of tokens; missing before the first change
 //   17 audit      list of changes, list of refusals; missing when there are none
 //   18 receipts   list; missing when there are none
+//   24 formation  missing unless nodes have formed or joined the cluster by themselves
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -46,6 +47,7 @@ private enum Section {
     static let access: UInt8 = 16
     static let audit: UInt8 = 17
     static let receipts: UInt8 = 18
+    static let formation: UInt8 = 24
 }
 
 extension ClusterState {
@@ -70,6 +72,7 @@ extension ClusterState {
         let count = [
             hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
             !openSlots.isEmpty, accessRevision > 0, hasAudit, !receipts.isEmpty,
+            formation != Formation(),
         ].count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
@@ -102,9 +105,11 @@ extension ClusterState {
             }
         }
         if !receipts.isEmpty { writer.section(Section.receipts) { $0.records(receipts) } }
-        for section in unknownSections {
-            writer.section(section.tag) { $0.raw(section.bytes) }
-        }
+        // Tags ascend, and those that are unknown here may stand before a known one.
+        let isEarly = { (section: UnknownSection) in section.tag < Section.formation }
+        writer.sections(unknownSections.filter(isEarly))
+        if formation != Formation() { writer.section(Section.formation) { $0.value(formation) } }
+        writer.sections(unknownSections.filter { !isEarly($0) })
     }
 
     /// The part that has a hash.
@@ -215,6 +220,10 @@ extension WireWriter {
         uint8(tag)
         record(body)
     }
+
+    fileprivate mutating func sections(_ unknown: [UnknownSection]) {
+        for each in unknown { section(each.tag) { $0.raw(each.bytes) } }
+    }
 }
 
 extension WireReader {
@@ -271,6 +280,10 @@ extension WireReader {
                 try record("audit") { (reader) throws(WireError) in try reader.audit(of: &state) }
             case Section.receipts:
                 state.receipts = try tableSection("receipts", limit: ClusterState.receiptLimit)
+            case Section.formation:
+                state.formation = try record("formation") { (reader) throws(WireError) in
+                    try reader.value(as: Formation.self)
+                }
             default:
                 let bytes = try record("section") { (reader) throws(WireError) in
                     try reader.raw("section", count: reader.remaining)

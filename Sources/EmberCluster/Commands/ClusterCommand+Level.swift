@@ -12,7 +12,7 @@ extension ClusterCommand {
         case .openSlot, .closeSlot, .steerImport: .third
         case .changeAccess: .fourth
         case .createJob(let job): job.purpose == nil ? job.kind.level : .fourth
-        case .announceTLS: .fourth
+        case .announceTLS, .formation: .fourth
         case .admitNode(let admission):
             admission.level > FeatureLevel.first.number ? .second : .first
         // These two set the level, so every log must take them before that.

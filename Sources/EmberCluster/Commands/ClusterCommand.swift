@@ -37,6 +37,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case labelNode(NodeID, zone: String)
     /// Sets the ports at which a node speaks TLS; nil if it has none.
     case announceTLS(NodeID, TLSPorts?)
+    /// Nodes form or join their cluster by themselves.
+    case formation(FormationStep)
     /// An operator says whether a node should vote.
     case preferVoting(NodeID, VotingPreference)
     /// A member that has lost what it had promised as a voter begins anew: it stays the node it is

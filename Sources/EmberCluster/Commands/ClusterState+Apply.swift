@@ -44,6 +44,7 @@ extension ClusterState {
         case .once(_, let change): return make(change, at: index)
         case .labelNode(let id, let zone): return label(id, zone, index)
         case .announceTLS(let id, let ports): return announce(ports, of: id, index)
+        case .formation(let step): return form(step, index)
         case .preferVoting(let id, let preference): return prefer(id, preference, index)
         case .readmitNode(let id, let nonce): return readmit(id, nonce, index)
         case .admitProcess(let process, let former): return admit(process, after: former, index)
@@ -145,9 +146,10 @@ extension ClusterState {
         guard let node = nodes[id] else {
             return tombstones[id] == nil ? .refused(.unknownNode(id)) : .unchanged
         }
-        if let arrival = arrivals[id] { return withdraw(id, arrival.nonce, index) }
-        let blockers = removalBlockers(of: node)
+        let blockers = arrivals[id] == nil ? removalBlockers(of: node) : []
         guard blockers.isEmpty else { return .refused(.blocked(blockers)) }
+        formation.newcomers[id] = nil
+        if let arrival = arrivals[id] { return withdraw(id, arrival.nonce, index) }
         bury(node, index)
         return .changed
     }
@@ -181,7 +183,7 @@ extension ClusterState {
 
     // MARK: Slots
 
-    private mutating func assign(
+    mutating func assign(
         _ assignments: [SlotAssignment], _ index: Revision
     ) -> ApplyOutcome {
         var claimed = SlotSet()
@@ -386,7 +388,7 @@ extension ClusterCommand {
             true
         case .addNode, .removeNode, .assignSlots, .unassignSlots, .bumpEpoch, .createJob,
             .labelNode, .preferVoting, .readmitNode, .admitNode, .withdrawNode, .arriveNode,
-            .announceTLS,
+            .announceTLS, .formation,
             .raiseLevel, .replicate, .setInSync, .failOver, .configure,
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
             .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:

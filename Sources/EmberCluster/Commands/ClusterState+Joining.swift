@@ -45,7 +45,7 @@ extension ClusterState {
             _ = withdraw(known.id, arrival.nonce, index)
         }
         let holder = self.holder(of: admission.address, but: admission.id)
-        if let holder, !mayTakeOver(admission.address) {
+        if let holder, !mayTakeOver(admission.address, of: holder.id, as: admission.id) {
             return .refused(
                 .joinRefused(.addressTaken(by: holder.id, address: holder.address.resp)))
         }
@@ -78,9 +78,10 @@ extension ClusterState {
         nodes.first { $0.id != id && $0.address.clashes(with: address) }
     }
 
-    /// Whether a running join allows the new node to take this address over.
-    package func mayTakeOver(_ address: NodeAddress) -> Bool {
-        jobs.contains { job in
+    /// Whether a running join, or its enrollment, allows the new node to take this address over.
+    package func mayTakeOver(_ address: NodeAddress, of holder: NodeID, as id: NodeID) -> Bool {
+        if formation.newcomers[id]?.predecessors.contains(holder) == true { return true }
+        return jobs.contains { job in
             guard case .join(let target) = job.kind, !job.status.isEnded else { return false }
             return target.takesOverAddress && target.resp == address.resp
         }

@@ -139,6 +139,14 @@ public enum Mutant: String, CaseIterable, Sendable {
     case quarantineReleasedEarly = "D5-quarantine-released-early"
     case newLeaderForgetsLeases = "D5-new-leader-forgets-leases"
 
+    // Forming by itself.
+    case silentFounderIgnored = "D18-silent-founder-ignored"
+    case promiseNotAwaited = "D18-promise-not-awaited"
+    case survivorsIgnored = "D18-survivors-ignored"
+    case removedNodeReturns = "D18-removed-node-returns"
+    case predecessorForgotten = "D18-predecessor-forgotten"
+    case layoutIgnoresZones = "D18-layout-ignores-zones"
+
     // Versions.
     case silenceTakenForUpgrade = "D14-silence-taken-for-upgrade"
 

@@ -29,6 +29,8 @@ public struct ClusterState: Hashable, Sendable {
     package internal(set) var arrivals = OrderedTable<Arrival>()
     /// Nonces of finished joins that must not be repeated, oldest first.
     package internal(set) var spentJoins: [UInt64] = []
+    /// How far the founders have come, and the nodes that are joining by themselves.
+    package var formation = Formation()
     /// Running and ended operations, oldest first; see ``runningJobLimit`` and ``endedJobLimit``.
     public internal(set) var jobs = OrderedTable<Job>()
     /// Set while this cluster of one is on its way into another.

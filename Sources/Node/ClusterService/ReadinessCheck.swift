@@ -16,6 +16,7 @@ package struct ReadinessCheck: Sendable {
         case lease
         case inSync = "in_sync"
         case notSealed = "not_sealed"
+        case formed
         case takesWrites = "takes_writes"
         case disk
     }
@@ -57,7 +58,7 @@ package struct ReadinessCheck: Sendable {
                 isDamaged: service.persistence?.isDamaged == true),
             threads(service),
             lease(view, isHeld: service.holdsLease), inSync(view, service.replicas.status),
-            notSealed(view), takesWrites(service.writeRefusal),
+            notSealed(view), formed(view), takesWrites(service.writeRefusal),
             disk(view, at: service.now()),
         ]
             + HostCondition.Name.allCases.compactMap(service.published.condition).map(
@@ -157,6 +158,12 @@ package struct ReadinessCheck: Sendable {
             .notSealed, view.state.seal == nil,
             view.state.seal.map { "the node is on its way into cluster \($0.target)" }
                 ?? "the node stays in its cluster")
+    }
+
+    /// Whoever replaces one node after the other must wait until each has its role.
+    private static func formed(_ view: ClusterView) -> ReadinessCheck {
+        let obstacle = view.condition.notFormed
+        return ReadinessCheck(.formed, obstacle == nil, obstacle ?? "the node waits for no founder")
     }
 
     // MARK: Notices for operators

@@ -72,7 +72,7 @@ struct EventLog {
             if !learners.isEmpty { fields["learners"] = members(learners) }
             if !leaving.isEmpty { fields["leaving"] = members(leaving) }
             log.info("raft members changed", metadata: fields)
-        case .joined, .removed, .joinTakenBack, .hostsMixed, .replicaMigrates:
+        case .joined, .removed, .joinTakenBack, .hostsMixed, .replicaMigrates, .notFormed:
             writeMembership(event)
         case .leaseGained, .leaseEnded, .leaderMissing, .storageFull, .diskHangs, .diskWritesAgain,
             .threadStuck, .threadsRun, .secondLeaderFound, .otherLeaderWasFirst:
@@ -83,6 +83,8 @@ struct EventLog {
     /// Events about the members of this node's cluster.
     private func writeMembership(_ event: EngineEvent) {
         switch event {
+        case .notFormed(let reason):
+            log.notice("waiting to take part in the cluster", metadata: ["reason": "\(reason)"])
         case .joined(let cluster):
             log.notice("joined a cluster", metadata: ["cluster": "\(cluster)"])
         case .removed(let cluster):

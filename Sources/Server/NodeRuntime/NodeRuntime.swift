@@ -325,7 +325,7 @@ private final class BusRelay: BusReceiver {
 
 extension ClusterView {
     /// Before the engine runs: only this node's identity is known.
-    fileprivate static func starting(
+    static func starting(
         _ identity: NodeIdentity, boot: Boot
     ) -> ClusterView {
         ClusterView(

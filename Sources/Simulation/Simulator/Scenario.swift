@@ -323,6 +323,9 @@ package struct Scenario: Sendable {
             plan.addAmbushes(on: [.everybody], at: [.complete, .moved, .moved, .moved], &random)
             return plan
         },
+        Scenario(name: "founders", summary: "nodes form and grow their cluster by themselves") {
+            .founders(&$0)
+        },
         Scenario(name: "swarm", summary: "everything drawn anew for each seed") { random in
             var plan = Plan(nodeCount: [1, 2, 3, 3, 4, 5, 5, 7][random.below(8)])
             plan.spareCount = random.below(3)

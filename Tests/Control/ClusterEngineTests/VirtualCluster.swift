@@ -455,7 +455,7 @@ extension BusMessage {
         switch self {
         case .hello, .request(_, .introduce), .request(_, .join), .reply(_, .introduced),
             .reply(_, .joined), .reply(_, .refused), .reply(_, .withdrawn), .request(_, .report),
-            .reply(_, .report):
+            .reply(_, .report), .request(_, .formation), .reply(_, .formation):
             false
         case .raft, .gossipSync, .request, .reply, .removed, .streamPing, .streamPong: true
         }

@@ -101,7 +101,7 @@ import WireSpecimens
         (state.outages, state.failoverEstimates) = (OrderedTable(), OrderedTable())
         (state.users, state.tokens, state.accessRevision) = (OrderedTable(), OrderedTable(), 0)
         (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
-        state.receipts = OrderedTable()
+        (state.receipts, state.formation) = (OrderedTable(), Formation())
         var writer = WireWriter(appendingTo: state.wireBytes.dropLast())
         writer.varint(2)
         for tag in [99, 200] as [UInt8] {

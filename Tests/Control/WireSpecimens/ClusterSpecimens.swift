@@ -248,6 +248,7 @@ extension Draw {
                 NodeDescription(
                     promotion: bool() ? .mustNot : nil, zone: optional { $0.zone() })),
             .announceTLS(node(), bool() ? TLSPorts(resp: 6_380, http: 443) : nil),
+            .formation(formationStep()),
             .automate(.pause(pause())), .automate(.resume(.failover)),
             .automate(.skip(skippedFailover())), .automate(.acknowledge(counter())),
             .automate(.report(list(0...2) { $0.outage() })),
@@ -476,6 +477,7 @@ extension Draw {
         if !isFirst, bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.receipts = OrderedTable([receipt()]) }
+        if !isFirst, bool() { state.formation = formation() }
         if !isFirst, bool() { state.outages = OrderedTable([outage()]) }
         if !isFirst, bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]

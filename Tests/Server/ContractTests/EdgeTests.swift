@@ -403,7 +403,7 @@ import Testing
     @Test func `readiness names what fails, and leaves out what is excluded`() async throws {
         try await RunningAPI.run { api in
             let verbose = try await api.send(.get("/readyz?verbose")).json()
-            #expect(verbose["checks"]?.array?.count == 10)
+            #expect(verbose["checks"]?.array?.count == 11)
             api.cluster.published.publishLease(until: .zero)
             let failing = try await api.send(.get("/readyz"))
             #expect(failing.status == 503)

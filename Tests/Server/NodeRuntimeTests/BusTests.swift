@@ -1,7 +1,9 @@
 import ClusterEngine
+import ClusterService
 import EmberCluster
 import Glibc
 import GossipProtocol
+import Logging
 import NIOCore
 import NIOPosix
 import Testing
@@ -109,6 +111,47 @@ import WireCodec
             names.value.close()
         }.get()
         try await listener.close().get()
+    }
+
+    @Test func `a stream follows its name, although the old address still takes it`() async throws {
+        let loop: any EventLoop = MultiThreadedEventLoopGroup.singleton.next()
+        let (old, new) = (Counter(), Counter())
+        func listen(_ host: String, _ port: Int, _ counter: Counter) async throws -> any Channel {
+            try await ServerBootstrap(group: loop).childChannelInitializer { channel in
+                counter.add()
+                return channel.eventLoop.makeSucceededVoidFuture()
+            }.bind(host: host, port: port).get()
+        }
+        let first = try await listen("127.0.0.1", 0, old)
+        let port = try #require(first.localAddress?.port)
+        let second = try await listen("127.0.0.2", port, new)
+        var random = SplitMix64(seed: 1)
+        let own = NodeIdentity.founder(.random(using: &random), using: &random)
+        let address = NodeAddress(host: "a.test", respPort: 1, httpPort: 2, busPort: UInt16(port))
+        let peer = PeerIdentity(node: own.node, cluster: own.cluster, boot: .none, address: address)
+        let bus = try await loop.submit {
+            var intervals = HostNames.Intervals()
+            intervals.least = .milliseconds(1)
+            let names = HostNames(loop: loop, intervals: intervals) { _ in
+                [try SocketAddress(ipAddress: old.value == 0 ? "127.0.0.1" : "127.0.0.2", port: 0)]
+            }
+            let bus = Bus(
+                loop: loop, counters: BusCounters(),
+                published: PublishedState(view: .starting(own, boot: .none)), names: names,
+                log: Logger(label: "bus"))
+            return NIOLoopBound(bus, eventLoop: loop)
+        }.get()
+        let deadline = ContinuousClock.now + .seconds(10)
+        while new.value == 0, ContinuousClock.now < deadline {
+            try await loop.submit {
+                bus.value.send(.request(id: 0, .standing), to: address, as: peer)
+                bus.value.flush()
+            }.get()
+            try await Task.sleep(for: .milliseconds(5))
+        }
+        #expect(old.value == 1 && new.value == 1)
+        try await loop.submit { bus.value.close() }.get()
+        for listener in [first, second] { try await listener.close().get() }
     }
 
     /// Counts what cannot be read.

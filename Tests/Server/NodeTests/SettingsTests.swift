@@ -1,5 +1,6 @@
 import BusSecurity
 import ClusterEngine
+import EmberCluster
 import Glibc
 import GossipProtocol
 import Logging
@@ -35,6 +36,37 @@ import Testing
         #expect(settings.engine.threadTimeout == .milliseconds(900))
         let wrong = read(["--data-dir", "/tmp/d", "--http-hosts", "a:80,*.example,c"]).problems
         #expect(wrong.count == 2)
+    }
+
+    @Test func `founders take their missing ports from the node`() {
+        let (settings, problems) = read(
+            ["--data-dir", "/tmp/d", "--port", "7001", "--bus-port", "9000"],
+            environment: [
+                "EMBER_FOUNDERS=A.test, b:7002,c:7003@7004,[::1]:7001,::2,d@9",
+                "EMBER_REPLICAS_PER_SHARD=1",
+            ])
+        #expect(problems == [])
+        #expect(settings.engine.forming.replicasPerShard == 1)
+        #expect(
+            settings.engine.forming.founders.map(\.address.description) == [
+                "a.test:7001@9000", "b:7002@17002", "c:7003@7004", "::1:7001@9000",
+                "::2:7001@9000", "d:7001@9",
+            ])
+    }
+
+    @Test(arguments: [
+        ("--founders a,b,A:6379", "A:6379 is named twice"),
+        ("--founders a,b,c --replicas-per-shard 1", "3 nodes make no whole shards of 2"),
+        ("--replicas-per-shard 1", "needs --founders"),
+        ("--founders a,b:0", "'b:0' is not HOST"),
+        ("--founders redis://a", "'redis://a' is not HOST"),
+        ("--founders a:60000", "a:60000 needs its ports"),
+        ("--founders a --port 0", "a needs its ports"),
+    ])
+    func `founders that make no cluster are refused`(options: String, message: String) {
+        let words = options.split(separator: " ").map(String.init)
+        let problems = read(["--data-dir", "/tmp/d"] + words).problems
+        #expect(problems.count == 1 && problems[0].contains(message), "\(problems)")
     }
 
     @Test func `a zone is one word`() {

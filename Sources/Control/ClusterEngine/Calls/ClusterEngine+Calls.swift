@@ -9,7 +9,11 @@ extension ClusterEngine {
     /// Takes up a call of the service layer.
     mutating func begin(_ call: EngineCall, for caller: CallID, at now: Instant) {
         switch call {
-        case .propose(let command): request(.change(command), for: .service(caller), at: now)
+        case .propose(let command):
+            if let refusal = refusalWhileBlank(of: command) {
+                return outbox.answer(caller, .failure(refusal))
+            }
+            request(.change(command), for: .service(caller), at: now)
         case .readIndex: request(.read, for: .service(caller), at: now)
         case .meet(let target, let intent):
             meet(target, intent, for: .service(caller), at: now)
@@ -194,7 +198,7 @@ extension ClusterEngine {
             meetingRefused(id, error)
         case .introduced(let introduction): introduced(introduction, answering: id, at: now)
         case .joined, .leased, .standing, .topology, .superseded, .clone, .withdrawn, .quiesced,
-            .queried, .caughtUp, .forwarded, .report:
+            .queried, .caughtUp, .forwarded, .report, .formation:
             break
         }
     }

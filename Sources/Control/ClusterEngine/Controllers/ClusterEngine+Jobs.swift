@@ -45,7 +45,7 @@ extension ClusterEngine {
 
     /// Whether the node has arrived, and has a lease with the latest changes if it is a primary.
     /// Other nodes request no lease, so their progress is unknown.
-    private func isServing(_ id: NodeID) -> Bool {
+    func isServing(_ id: NodeID) -> Bool {
         guard let node = state.nodes[id] else { return true }
         if state.arrivals[id] != nil { return false }
         guard state.shards[node.shard]?.primary == id else { return true }

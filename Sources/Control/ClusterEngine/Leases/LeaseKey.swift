@@ -39,6 +39,8 @@ extension ClusterState {
             guard let primary = shards[failover.shard]?.primary else { return nil }
             return leaseKey(of: primary, boot: processes[primary]?.boot ?? .none)
         case .requested, .audit: return nil
+        // A layout ends only the leases of shards that have never had a slot.
+        case .formation: return nil
         case .form, .addNode, .updateNode, .assignSlots, .unassignSlots, .releaseSlots, .bumpEpoch,
             .seal, .unseal, .createJob, .advanceJob, .endJob, .once, .labelNode, .preferVoting,
             .readmitNode, .guarded, .admitNode, .arriveNode, .obstructJob, .found, .announceTLS,

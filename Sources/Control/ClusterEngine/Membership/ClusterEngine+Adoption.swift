@@ -68,6 +68,7 @@ extension ClusterEngine {
         splitBrain = SplitBrainGuard(isForced: false)
         clones.endSearch()
         joiner = Joiner()
+        founders = FounderPoll(settings.forming, at: local.address)
         holder = LeaseHolder(settings: settings)
         granter = LeaseGranter(settings: settings)
         controllers = LeaderControllers(settings: settings)

@@ -113,7 +113,7 @@ extension ClusterEngine {
             return .memberElsewhere(known.id, address: known.address.resp)
         }
         guard let holder = state.holder(of: joiner.address, but: joiner.node),
-            !state.mayTakeOver(joiner.address)
+            !state.mayTakeOver(joiner.address, of: holder.id, as: joiner.node)
         else { return nil }
         return .addressTaken(by: holder.id, address: holder.address.resp)
     }
@@ -236,7 +236,8 @@ extension ClusterEngine {
         let isAlike =
             own.credentials == introduction.credentials
             && own.isClosedByFile == introduction.isClosedByFile
-        if verdict == .leftJoins, introduction.canAdmit, isAlike {
+        // A node that has founders finds its cluster by asking them.
+        if verdict == .leftJoins, introduction.canAdmit, isAlike, !settings.forming.isOn {
             self.seal(into: introduction, at: now)
         }
     }

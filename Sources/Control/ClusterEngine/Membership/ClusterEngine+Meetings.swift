@@ -109,6 +109,7 @@ extension ClusterEngine {
 
     /// Reports to waiting meetings with that cluster why the join does not succeed.
     mutating func notifyMeetings(with cluster: ClusterID, _ error: ClusterError) {
+        founders.refused(by: cluster, error)
         for meeting in meetings where meeting.peer?.identity.cluster == cluster {
             // The other node may have applied an old state, so it is asked once more.
             meetings.update(meeting.id) { $0.lastRefusal = error }

@@ -57,6 +57,9 @@ struct Joiner: Sendable {
         return confirmations.remove(at: position)
     }
 
+    /// No answer to an earlier question leads to a seal any more.
+    mutating func dropConfirmations() { confirmations = [] }
+
     /// Stores the members to ask. Call this before the seal is proposed.
     mutating func prepare(_ contacts: [NodeAddress]) { self.contacts = contacts }
 

@@ -14,6 +14,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var askedForLeader: [NodeAddress] = []
     /// This node has left another cluster, by removal or reset, and has been alone since then.
     package var hasLeft = false
+    /// Why this node, which forms or joins its cluster by itself, does not have its role yet.
+    package var notFormed: String?
     /// This process has applied all that was decided before it began.
     package var knowsPast = false
     /// This node was forced to lead, and that one leads, too, with a log of its own.

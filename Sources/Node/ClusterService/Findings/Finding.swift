@@ -21,6 +21,9 @@ package struct Finding: Hashable, Sendable {
         case noLeader = "no_leader"
         /// Two nodes lead the cluster, each with a log of its own.
         case secondLeader = "second_leader"
+        /// The answering node was started with `--founders`, and waits for them or for its role.
+        /// Only a warning if it is a member of a cluster that has slots.
+        case notFormed = "not_formed"
         /// Some slots have no owner. Commands on their keys fail.
         case slotsUnassigned = "slots_unassigned"
         /// A shard does not serve its slots. Only a warning while that is a suspicion.
@@ -83,7 +86,7 @@ package struct Finding: Hashable, Sendable {
         package var severity: Severity {
             switch self {
             case .noLeader, .secondLeader, .slotsUnassigned, .slotsUnserved, .writesRefused,
-                .failoverBlocked:
+                .failoverBlocked, .notFormed:
                 .critical
             case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
                 .replicaBehind,

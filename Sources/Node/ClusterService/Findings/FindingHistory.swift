@@ -13,6 +13,7 @@ final class FindingHistory: Sendable {
         let applied: LogIndex
         let leader: RaftID?
         let secondLeader: NodeID?
+        let isFormed: Bool
         let health: [MemberHealth]
         let boots: [Boot]
     }
@@ -30,7 +31,8 @@ final class FindingHistory: Sendable {
     func isNew(_ view: ClusterView) -> Bool {
         let inputs = Inputs(
             topology: view.topologyVersion, applied: view.raft.applied, leader: view.raft.leader,
-            secondLeader: view.condition.secondLeader, health: view.members.map(\.health),
+            secondLeader: view.condition.secondLeader, isFormed: view.condition.notFormed == nil,
+            health: view.members.map(\.health),
             boots: view.members.map(\.boot))
         return state.withLock { state in
             defer { state.inputs = inputs }

@@ -39,6 +39,7 @@ package struct FindingRules: Sendable {
         switch code {
         case .noLeader: noLeader
         case .secondLeader: secondLeader
+        case .notFormed: notFormed
         case .slotsUnassigned: slotsUnassigned
         case .slotsUnserved: servingShards.compactMap(slotsUnserved)
         case .writesRefused: summary.readOnlyShards.compactMap(writesRefused)
@@ -127,6 +128,15 @@ package struct FindingRules: Sendable {
         ]
     }
 
+    private var notFormed: [Finding] {
+        guard let obstacle = view.condition.notFormed else { return [] }
+        let finding = Finding(
+            .notFormed, of: "node:\(view.selfID)", obstacle,
+            remedy: "it goes on by itself when the cause is gone",
+            [.request(method: "GET", path: "/readyz?verbose", to: view.selfID)])
+        return [finding.lowered(to: .warning, if: state.slots.assignedCount > 0)]
+    }
+
     private func nodeDown(_ node: ClusterNode) -> Finding? {
         let health = view.health(of: node.id)
         guard health != .alive else { return nil }
@@ -171,6 +181,12 @@ package struct FindingRules: Sendable {
         let free = state.slots.unassigned
         guard !free.isEmpty else { return [] }
         let evidence = "\(free.count) slots have no owner"
+        if view.condition.notFormed != nil, state.slots.assignedCount == 0 {
+            let problems = Finding.Command.request(
+                method: "GET", path: "/v1/cluster/problems?code=not_formed", to: view.selfID)
+            let remedy = "the founders assign them when all are there"
+            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [problems])]
+        }
         let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
             let nodes = state.nodes.map { #"{"address": "\#($0.address.respAuthority)"}"# }

@@ -20,6 +20,7 @@ struct ClusterCondition {
         case replicasInSync = "replicas_in_sync"
         case automationEnabled = "automation_enabled"
         case notJoining = "not_joining"
+        case formed
     }
 
     let name: Name
@@ -75,6 +76,7 @@ struct ClusterCondition {
                 "a primary that is gone is replaced without being asked"
             )
         case .notJoining: return ([.joining], "this node stays in its cluster")
+        case .formed: return ([.notFormed], "this node waits for no founder")
         }
     }
 }

@@ -51,16 +51,22 @@ final class Bus {
     /// Maximum number of streams that others may have open. Set it before binding.
     var streamLimit = Int.max
 
-    /// - Parameter protection: Nil for a cluster without a secret.
+    /// - Parameters:
+    ///   - protection: Nil for a cluster without a secret.
+    ///   - names: Nil for those of the system.
     init(
         loop: any EventLoop, protection: BusProtection? = nil, counters: BusCounters,
-        published: PublishedState, log: Logger
+        published: PublishedState, names: HostNames? = nil, log: Logger
     ) {
         self.loop = loop
         self.guard = BusGuard(protection)
         self.counters = counters
-        names = HostNames(loop: loop)
+        self.names = names ?? HostNames(loop: loop)
         troubles = BusTroubles(published: published, log: log)
+        // Another node may have the old address, and would keep the stream open for ever.
+        self.names.moved = { [weak self] host, addresses in
+            self?.closeStreams { $0.host == host && !$1.isOpen(toOneOf: addresses) }
+        }
     }
 
     // MARK: Opening
@@ -148,9 +154,12 @@ final class Bus {
     // MARK: Sending
 
     func send(_ message: BusMessage, to address: NodeAddress, as identity: PeerIdentity) {
-        // The engine sends a stream ping when a datagram had no answer, so the name may have a new
-        // address.
-        if case .streamPing = message { names.doubt(address.host) }
+        switch message {
+        // The engine sends these when a node is missing, so its name may have a new address.
+        case .streamPing, .request(_, .formation), .reply(_, .formation): names.doubt(address.host)
+        // An open stream needs no address, but its name is checked from time to time.
+        default: _ = names.known(address.host)
+        }
         guard
             let frame = BusFrame.bytes(
                 kind: message.frameKind, cluster: identity.cluster, message)
@@ -257,6 +266,8 @@ final class Bus {
     /// without further waiting.
     func heard(from address: NodeAddress) {
         troubles.heard(from: address)
+        // It may have been started at another IP address.
+        names.doubt(address.host)
         closeStreams { key, stream in
             key.host == address.host && key.port == address.busPort && stream.isWaiting
         }

@@ -5,16 +5,17 @@ import NIOPosix
 /// The IP addresses of the members' host names.
 ///
 /// A name is looked up again at intervals, and earlier when its node does not answer, because the
-/// node may have moved. The old addresses stay in use until there is a new answer. Each name has at
-/// most one look-up at a time. Look-ups have their own threads, so a slow name server delays only
-/// its own names.
+/// node may have moved. The intervals are short while an answer is new: after a restart of all
+/// nodes, a cache may still give a name the address that another node has now. The old addresses
+/// stay in use until there is a new answer. Each name has at most one look-up at a time. Look-ups
+/// have their own threads, so a slow name server delays only its own names.
 ///
 /// Confined to its event loop.
 final class HostNames {
     struct Intervals: Sendable {
         /// Minimum time between two look-ups of a name. A failure is remembered for the same time.
-        var least = TimeAmount.seconds(5)
-        /// Time after which a name is looked up again, even if its node answers.
+        var least = TimeAmount.seconds(1)
+        /// The longest time after which a name is looked up again, even if its node answers.
         var usual = TimeAmount.seconds(60)
 
         init() {}
@@ -37,6 +38,8 @@ final class HostNames {
         var failure: Unknown?
         /// When the last look-up ended.
         var resolvedAt: NIODeadline?
+        /// When the name first had these addresses.
+        var changedAt = NIODeadline.distantPast
         var underWay: EventLoopFuture<[SocketAddress]>?
     }
 
@@ -51,6 +54,8 @@ final class HostNames {
     private var entries: [String: Entry] = [:]
     private var threads: NIOThreadPool?
     private var isClosed = false
+    /// Called with the new addresses when a name has lost one.
+    var moved: (_ host: String, [SocketAddress]) -> Void = { _, _ in }
 
     init(
         loop: any EventLoop, intervals: Intervals = Intervals(),
@@ -139,7 +144,9 @@ final class HostNames {
         guard !isClosed, !entry.isNumeric, entry.underWay == nil else { return false }
         guard let resolvedAt = entry.resolvedAt else { return true }
         let isUrgent = entry.isDoubted || entry.addresses.isEmpty
-        return resolvedAt + (isUrgent ? intervals.least : intervals.usual) <= .now()
+        let age = (resolvedAt - entry.changedAt).nanoseconds
+        let usual = min(intervals.usual, max(intervals.least, .nanoseconds(age / 4)))
+        return resolvedAt + (isUrgent ? intervals.least : usual) <= .now()
     }
 
     private func begin(_ host: String) {
@@ -155,6 +162,7 @@ final class HostNames {
 
     private func record(_ host: String, _ answer: Result<[SocketAddress], any Error>) {
         guard var entry = entries[host] else { return }
+        let former = Set(entry.addresses)
         entry.underWay = nil
         entry.isDoubted = false
         entry.resolvedAt = .now()
@@ -164,6 +172,7 @@ final class HostNames {
             if let used = entry.addresses.first, let place = found.firstIndex(of: used) {
                 found.insert(found.remove(at: place), at: 0)
             }
+            if Set(found) != former { entry.changedAt = entry.resolvedAt ?? .now() }
             entry.addresses = found
             entry.failure = nil
         case .failure(let error):
@@ -172,6 +181,7 @@ final class HostNames {
             entry.failure = error as? Unknown ?? Unknown("\(error)")
         }
         entries[host] = entry
+        if !former.isSubset(of: entry.addresses) { moved(host, entry.addresses) }
     }
 
     /// `getaddrinfo`, which blocks.

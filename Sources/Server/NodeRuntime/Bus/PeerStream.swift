@@ -112,6 +112,12 @@ final class PeerStream {
         }
     }
 
+    /// Whether the stream is open, and leads to one of these IP addresses.
+    func isOpen(toOneOf addresses: [SocketAddress]) -> Bool {
+        guard case .open(let channel, _) = state else { return false }
+        return addresses.contains { $0.ipAddress == channel.remoteAddress?.ipAddress }
+    }
+
     /// Datagrams go to the address of this stream again, if it is open. A failed send may have
     /// moved them to an address of the same name where nobody listens.
     func preferItsAddress() {

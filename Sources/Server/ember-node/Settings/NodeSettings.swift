@@ -31,6 +31,8 @@ struct NodeSettings {
     var announcePort: Int?
     var announceHTTPPort: Int?
     var announceBusPort: Int?
+    /// The reader completes their ports, and hands them to ``engine``.
+    var founders: [FounderName] = []
     var tls = TLSSettings()
     /// Made from ``tls`` at the start. A node without a certificate needs it too, to reach servers.
     var tlsContext: TLSContext?
@@ -106,6 +108,7 @@ struct SettingsReader {
         readCertificates()
         completePorts()
         completeHosts()
+        completeFounders()
         readSecret()
         checkBootstrapToken()
         checkTiming()
@@ -132,6 +135,41 @@ struct SettingsReader {
                     + "\(settings.announceHost), which is their own machine; give --announce-host "
                     + "an address of this one")
         }
+    }
+
+    private mutating func completeFounders() {
+        if settings.engine.forming.replicasPerShard > 0 {
+            require("founders", for: "replicas-per-shard")
+        }
+        guard !settings.founders.isEmpty else { return }
+        let own = (
+            resp: settings.announcePort ?? settings.port,
+            bus: settings.announceBusPort ?? settings.busPort
+        )
+        var found: [String] = []
+        var targets: [JoinTarget] = []
+        for name in settings.founders {
+            guard let target = name.target(own: own) else {
+                found.append("\(name) needs its ports; write HOST:PORT@BUSPORT")
+                continue
+            }
+            if targets.contains(where: { $0.resp == target.resp || $0.bus == target.bus }) {
+                found.append("\(name) is named twice")
+            }
+            targets.append(target)
+        }
+        let (count, size) = (settings.founders.count, settings.engine.forming.replicasPerShard + 1)
+        if count > FormationStep.founderLimit {
+            found.append("name at most \(FormationStep.founderLimit); further nodes join them")
+        }
+        if !count.isMultiple(of: size) {
+            found.append(
+                "\(count) nodes make no whole shards of \(size); name a multiple of \(size), or "
+                    + "change --replicas-per-shard")
+        }
+        let origin = origin("founders")
+        problems += found.map { "\(origin): \($0)" }
+        settings.engine.forming.founders = targets
     }
 
     private mutating func completePorts() {

@@ -20,7 +20,8 @@ extension Setting {
     /// The titles are the headings of the reference.
     static var groups: [(title: String, rows: [Setting])] {
         [
-            ("Storage", storage), ("Network", network), ("TLS", tls), ("Clients", clients),
+            ("Storage", storage), ("Network", network), ("Forming", forming), ("TLS", tls),
+            ("Clients", clients),
             ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
         ]
     }
@@ -102,6 +103,21 @@ extension Setting {
             Setting(
                 "announce-bus-port", \.announceBusPort, .optional(.port(from: 1)),
                 default: "the port in use", help: "bus port that others use"),
+        ]
+    }
+
+    private static var forming: [Setting] {
+        [
+            Setting(
+                "founders", \.founders, .founders, default: "none: an operator forms the cluster",
+                help: "the nodes that form the cluster by themselves, the same on all nodes; "
+                    + "other nodes join them. Without a port, this node's own ports count; a bus "
+                    + "port follows as @PORT"),
+            Setting(
+                "replicas-per-shard", \.engine.forming.replicasPerShard,
+                .number(0...FormationStep.founderLimit - 1),
+                help: "replicas of each shard that the founders make; later nodes fill shards up "
+                    + "to this number"),
         ]
     }
 

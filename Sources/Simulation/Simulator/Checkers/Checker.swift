@@ -117,7 +117,7 @@ package func standardCheckers() -> [any Checker] {
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
-        KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(),
+        KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
     ]
 }
 

@@ -19,6 +19,8 @@ package struct Fault: Hashable, Sendable {
         case split(UInt64, UInt64)
         /// One way is cut for the duration.
         case cut(Int, Int)
+        /// For the duration, the nodes of this mask reach the last node at the first's address.
+        case misdirect(UInt64)
         /// So many per mille of all packets more are lost, for the duration.
         case loss(Int)
         /// Everything takes so many microseconds longer, for the duration.
@@ -150,6 +152,7 @@ extension Fault.Action: CustomStringConvertible {
         case .stallData(let node): "stalldata n\(node)"
         case .split(let left, let right): "split \(names(left)) \(names(right))"
         case .cut(let from, let to): "cut n\(from) n\(to)"
+        case .misdirect(let group): "misdirect \(names(group))"
         case .loss(let permille): "loss \(permille)"
         case .lag(let microseconds): "lag \(microseconds)"
         case .drift(let node, let partsPerMillion): "drift n\(node) \(partsPerMillion)"
@@ -195,6 +198,9 @@ extension Fault.Action: CustomStringConvertible {
                 return nil
             }
             self = .split(left, right)
+        case ("misdirect", 1, _, 0):
+            guard let nodes = group(arguments[0]) else { return nil }
+            self = .misdirect(nodes)
         case ("cut", 2, 2, 0): self = .cut(nodes[0], nodes[1])
         case ("copy", 2, 2, 0): self = .copy(nodes[0], nodes[1])
         case ("reset", 2, 2, 0): self = .reset(nodes[0], nodes[1])

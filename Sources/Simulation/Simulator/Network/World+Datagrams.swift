@@ -8,7 +8,7 @@ extension World {
     func send(
         _ packet: GossipPacket, from node: SimNode, to address: NodeAddress, in cluster: ClusterID
     ) {
-        guard let target = index(of: address),
+        guard let target = index(of: address, from: node),
             let bytes = GossipDatagram.bytes(cluster: cluster, packet)
         else { return }
         counters.datagrams += 1

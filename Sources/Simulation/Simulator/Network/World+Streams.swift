@@ -29,7 +29,7 @@ extension World {
     }
 
     private func connect(_ stream: SimStream, of node: SimNode, _ process: SimProcess) {
-        guard let target = index(of: stream.address) else {
+        guard let target = index(of: stream.address, from: node) else {
             return schedule(.connected(stream, nil), for: node, at: time + SimStream.connectTimeout)
         }
         lastLink += 1

@@ -26,6 +26,7 @@ extension World {
                 on: node.volume, generation: stored.identity.generation)
             var settings = plan.settings
             settings.featureLevels.removeAll { $0 > node.highestLevel }
+            settings.zone = zone(of: node)
             let engine = try ClusterEngine(
                 stored, at: node.place, address: node.address,
                 recovered: opened.recovered.state(of: stored.identity),

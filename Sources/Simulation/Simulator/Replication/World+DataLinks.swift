@@ -14,7 +14,8 @@ extension World {
         let end = SimDataLink.End(process: node.processID, link: link)
         let address = process.published.view.state.nodes[target]?.address
         let delay = drawLatency() + drawLatency() + drawRetransmissions()
-        guard let other = address.flatMap({ index(of: $0) }), delay < SimStream.connectTimeout,
+        guard let other = address.flatMap({ index(of: $0, from: node) }),
+            delay < SimStream.connectTimeout,
             !network.isBlocked(node.index, other), !network.isBlocked(other, node.index)
         else {
             return schedule(.dataRefused(end), at: time + SimStream.connectTimeout)

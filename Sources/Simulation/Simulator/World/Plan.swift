@@ -17,6 +17,8 @@ package struct Plan: Sendable {
     package var isScattered = false
     /// Each node of a scattered run serves its own slots.
     package var spreadsSlots = false
+    /// The last node announces the address of the first; see ``Fault/Action/misdirect(_:)``.
+    package var hasSecondCoordinator = false
     /// Every node begins with a binary that knows the first feature level alone.
     package var startsOld = false
     package var settings = EngineSettings()

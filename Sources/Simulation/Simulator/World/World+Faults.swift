@@ -18,6 +18,7 @@ extension World {
         case .stallData(let index): stall(.data, of: nodes[index], for: fault.duration)
         case .split(let left, let right): forEachPair(left, right) { network.block($0, $1) }
         case .cut(let from, let to): network.block(from, to)
+        case .misdirect(let group): misdirect(group)
         case .loss(let permille): network.extraLoss += permille
         case .lag(let microseconds): network.extraLatency += Int64(microseconds) * 1_000
         case .drift(let index, let partsPerMillion): setDrift(nodes[index], partsPerMillion)
@@ -74,6 +75,7 @@ extension World {
         case .pause(let index): resume(nodes[index])
         case .split(let left, let right): forEachPair(left, right) { network.unblock($0, $1) }
         case .cut(let from, let to): network.unblock(from, to)
+        case .misdirect: misdirect(0)
         case .loss(let permille): network.extraLoss -= permille
         case .lag(let microseconds): network.extraLatency -= Int64(microseconds) * 1_000
         case .slow(let index, let microseconds):
@@ -312,6 +314,7 @@ extension World {
     /// The slots go first, as an operator must do.
     private func letGo(_ node: SimNode) {
         guard let contact = anyMember(but: node), let id = node.identity?.node else { return }
+        if plan.settings.forming.isOn { return removeFromFounded(node, through: contact) }
         let index = contact.index
         spawn(on: contact) { [self] api in
             let slots = api.service.view.state.slots(servedBy: id)

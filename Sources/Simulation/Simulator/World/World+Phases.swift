@@ -16,6 +16,7 @@ extension World {
     /// Runs every phase, up to the first violation.
     package func runToEnd() {
         if plan.isScattered { return runMeetings() }
+        if plan.settings.forming.isOn { return runFounders() }
         warmUp()
         addReplicas()
         promiseWrites()
@@ -35,7 +36,7 @@ extension World {
     /// Forms the cluster, and then lets somebody change what is sent until the faults are over. The
     /// nodes need not agree on anything any more; they must live, and recover.
     package func runUnderAttack(by attacker: some Attacker) {
-        warmUp()
+        if plan.settings.forming.isOn { nodes.forEach(start) } else { warmUp() }
         self.attacker = attacker
         if violation == nil { goWrong() }
         for node in nodes { end(node, .powerLost) }

@@ -116,6 +116,10 @@ package final class World: @unchecked Sendable {
     var attacker: (any Attacker)?
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
+    /// The nodes that an operator has tried to remove from a cluster of founders.
+    var removals: [NodeID] = []
+    /// Bit mask of the nodes that reach the second coordinator.
+    var misdirected: UInt64 = 0
     /// Whether the network has stopped losing packets, as in the phases that check liveness.
     var isHealed = false
     private var isOver = false
@@ -166,6 +170,7 @@ package final class World: @unchecked Sendable {
             nodes.append(node)
             nodeOfPort[address.busPort] = index
         }
+        if plan.hasSecondCoordinator { nodes.last?.address = nodes[0].address }
     }
 
     static func address(port: UInt16) -> NodeAddress {
@@ -177,6 +182,12 @@ package final class World: @unchecked Sendable {
 
     /// The node that listens at an address now; nil when nobody does.
     func index(of address: NodeAddress) -> Int? { nodeOfPort[address.busPort] }
+
+    /// The node that the sender reaches at an address.
+    func index(of address: NodeAddress, from sender: SimNode) -> Int? {
+        let found = index(of: address)
+        return found == 0 && misdirected >> UInt64(sender.index) & 1 == 1 ? nodes.count - 1 : found
+    }
 
     /// Nil when the process has ended.
     func process(_ id: ProcessID) -> SimProcess? {

@@ -57,6 +57,9 @@ enum MutantPlan {
             ["open-slots"]
         case .commitBeforeFlush: ["blackouts"]
         case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
+        case .silentFounderIgnored, .promiseNotAwaited, .survivorsIgnored, .removedNodeReturns,
+            .predecessorForgotten, .layoutIgnoresZones:
+            ["founders"]
         case .silenceTakenForUpgrade: ["versions"]
         case .tombstoneNotSent: ["raft-membership", "swarm"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]

@@ -35,6 +35,13 @@ struct Provocation {
                 return view
             }
             return (peer, false)
+        case .notFormed:
+            cluster.publish { view in
+                var view = view
+                view.condition.notFormed = "founder a.test:6379 is silent"
+                return view
+            }
+            return ("node:\(nodes[0])", false)
         case .slotsUnassigned:
             let range = StubCluster.range(16_000, 16_383)
             cluster.apply(.unassignSlots(SlotSet([range]), from: nil))

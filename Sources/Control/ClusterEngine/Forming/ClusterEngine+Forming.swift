@@ -1,0 +1,252 @@
+// Nodes form their cluster by themselves (DESIGN D18). All have the same list of *founders*. The
+// one whose name sorts first is the *coordinator*.
+//
+//   1) poll      Each blank node asks all founders for their status, five times a second. If one
+//                is a member of a cluster, the node goes on at step 4.
+//   2) promise   When all founders are blank and have the same settings, the coordinator begins an
+//                attempt. Each founder commits a promise of it in its own log.
+//   3) decide    When all have promised, and the grace time is over, the coordinator commits that.
+//   4) enroll    A blank node asks a member to list it as a newcomer. It asks a coordinator that
+//                is still alone only if its latest promise is for the decided attempt.
+//   5) join      It joins as any node does (`ClusterEngine+Joining`).
+//   6) place     When all founders serve, the leader makes the shards in one entry. It gives later
+//                nodes their roles one by one (`ClusterEngine+Newcomers`).
+//
+// There is one cluster, because a founding needs every founder, and a member is not blank. The
+// promises matter when two processes take themselves for the coordinator: one has lost its disk, or
+// the name was started twice. They work as in Paxos, with all founders as the quorum. A founder
+// that has promised an attempt joins no earlier one, and one that has begun a join promises none.
+//
+// If all founders have lost their disks, only the other members know of the cluster. So its leader
+// polls the founders that it misses, and so do members without a leader.
+
+@_spi(Mutants) import EmberCluster
+import GossipProtocol
+import RaftConsensus
+import WireCodec
+
+extension ClusterEngine {
+    // MARK: This node
+
+    private var formationStage: FormationStatus.Stage {
+        // A restarted member may have applied nothing yet.
+        let known = recovery.remembered ?? state
+        if !local.identity.isFounder || !known.isBlank {
+            return known.awaitsFounders ? .gathering : .formed
+        }
+        var wasRemoved = local.identity.generation > 1
+        if Mutant.removedNodeReturns.isPlanted { wasRemoved = false }
+        if wasRemoved { return .removed }
+        guard state.nodes[local.id] != nil, raft.leadsWithFullKnowledge else { return .starting }
+        if state.seal != nil || calls.isSealing { return .joining }
+        if state.hasCredentials { return .hasUsers }
+        let decision = state.formation.decision
+        return decision != nil && decision == state.formation.promise ? .decided : .blank
+    }
+
+    private func formationStatus(at now: Instant) -> FormationStatus {
+        let stage = formationStage
+        var status = FormationStatus(
+            stage.isBlank && founders.knowsCluster(at: now) ? .joining : stage)
+        status.digest = founders.digest
+        status.founderCount = settings.forming.founders.count
+        status.replicasPerShard = settings.forming.replicasPerShard
+        status.isFounder = !founders.positions(of: local.id).isEmpty
+        status.isClosedByFile = posture == .closedByFile
+        status.hasLeader = state.nodes[local.id] != nil && !isLost(at: now)
+        status.promise = state.formation.promise
+        return status
+    }
+
+    /// Why this node does not have its role yet, as a clause; nil if it has, or has no founders.
+    var formingObstacle: String? {
+        guard settings.forming.isOn else { return nil }
+        return switch formationStage {
+        case .blank, .decided: founders.obstacle
+        case .gathering: gatheringObstacle
+        case .formed: state.formation.newcomers[local.id].map { NewcomerPlan.text(of: $0, state) }
+        case .starting, .joining, .hasUsers: formationStage.obstacle.map { "this node \($0)" }
+        // That is no wait: the node stays out.
+        case .removed: nil
+        }
+    }
+
+    /// A blank node would lose a client's change by its join, or could not join because of it.
+    func refusalWhileBlank(of command: ClusterCommand) -> ClusterError? {
+        guard settings.forming.isOn, formationStage.isBlank || formationStage == .starting else {
+            return nil
+        }
+        if case .audit = command.action { return nil }
+        return .notReady("the node has --founders, and takes changes when they have their cluster")
+    }
+
+    // MARK: 1) Polling
+
+    mutating func continueForming(at now: Instant) {
+        guard settings.forming.isOn else { return }
+        let stage = formationStage
+        if stage.isBlank, founders.isDue(every: FounderPoll.interval, at: now) {
+            let contact = takeFoundingStep(at: now)
+            pollFounders(joining: contact, at: now) { _ in true }
+        } else if stage.isMember, founders.isDue(every: FounderPoll.memberInterval, at: now) {
+            remindFounders(at: now)
+        }
+        if let text = formingObstacle, founders.takeLogLine(text, at: now) {
+            outbox.log(.notFormed(text))
+        }
+    }
+
+    /// - Parameter contact: The member that is asked for enrollment.
+    private mutating func pollFounders(
+        joining contact: PeerIdentity?, at now: Instant, where isAsked: (NodeAddress) -> Bool
+    ) {
+        let status = formationStatus(at: now)
+        for (position, address) in founders.receivers(at: now).enumerated() {
+            let id = local.nextRequestID()
+            if position == 0 { founders.beginRound(with: id, at: now) }
+            guard let address, isAsked(address) else { continue }
+            let peer = founders.answer(at: position, at: now)?.peer
+            let cluster = peer == contact ? contact?.cluster : nil
+            outbox.ask(.formation(status, joining: cluster), as: id, to: address)
+        }
+    }
+
+    /// Shows founders with an empty disk that their cluster exists.
+    private mutating func remindFounders(at now: Instant) {
+        // Older members could not read the request.
+        guard max(state.featureLevel, levels.recorded) >= .fourth,
+            raft.isLeader || isLost(at: now)
+        else { return }
+        let alive = raft.isLeader ? state.nodes.filter { isAlive($0.id) } : []
+        let present = Set(alive.map(\.address.bus))
+        pollFounders(joining: nil, at: now) { !present.contains($0.bus) }
+    }
+
+    mutating func formationAsked(
+        _ status: FormationStatus, joining cluster: ClusterID?, as id: UInt64,
+        by peer: PeerIdentity, at now: Instant
+    ) {
+        if settings.forming.isOn, formationStage.isBlank, status.digest == founders.digest {
+            hear(status, of: peer, at: now)
+        }
+        let own = formationStatus(at: now)
+        let enrollment = cluster == local.cluster ? enroll(peer, status, as: own, at: now) : nil
+        outbox.reply(.formation(own, enrollment), as: id, to: peer)
+    }
+
+    private mutating func hear(_ status: FormationStatus, of peer: PeerIdentity, at now: Instant) {
+        if status.stage.isMember {
+            if Mutant.survivorsIgnored.isPlanted { return }
+            return founders.visited(by: peer, status, at: now)
+        }
+        let own = formationStatus(at: now)
+        guard let attempt = status.promise, attempt.cluster == peer.cluster, status.stage.isBlank,
+            own.stage.isBlank, own.mismatch(with: status) == nil,
+            own.promise.map({ $0 < attempt }) ?? true
+        else { return }
+        promise(attempt, at: now)
+    }
+
+    // MARK: 2) Promising, 3) deciding
+
+    /// - Returns: The member to ask for enrollment, if there is one.
+    private mutating func takeFoundingStep(at now: Instant) -> PeerIdentity? {
+        let step = foundingStep(at: now)
+        let hasWaited = founders.hasWaited(isUnanimous: step.isOfCoordinator, at: now)
+        founders.obstacle = "all founders answer; the cluster is being founded"
+        switch step {
+        case .wait(let text): founders.obstacle = text
+        case .join(let contacts):
+            // One member may be unable to answer, so they are asked in turn.
+            let contact = contacts[founders.roundCount % contacts.count]
+            founders.obstacle = "this node is joining cluster \(contact.cluster)"
+            if let refusal = founders.refusal, refusal.cluster == contact.cluster {
+                founders.obstacle += ", and waits: \(refusal.error)"
+            }
+            return contact
+        case .begin(let attempt): promise(attempt, at: now)
+        case .collect: break
+        case .decide(let attempt):
+            guard hasWaited, state.formation.decision != attempt, !calls.hasEngineChange else {
+                break
+            }
+            proposeInternally(.formation(.decide(attempt)), at: now)
+        }
+        return nil
+    }
+
+    private func foundingStep(at now: Instant) -> FoundingRule.Step {
+        FoundingRule(
+            poll: founders, identity: peerIdentity, own: formationStatus(at: now), now: now
+        ).step
+    }
+
+    private mutating func promise(_ attempt: FoundingAttempt, at now: Instant) {
+        guard !calls.hasEngineChange else { return }
+        // A join that was allowed by the former promise must not go on.
+        joiner.dropConfirmations()
+        proposeInternally(.formation(.promise(attempt)), at: now)
+    }
+
+    // MARK: 4) Enrolling, 5) joining
+
+    /// Nil until the log has decided.
+    private mutating func enroll(
+        _ peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus, at now: Instant
+    ) -> Enrollment? {
+        guard own.hasLeader, own.stage.isMember || own.stage == .decided else { return nil }
+        if let refusal = refusal(ofEnrolling: peer, status, as: own) { return .refused(refusal) }
+        let holder = state.holder(of: peer.address, but: peer.node)
+        if let known = state.formation.newcomers[peer.node], known.address == peer.address,
+            holder.map({ known.predecessors.contains($0.id) }) ?? true
+        {
+            return .granted
+        }
+        let newcomer = Newcomer(
+            id: peer.node, address: peer.address, replicasPerShard: status.replicasPerShard,
+            predecessors: holder.map { [$0.id] } ?? [])
+        let command = ClusterCommand.formation(.enroll(newcomer))
+        if !calls.hasEngineChange(of: command) { proposeInternally(command, at: now) }
+        return nil
+    }
+
+    private func refusal(
+        ofEnrolling peer: PeerIdentity, _ status: FormationStatus, as own: FormationStatus
+    ) -> ClusterError? {
+        if state.featureLevel < .fourth { return .needs(.fourth) }
+        if own.stage != .formed {
+            guard status.isFounder else { return .notReady("the founders have not all joined") }
+            if let mismatch = status.mismatch(with: own) {
+                return .unsupported("\(local.address.respAuthority) \(mismatch)")
+            }
+        }
+        // Such a node would serve the cluster's keys to anybody.
+        if own.isClosedByFile, !status.isClosedByFile {
+            return .unsupported("the members have a --bootstrap-token-file; give this node one too")
+        }
+        if state.hasExpelled(peer.node) {
+            return .unsupported("the node was removed; add it again, or empty its data directory")
+        }
+        if let refusal = levelRefusal(of: peer) { return .joinRefused(refusal) }
+        // A newcomer takes over only the address of a member that is known to be gone.
+        guard let holder = state.holder(of: peer.address, but: peer.node),
+            holder.id == local.id || gossip.health(of: holder.id)?.isPresent != false
+        else { return nil }
+        return .notReady("member \(holder.id.short) has its address, and is not known to be dead")
+    }
+
+    mutating func formationAnswered(
+        _ status: FormationStatus, _ enrollment: Enrollment?, to id: UInt64, by peer: PeerIdentity,
+        at now: Instant
+    ) {
+        guard founders.answered(id, by: peer, status), let enrollment else { return }
+        if case .refused(let error) = enrollment {
+            return founders.refused(by: peer.cluster, error)
+        }
+        // The node may have promised another attempt since it has asked, or be about to.
+        guard formationStage.isBlank, !calls.hasEngineChange,
+            case .join(let contacts) = foundingStep(at: now), contacts.contains(peer)
+        else { return }
+        confirm(with: peer, at: now)
+    }
+}

@@ -1,0 +1,70 @@
+// The leader gives their roles to the nodes that have joined by themselves: step 6 of
+// `ClusterEngine+Forming`.
+
+@_spi(Mutants) import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+extension ClusterEngine {
+    /// - Returns: Whether a change was proposed.
+    mutating func placeNewcomers(at now: Instant) -> Bool {
+        guard !state.formation.newcomers.isEmpty || state.awaitsFounders else { return false }
+        clock.wake(by: now.advanced(by: EngineClock.idleInterval.lowerBound))
+        let alive = Set(state.nodes.map(\.id).filter { isAlive($0) })
+        var commands = NewcomerPlan(state: state, alive: alive).commands
+        if let layout { commands.append(.formation(.layOut(layout))) }
+        // A removal that waits for the autopilot must not hold up the other controllers.
+        for command in commands where !mustYieldVote(command, at: now) {
+            proposeInternally(command, at: now)
+            return true
+        }
+        return false
+    }
+
+    // MARK: The founders
+
+    /// The members that are alive and have arrived, in the order of the list.
+    private var gatheredFounders: [ClusterNode] {
+        func rank(_ node: ClusterNode) -> (Int, String) {
+            (settings.forming.position(of: node.address) ?? .max, node.address.description)
+        }
+        return state.nodes.filter {
+            $0.address != .none && state.arrivals[$0.id] == nil && isAlive($0.id)
+        }.sorted { rank($0) < rank($1) }
+    }
+
+    /// The members of each shard, as a bootstrap places them; nil unless they are due.
+    private var layout: [[NodeID]]? {
+        let forming = settings.forming
+        guard forming.isOn, state.awaitsFounders else { return nil }
+        let nodes = Array(gatheredFounders.prefix(forming.founders.count))
+        // The cluster takes keys only when it survives as many losses as its size allows.
+        let voterCount = min(
+            VoterPlan.voterCount(nodes: nodes.count), settings.autopilot.voterCountMax)
+        guard nodes.count == forming.founders.count, nodes.allSatisfy({ isServing($0.id) }),
+            raft.configuration.voters.count >= voterCount,
+            raft.configuration.outgoingVoters.isEmpty
+        else { return nil }
+        let targets = nodes.map(\.address).map {
+            JoinTarget(host: $0.host, respPort: $0.respPort, busPort: $0.busPort)
+        }
+        var zones = nodes.map(\.zone)
+        if Mutant.layoutIgnoresZones.isPlanted { zones = nodes.map { _ in "" } }
+        return BootstrapManifest(nodes: targets, replicasPerShard: forming.replicasPerShard)
+            .placement(zones: zones).map { group in group.map { nodes[$0].id } }
+    }
+
+    /// What a cluster without a layout waits for, as a clause.
+    var gatheringObstacle: String {
+        let present = gatheredFounders.map(\.address)
+        let all = settings.forming.founders
+        guard present.count < all.count else { return "all founders have joined; shards come next" }
+        let listed = Set(present.compactMap(settings.forming.position))
+        let text = "\(present.count) of \(all.count) founders have joined and are alive"
+        // A founder that announces another name than the list has is not recognised here.
+        guard listed.count == present.count,
+            let missing = all.indices.first(where: { !listed.contains($0) })
+        else { return text }
+        return "\(text); the next one is \(all[missing].respAuthority)"
+    }
+}

@@ -1,0 +1,164 @@
+@_spi(Mutants) import EmberCluster
+import WireCodec
+
+/// The next step of a blank node. It is a pure function of the founders' answers.
+struct FoundingRule {
+    enum Step: Equatable {
+        /// The text says for what, as a clause.
+        case wait(String)
+        /// Ask one of these members of one cluster for enrollment.
+        case join([PeerIdentity])
+        /// This node is the coordinator, and begins this attempt.
+        case begin(FoundingAttempt)
+        /// This node is the coordinator, and asks the founders to promise its attempt.
+        case collect
+        /// All founders have promised.
+        case decide(FoundingAttempt)
+
+        var isOfCoordinator: Bool {
+            switch self {
+            case .wait, .join: false
+            case .begin, .collect, .decide: true
+            }
+        }
+    }
+
+    let poll: FounderPoll
+    let identity: PeerIdentity
+    let own: FormationStatus
+    let now: Instant
+
+    /// So many are enough to find the cause.
+    private static let namedLimit = 3
+
+    private var founders: [JoinTarget] { poll.settings.founders }
+
+    var step: Step {
+        if let step = stepIntoCluster { return step }
+        if poll.knowsCluster(at: now) {
+            return .wait("a cluster of these founders has other members, which do not answer now")
+        }
+        let ownPositions = poll.positions(of: identity.node)
+        let coordinator = poll.settings.coordinator ?? 0
+        if own.isFounder, let answer = poll.answer(at: coordinator, at: now), mayFollow(answer) {
+            return .join([answer.peer])
+        }
+        let obstacles = founders.indices.compactMap { obstacle(at: $0, own: ownPositions) }
+        guard obstacles.isEmpty, own.isFounder else { return .wait(text(of: obstacles)) }
+        guard ownPositions.contains(coordinator) else {
+            let name = founders[coordinator].respAuthority
+            return .wait("all founders answer here; \(name) founds the cluster when they do there")
+        }
+        return stepOfCoordinator
+    }
+
+    // MARK: Joining
+
+    /// Nil if no member of a cluster has answered.
+    private var stepIntoCluster: Step? {
+        let all = poll.members(at: now)
+        let formed = all.filter { $0.status.stage == .formed }
+        let members = formed.isEmpty ? all : formed
+        guard let first = members.first else { return nil }
+        let name = first.peer.address.respAuthority
+        if let other = members.first(where: { $0.peer.cluster != first.peer.cluster }) {
+            return .wait(
+                "\(name) and \(other.peer.address.respAuthority) are in different clusters; name "
+                    + "only the nodes of one cluster in --founders")
+        }
+        let contacts = members.filter(\.status.hasLeader).map(\.peer)
+        guard contacts.isEmpty else { return .join(contacts) }
+        return .wait(
+            "the cluster of \(name) has no leader; start its other members, or see "
+                + "--force-new-configuration if most voters have lost their disks")
+    }
+
+    /// Whether the coordinator has decided the attempt that this node has promised.
+    private func mayFollow(_ answer: FounderPoll.Answer) -> Bool {
+        guard answer.status.stage == .decided, answer.peer.node != identity.node,
+            own.mismatch(with: answer.status) == nil
+        else { return false }
+        if Mutant.promiseNotAwaited.isPlanted { return true }
+        return answer.status.promise == own.promise
+    }
+
+    // MARK: Founding
+
+    private var stepOfCoordinator: Step {
+        let promises = founders.indices.compactMap { poll.answer(at: $0, at: now) }
+            .filter { $0.peer.node != identity.node }.map(\.status.promise)
+        let highest = (promises + [own.promise]).compactMap { $0 }.max()
+        if Mutant.promiseNotAwaited.isPlanted, let attempt = own.promise { return .decide(attempt) }
+        guard let attempt = own.promise, attempt.cluster == identity.cluster, attempt == highest
+        else {
+            let round = (highest?.round ?? 0) + 1
+            return .begin(FoundingAttempt(round: round, cluster: identity.cluster))
+        }
+        return promises.allSatisfy { $0 == attempt } ? .decide(attempt) : .collect
+    }
+
+    /// Why the founder at this position prevents a founding; nil if it does not.
+    private func obstacle(at position: Int, own ownPositions: [Int]) -> String? {
+        let name = founders[position].respAuthority
+        let answer = poll.answer(at: position, at: now)
+        let same =
+            ownPositions.contains(position)
+            ? ownPositions : answer.map { poll.positions(of: $0.peer.node) } ?? []
+        if let first = same.first, first != position {
+            return "\(founders[first].respAuthority) and \(name) are the same node; name each "
+                + "founder once, and give each its own data directory"
+        }
+        if ownPositions.contains(position) { return nil }
+        guard let status = answer?.status else {
+            if Mutant.silentFounderIgnored.isPlanted { return nil }
+            return "founder \(name) is silent: \(silence(at: position))"
+        }
+        if let mismatch = own.mismatch(with: status) { return "founder \(name) \(mismatch)" }
+        return status.stage.obstacle.map { "founder \(name) \($0)" }
+    }
+
+    private func silence(at position: Int) -> String {
+        let (bus, failure) = (founders[position].bus, poll.failure(at: position))
+        guard failure == .closed else { return failure.explanation(of: bus) }
+        return "\(bus) (bus) ends the connection; has it the same cluster secret?"
+    }
+
+    private func text(of obstacles: [String]) -> String {
+        var parts = Array(obstacles.prefix(Self.namedLimit))
+        if obstacles.count > parts.count { parts.append("\(obstacles.count - parts.count) more") }
+        if !own.isFounder { parts.insert("this node is no founder, and waits for them", at: 0) }
+        return parts.joined(separator: "; ")
+    }
+}
+
+extension FormationStatus {
+    /// How the settings of the other node differ, as a predicate; nil if both may found a cluster.
+    func mismatch(with other: FormationStatus) -> String? {
+        if other.founderCount == 0 { return "was started without --founders" }
+        if other.digest != digest {
+            return "has another --founders (\(other.founderCount) there, \(founderCount) here); "
+                + "give all the same names and ports"
+        }
+        if other.replicasPerShard != replicasPerShard {
+            return "has another --replicas-per-shard (\(other.replicasPerShard) there, "
+                + "\(replicasPerShard) here)"
+        }
+        guard other.isClosedByFile != isClosedByFile else { return nil }
+        return "has \(other.isClosedByFile ? "a" : "no") --bootstrap-token-file; give one to all "
+            + "founders or to none"
+    }
+}
+
+extension FormationStatus.Stage {
+    /// Why a node at this stage does not found a cluster, as a predicate; nil if it may.
+    var obstacle: String? {
+        switch self {
+        case .blank, .decided: nil
+        case .starting: "is starting"
+        case .joining: "is on its way into a cluster"
+        case .gathering, .formed: "is a member of a cluster"
+        case .removed: "was removed from a cluster; empty its data directory"
+        case .hasUsers: "has users of its own; empty its data directory"
+        }
+    }
+}

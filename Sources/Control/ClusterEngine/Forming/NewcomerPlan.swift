@@ -1,0 +1,129 @@
+@_spi(Mutants) import EmberCluster
+
+/// The next steps for nodes that have joined by themselves. It is a pure function of the state.
+///
+/// A newcomer never gets slots here, so it cannot serve a shard without that shard's keys.
+/// - One that has taken over an address becomes a replica in its predecessor's shard, once another
+///   node is the primary there. The predecessor is removed when the newcomer is in sync.
+/// - Another one becomes a replica of a shard that lacks one. If none does, it stays the primary of
+///   its empty shard, which the next newcomers complete.
+struct NewcomerPlan {
+    let state: ClusterState
+    let alive: Set<NodeID>
+    private let serving: Set<ShardID>
+
+    init(state: ClusterState, alive: Set<NodeID>) {
+        self.state = state
+        self.alive = alive
+        serving = Set(state.slots.runs.map(\.shard))
+    }
+
+    /// The entries that can be made now, the most urgent first. Each one changes the others.
+    var commands: [ClusterCommand] {
+        var commands: [ClusterCommand] = []
+        var spares: [(node: ClusterNode, replicasPerShard: Int)] = []
+        for newcomer in state.formation.newcomers where state.arrivals[newcomer.id] == nil {
+            guard let node = state.nodes[newcomer.id] else { continue }
+            var predecessors = state.predecessors(of: newcomer)
+            if Mutant.predecessorForgotten.isPlanted { predecessors = [] }
+            for former in predecessors
+            where isDispensable(former, isFirst: former.id == predecessors.first?.id) {
+                commands.append(.removeNode(former.id))
+            }
+            guard !state.awaitsFounders, alive.contains(node.id) else { continue }
+            if predecessors.isEmpty, isSpare(node) {
+                spares.append((node, newcomer.replicasPerShard))
+            } else if let command = step(of: node, replacing: predecessors) {
+                commands.append(command)
+            }
+        }
+        return commands + (placement(of: spares).map { [$0] } ?? [])
+    }
+
+    /// Why the newcomer does not have its role yet, as a clause.
+    static func text(of newcomer: Newcomer, _ state: ClusterState) -> String {
+        guard let former = state.predecessors(of: newcomer).first,
+            let shard = state.shards[former.shard]
+        else { return "this node has joined, and waits for its role" }
+        let text = "this node replaces member \(former.id.short), which has lost its disk"
+        guard state.nodes[shard.primary]?.address == NodeAddress.none else { return text }
+        let hasCopy = shard.inSync.contains { state.nodes[$0.node]?.address != NodeAddress.none }
+        return hasCopy
+            ? "\(text); a replica must take shard \(shard.id) over first"
+            : "\(text); no other node is known to have all keys of shard \(shard.id), so bring "
+                + "the disk back, force a failover, or take the slots from that shard"
+    }
+
+    // MARK: Replacing
+
+    /// Whether the dead member stands for no keys.
+    private func isDispensable(_ node: ClusterNode, isFirst: Bool) -> Bool {
+        guard let shard = state.shards[node.shard], state.removalBlockers(of: node).isEmpty else {
+            return false
+        }
+        if !serving.contains(shard.id), isReplaced(shard.primary) { return true }
+        // A later one has lost its disk before it was in sync.
+        return !isFirst && !shard.isInSync(anyOf: [node.id])
+    }
+
+    private func step(
+        of node: ClusterNode, replacing predecessors: [ClusterNode]
+    ) -> ClusterCommand? {
+        guard let former = predecessors.first else { return .formation(.finish(node.id)) }
+        if isSpare(node) {
+            guard let shard = state.shards[former.shard], isOpen(shard) else { return nil }
+            return .replicate(node.id, shard.id, expecting: shard.epoch)
+        }
+        // Until then the predecessor's disk may come back, and be the only other copy.
+        guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }
+        let removable = predecessors.first { state.removalBlockers(of: $0).isEmpty }
+        return removable.map { .removeNode($0.id) } ?? .formation(.finish(node.id))
+    }
+
+    // MARK: Growing
+
+    /// Shards with slots come first, and then those that the node gives another failure domain.
+    private func placement(
+        of spares: [(node: ClusterNode, replicasPerShard: Int)]
+    ) -> ClusterCommand? {
+        let shards = state.shards.filter { shard in
+            isOpen(shard)
+                && (serving.contains(shard.id) || state.formation.newcomers[shard.primary] == nil)
+        }
+        let pairs = spares.flatMap { spare in
+            shards.filter { $0.replicas.count < spare.replicasPerShard }
+                .map { (node: spare.node, shard: $0, rank: rank(of: $0, for: spare.node)) }
+        }
+        guard let best = pairs.min(by: { $0.rank < $1.rank }) else {
+            return spares.first.map { .formation(.finish($0.node.id)) }
+        }
+        return .replicate(best.node.id, best.shard.id, expecting: best.shard.epoch)
+    }
+
+    private func rank(of shard: Shard, for node: ClusterNode) -> (Int, Int, Int, Int) {
+        let members = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0] }
+        return (
+            serving.contains(shard.id) ? 0 : 1, members.count { $0.zone == node.zone },
+            members.count { $0.address.host == node.address.host }, members.count
+        )
+    }
+
+    // MARK: Queries
+
+    /// Whether the node is alone in a shard that has no slots and is not getting any.
+    private func isSpare(_ node: ClusterNode) -> Bool {
+        guard let shard = state.shards[node.shard] else { return false }
+        return shard.primary == node.id && shard.replicas.isEmpty && !serving.contains(shard.id)
+            && state.migration(to: [shard.id]) == nil
+    }
+
+    /// Whether a new replica can copy the shard's keys now.
+    private func isOpen(_ shard: Shard) -> Bool {
+        alive.contains(shard.primary) && !isReplaced(shard.primary)
+            && state.arrivals[shard.primary] == nil && shard.replicas.count < Shard.replicaLimit
+    }
+
+    private func isReplaced(_ node: NodeID) -> Bool {
+        state.nodes[node]?.address == NodeAddress.none
+    }
+}

@@ -1,0 +1,97 @@
+package import EmberCluster
+
+// FormationStatus  stage u8, u64 digest, varint founders, varint replicas, bool is founder,
+//                  bool is closed by file, bool has leader, optional attempt
+// Enrollment       0 granted, or 1 and an error
+
+/// What a node says of itself to the founders, and a founder to the node (DESIGN D18).
+package struct FormationStatus: Hashable, Sendable {
+    package enum Stage: UInt8, Hashable, Sendable, CaseIterable {
+        /// It has not read its own log yet.
+        case starting = 0
+        /// It is alone, and has neither slots nor users.
+        case blank = 1
+        /// The same, and every founder has promised its attempt.
+        case decided = 2
+        /// It knows of a cluster, and is on its way into it.
+        case joining = 3
+        /// It is a member of a cluster that still waits for some founders.
+        case gathering = 4
+        /// It is a member of a cluster.
+        case formed = 5
+        /// It was removed from its cluster, or reset.
+        case removed = 6
+        /// It is alone, and would lose its users by a join.
+        case hasUsers = 7
+
+        /// Whether the node may found a cluster, or join one by itself.
+        package var isBlank: Bool { self == .blank || self == .decided }
+        package var isMember: Bool { self == .gathering || self == .formed }
+    }
+
+    package var stage: Stage
+    /// A hash of its list of founders, whatever their order.
+    package var digest: UInt64 = 0
+    /// 0 for a node that has no list.
+    package var founderCount = 0
+    package var replicasPerShard = 0
+    /// Whether it has found itself in its list.
+    package var isFounder = false
+    /// See ``Introduction/isClosedByFile``.
+    package var isClosedByFile = false
+    /// Whether its cluster can admit a node now.
+    package var hasLeader = false
+    /// The latest attempt that it has promised; this is on its disk.
+    package var promise: FoundingAttempt?
+
+    package init(_ stage: Stage) { self.stage = stage }
+}
+
+/// A member's answer to a node that wants to join by itself.
+package enum Enrollment: Hashable, Sendable {
+    /// The log lists the node as a ``Newcomer``, so it may begin the join.
+    case granted
+    case refused(ClusterError)
+}
+
+extension FormationStatus: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.uint8(stage.rawValue)
+        writer.uint64(digest)
+        writer.varint(UInt64(founderCount))
+        writer.varint(UInt64(replicasPerShard))
+        writer.bool(isFounder)
+        writer.bool(isClosedByFile)
+        writer.bool(hasLeader)
+        writer.optional(promise)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let stage: Stage = try reader.choice("stage")
+        self.init(stage)
+        digest = try reader.uint64("digest")
+        founderCount = try reader.number("founders", limit: FormationStep.founderLimit)
+        replicasPerShard = try reader.number("replicas", limit: Shard.replicaLimit)
+        isFounder = try reader.bool("is founder")
+        isClosedByFile = try reader.bool("is closed by file")
+        hasLeader = try reader.bool("has leader")
+        promise = try reader.optional("promise")
+    }
+}
+
+extension Enrollment: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .granted: writer.uint8(0)
+        case .refused(let error): writer.kind(1, error)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("enrollment kind") {
+        case 0: self = .granted
+        case 1: self = .refused(try reader.value())
+        case let kind: throw reader.error("enrollment kind", .unknownKind(UInt64(kind)))
+        }
+    }
+}

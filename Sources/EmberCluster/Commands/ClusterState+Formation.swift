@@ -1,0 +1,95 @@
+// The log's decisions about nodes that form or join their cluster by themselves (DESIGN D18).
+
+extension ClusterState {
+    /// Whether the founders have decided on this cluster, and it has no shards with slots yet.
+    package var awaitsFounders: Bool {
+        formation.decision != nil && !formation.isLaidOut && slots.assignedCount == 0
+    }
+
+    /// Whether this is a cluster of one that has never been more than that.
+    package var isBlank: Bool {
+        nodes.count - arrivals.count <= 1 && slots.assignedCount == 0 && !formation.isLaidOut
+    }
+
+    /// The members whose address the newcomer has taken over, and that have not come back.
+    package func predecessors(of newcomer: Newcomer) -> [ClusterNode] {
+        newcomer.predecessors.compactMap { nodes[$0] }.filter { $0.address == .none }
+    }
+
+    /// Whether an operator has removed the node. A join that it has cancelled itself leaves a
+    /// tombstone too, but then it is still a newcomer.
+    package func hasExpelled(_ id: NodeID) -> Bool {
+        tombstones[id] != nil && formation.newcomers[id] == nil
+    }
+
+    mutating func form(_ step: FormationStep, _ index: Revision) -> ApplyOutcome {
+        guard featureLevel >= .fourth else { return .refused(.needs(.fourth)) }
+        let before = formation
+        switch step {
+        case .promise(let attempt):
+            guard isBlank else { return .refused(.notBlank) }
+            formation.promise = max(attempt, formation.promise ?? attempt)
+        case .decide(let attempt):
+            guard isBlank, formation.promise == attempt else { return .refused(.notBlank) }
+            formation.decision = attempt
+        case .layOut(let groups): return layOut(groups, index)
+        case .enroll(let newcomer): return enroll(newcomer)
+        case .finish(let id): formation.newcomers[id] = nil
+        }
+        return formation == before ? .unchanged : .changed
+    }
+
+    /// All or nothing, so that no crash leaves half a layout.
+    private mutating func layOut(_ groups: [[NodeID]], _ index: Revision) -> ApplyOutcome {
+        guard awaitsFounders else { return .unchanged }
+        let members = groups.joined()
+        guard (1...HashSlot.count).contains(groups.count), groups.allSatisfy({ !$0.isEmpty }),
+            Set(members).count == members.count
+        else { return .refused(.invalidArgument(pointer: "", message: "these are no shards")) }
+        var next = self
+        var assignments: [SlotAssignment] = []
+        for (group, range) in zip(groups, BootstrapManifest.evenSplit(over: groups.count)) {
+            guard let shard = nodes[group[0]]?.shard else {
+                return .refused(.unknownNode(group[0]))
+            }
+            for replica in group.dropFirst() {
+                let outcome = next.replicate(replica, shard, expecting: nil, index)
+                if case .refused = outcome { return outcome }
+            }
+            assignments.append(SlotAssignment(shard: shard, slots: SlotSet([range])))
+        }
+        let outcome = next.assign(assignments, index)
+        guard outcome == .changed else { return outcome }
+        next.formation.isLaidOut = true
+        self = next
+        return .changed
+    }
+
+    private mutating func enroll(_ newcomer: Newcomer) -> ApplyOutcome {
+        if hasExpelled(newcomer.id) { return .refused(.joinRefused(.removed)) }
+        guard nodes[newcomer.id] == nil else { return .unchanged }
+        var newcomers = formation.newcomers
+        // An earlier newcomer at the address has lost its disk before it had its role.
+        let earlier = newcomers.filter { $0.address.clashes(with: newcomer.address) }
+        var known: [NodeID] = []
+        for id in earlier.flatMap(\.predecessors) + newcomer.predecessors
+        where nodes[id] != nil && !known.contains(id) {
+            known.append(id)
+        }
+        for other in earlier { newcomers[other.id] = nil }
+        if newcomers.count >= Newcomer.countLimit { newcomers.removeAll { nodes[$0.id] == nil } }
+        guard newcomers.count < Newcomer.countLimit else { return .refused(.overloaded) }
+        // The first one names the shard, and the last one has the address.
+        while known.count > Newcomer.predecessorLimit { known.remove(at: 1) }
+        newcomers[newcomer.id] = newcomer
+        newcomers.update(newcomer.id) { $0.predecessors = known }
+        guard newcomers != formation.newcomers else { return .unchanged }
+        formation.newcomers = newcomers
+        return .changed
+    }
+}
+
+extension ClusterError {
+    fileprivate static let notBlank = ClusterError.notReady(
+        "the node has a cluster, or has promised a later attempt")
+}

@@ -1,0 +1,76 @@
+// The durable part of forming by itself (DESIGN D18). `ClusterEngine+Forming` describes the
+// protocol.
+
+/// One attempt of a coordinator to found a cluster. Attempts are ordered like ballots in Paxos.
+public struct FoundingAttempt: Hashable, Comparable, Sendable {
+    /// Higher than each round that the coordinator has heard of.
+    public let round: UInt64
+    /// The coordinator's cluster of one, which the other founders are to join.
+    public let cluster: ClusterID
+
+    /// Checks nothing.
+    public init(round: UInt64, cluster: ClusterID) {
+        self.round = round
+        self.cluster = cluster
+    }
+
+    /// Orders by round, then by cluster.
+    public static func < (left: FoundingAttempt, right: FoundingAttempt) -> Bool {
+        (left.round, left.cluster) < (right.round, right.cluster)
+    }
+}
+
+/// A blank node that joins by itself, from its first request until it has its role.
+public struct Newcomer: Identifiable, Hashable, Sendable {
+    /// It may not be a member yet.
+    public let id: NodeID
+    /// The address that it announces.
+    public let address: NodeAddress
+    /// It becomes a replica of a shard that has fewer replicas than this.
+    public let replicasPerShard: Int
+    /// The dead members that had its address, oldest first; at most ``predecessorLimit``.
+    public var predecessors: [NodeID]
+
+    /// A node has several predecessors only if it loses its disk again before it has its role.
+    public static let predecessorLimit = 16
+    /// Newcomers at a time. Beyond this number, those that have not joined are forgotten.
+    public static let countLimit = 1_024
+
+    /// Checks nothing.
+    public init(
+        id: NodeID, address: NodeAddress, replicasPerShard: Int, predecessors: [NodeID] = []
+    ) {
+        self.id = id
+        self.address = address
+        self.replicasPerShard = replicasPerShard
+        self.predecessors = predecessors
+    }
+}
+
+/// An entry of the log by which nodes form or join their cluster without an operator.
+public enum FormationStep: Hashable, Sendable {
+    /// This blank founder takes part in no earlier attempt.
+    case promise(FoundingAttempt)
+    /// Every founder has promised this node's attempt, so they may join it.
+    case decide(FoundingAttempt)
+    /// Makes one shard of each group, whose first node is the primary, and assigns all slots.
+    case layOut([[NodeID]])
+    /// The node may join, and take the address of its predecessors over.
+    case enroll(Newcomer)
+    /// The newcomer has its role.
+    case finish(NodeID)
+
+    /// The most founders. Each one polls all others until the cluster is formed.
+    public static let founderLimit = 128
+}
+
+/// What ``FormationStep``s have decided.
+package struct Formation: Hashable, Sendable {
+    package var promise: FoundingAttempt?
+    /// Nil until the first decision. A later promise does not undo that founders may be joining.
+    package var decision: FoundingAttempt?
+    package var isLaidOut = false
+    package var newcomers = OrderedTable<Newcomer>()
+
+    package init() {}
+}

@@ -1,0 +1,70 @@
+import ClusterEngine
+import EmberCluster
+import NodeDriver
+import ShardReplication
+
+/// D18: nodes with the same founders never make two clusters. The first layout spreads each shard
+/// over the zones. A node that was removed stays out. A node that has joined by itself becomes the
+/// primary of slots only with the first layout, or after it has copied their keys.
+final class FormingChecker: Checker {
+    /// The cluster of each node that is more than blank, by the identity on its disk.
+    private var homes: [Int: (node: NodeID, cluster: ClusterID)] = [:]
+    private var removed: Set<NodeID> = []
+    /// The nodes of the first layout, and those that have copied a primary's keys.
+    private var holders: Set<NodeID> = []
+    private var laidOut: Set<ClusterID> = []
+
+    func stepped(_ node: SimNode, in world: World) {
+        guard world.plan.settings.forming.isOn, let engine = node.process?.engine else { return }
+        let identity = engine.identity
+        if identity.isFounder, identity.generation > 1 {
+            removed.insert(identity.node)
+            homes[node.index] = nil
+        } else if removed.contains(identity.node) {
+            world.fail("D18", "\(world.describe(node)) was removed, and has joined again")
+        } else if !identity.isFounder || !engine.state.isBlank {
+            homes[node.index] = (identity.node, identity.cluster)
+            checkOneCluster(node, identity.cluster, in: world)
+        }
+        checkLayout(engine.state, in: world)
+        checkPrimaries(engine.state, in: world)
+    }
+
+    /// The replacement of a wiped node has no keys but those that it has copied.
+    private func checkPrimaries(_ state: ClusterState, in world: World) {
+        for node in world.nodes {
+            guard let process = node.process, let id = node.identity?.node else { continue }
+            if process.replicator.store.place != nil, state.role(of: id) == .replica {
+                holders.insert(id)
+            }
+        }
+        for shard in Set(state.slots.runs.map(\.shard)).sorted() {
+            guard let primary = state.shards[shard]?.primary, !holders.contains(primary),
+                world.nodes.contains(where: { $0.identity?.node == primary })
+            else { continue }
+            world.fail(
+                "D18", "\(primary.short) is the primary of \(shard) without a copy of its keys")
+        }
+    }
+
+    private func checkOneCluster(_ node: SimNode, _ cluster: ClusterID, in world: World) {
+        for other in world.nodes {
+            guard let home = homes[other.index], home.cluster != cluster,
+                other.identity?.node == home.node, other.identity?.cluster == home.cluster
+            else { continue }
+            world.fail(
+                "D18", "\(world.describe(node)) and \(world.describe(other)) are in two clusters")
+        }
+    }
+
+    private func checkLayout(_ state: ClusterState, in world: World) {
+        guard state.formation.isLaidOut, laidOut.insert(state.id).inserted else { return }
+        holders.formUnion(state.nodes.map(\.id))
+        for shard in state.shards {
+            let zones = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0]?.zone }
+            if Set(zones).count < zones.count {
+                world.fail("D18", "the members of shard \(shard.id) are in the zones \(zones)")
+            }
+        }
+    }
+}

@@ -1,0 +1,150 @@
+// Runs without an operator: all nodes have the same founders, and start while faults occur. After
+// the faults there must be one cluster, in which each node has its role (DESIGN D18).
+
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import RaftConsensus
+import WireCodec
+
+extension World {
+    func runFounders() {
+        enter("forming")
+        for node in nodes { start(node) }
+        for (number, fault) in plan.schedule.faults.enumerated() {
+            schedule(.fault(number), at: time + fault.at)
+        }
+        run(for: max(plan.faultDuration, plan.schedule.end)) { [self] in
+            cluster = foundedCluster
+            return false
+        }
+        enter("heal all")
+        healNetwork()
+        endAllFaults()
+        network.unblockAll()
+        stopOneCoordinator()
+        for node in nodes { heal(node) }
+        isWorkloadOver = true
+        expectFormedCluster()
+        if violation == nil { for checker in checkers { checker.finished(in: self) } }
+        close()
+    }
+
+    private func expectFormedCluster() {
+        let isDone = run(for: 60_000_000_000) { [self] in
+            cluster = foundedCluster
+            return hasLostQuorum || unformed.isEmpty
+        }
+        if !isDone, violation == nil { fail("L18", "not formed within 60 s: \(unformed)") }
+        enter(hasLostQuorum ? "without a quorum" : "formed")
+        // This is longer than a second founding would take.
+        run(for: 8_000_000_000)
+    }
+
+    /// The cluster that is more than a blank node.
+    private var foundedCluster: ClusterID? {
+        nodes.first { node in
+            guard let engine = node.process?.engine else { return false }
+            return !engine.identity.isFounder || !engine.state.isBlank
+        }?.identity?.cluster
+    }
+
+    /// Whether most voters have lost their disks. Only an operator can help then.
+    private var hasLostQuorum: Bool {
+        guard cluster != nil, let process = members.compactMap(\.process).first,
+            !members.contains(where: { $0.process?.engine.isLeader == true })
+        else { return false }
+        let present = members.compactMap(\.identity?.raftID)
+        let latest = members.compactMap(\.process).max { $0.engine.lastIndex < $1.engine.lastIndex }
+        let configuration = (latest ?? process).summary.raftConfiguration
+        // A node that has only just joined knows no voters. The coordinator was the only one.
+        let voters = configuration.voters.isEmpty ? [RaftID(1)] : configuration.voters
+        return [voters, configuration.outgoingVoters].contains { half in
+            !half.isEmpty && half.count { present.contains($0) } <= half.count / 2
+        }
+    }
+
+    /// The differences from the expected end; empty when there are none.
+    private var unformed: String {
+        guard cluster != nil, let state = reference?.state else { return "there is no cluster" }
+        var found = [differences].filter { !$0.isEmpty }
+        if !state.slots.isComplete { found.append("slots are not assigned") }
+        let isStranded = { (node: ClusterNode) in self.hasLostAllCopies(node.shard, in: state) }
+        for node in nodes where node.brokenBy == nil {
+            guard let id = node.identity?.node,
+                state.tombstones[id] == nil || !removals.contains(id)
+            else { continue }
+            if state.nodes[id] == nil { found.append("n\(node.index) is no member") }
+            if let newcomer = state.formation.newcomers[id],
+                !state.predecessors(of: newcomer).contains(where: isStranded)
+            {
+                found.append("n\(node.index) has no role")
+            }
+        }
+        for listed in state.nodes where !isStranded(listed) && !hasDisk(listed.id) {
+            found.append("the lost member \(listed.id.short) is still listed")
+        }
+        for shard in state.shards where !state.slots.slots(of: shard.id).isEmpty {
+            let isFull = shard.replicas.count >= plan.settings.forming.replicasPerShard
+            if removals.isEmpty, !isFull { found.append("shard \(shard.id) lacks replicas") }
+        }
+        return found.joined(separator: ", ")
+    }
+
+    private func hasDisk(_ id: NodeID) -> Bool {
+        nodes.contains { $0.identity?.node == id && $0.brokenBy == nil }
+    }
+
+    /// Whether the shard has slots, and no node is known to have its keys.
+    private func hasLostAllCopies(_ id: ShardID, in state: ClusterState) -> Bool {
+        guard let shard = state.shards[id], !state.slots.slots(of: id).isEmpty else { return false }
+        // A replica that has restarted is not in sync as the process that it is now.
+        return !hasDisk(shard.primary)
+            && !shard.inSync.contains { member in
+                nodes.compactMap(\.process?.engine.peerIdentity)
+                    .contains { $0.node == member.node && $0.boot == member.boot }
+            }
+    }
+
+    /// There are as many zones as a shard has members.
+    func zone(of node: SimNode) -> String {
+        let forming = plan.settings.forming
+        guard forming.isOn else { return plan.settings.zone }
+        return "zone-\(Int(node.address.respPort) % (forming.replicasPerShard + 1))"
+    }
+
+    // MARK: Faults
+
+    /// An operator removes a node from a formed cluster, if it serves no slots.
+    func removeFromFounded(_ node: SimNode, through contact: SimNode) {
+        guard let id = node.identity?.node, let state = contact.process?.engine.state,
+            state.formation.isLaidOut, state.nodes[id] != nil
+        else { return }
+        removals.append(id)
+        spawn(on: contact) { api in try? await api.service.removeNode(id) }
+    }
+
+    /// From now on these nodes reach the second coordinator at the address of the first.
+    func misdirect(_ group: UInt64) {
+        guard plan.hasSecondCoordinator else { return }
+        let changed = group ^ misdirected
+        misdirected = group
+        for node in nodes where changed >> UInt64(node.index) & 1 == 1 {
+            // The runtime closes the streams to a name that has another address.
+            node.process?.renewStreams(to: nodes[0].address)
+        }
+    }
+
+    /// The operator stops the coordinator that the others have not joined.
+    private func stopOneCoordinator() {
+        guard plan.hasSecondCoordinator, let second = nodes.last else { return }
+        for node in nodes { heal(node) }
+        let isJoined = nodes.dropFirst().dropLast().contains { node in
+            node.identity?.cluster == second.identity?.cluster
+        }
+        let loser = isJoined ? nodes[0] : second
+        end(loser, .killed)
+        loser.brokenBy = "the operator has stopped it"
+        misdirect(isJoined ? .max : 0)
+    }
+}

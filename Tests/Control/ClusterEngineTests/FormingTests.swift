@@ -1,0 +1,155 @@
+import EmberCluster
+import Testing
+
+@testable import ClusterEngine
+
+/// Nodes form and grow their cluster by themselves. The scenario `founders` adds faults.
+@Suite struct FormingTests {
+    private static func settings(_ count: Int, replicas: Int = 0) -> EngineSettings {
+        var settings = EngineSettings.brisk
+        settings.forming.founders = (0..<count).map { founder($0) }
+        settings.forming.replicasPerShard = replicas
+        settings.forming.graceTime = .milliseconds(500)
+        return settings
+    }
+
+    private static func founder(_ index: Int, host: String = "127.0.0.1") -> JoinTarget {
+        JoinTarget(host: host, respPort: UInt16(7_001 + index), busPort: UInt16(17_001 + index))
+    }
+
+    private func formed(_ count: Int, replicas: Int, zones: [String] = []) -> VirtualCluster {
+        let settings = Self.settings(count, replicas: replicas)
+        let cluster = VirtualCluster(nodes: count, seed: 1, settings: settings, zones: zones)
+        #expect(cluster.runUntilPlaced(0..<count), "\(cluster.trace)")
+        return cluster
+    }
+
+    @Test func `founders make shards over zones, and later nodes make a shard without slots`()
+        throws
+    {
+        let cluster = formed(4, replicas: 1, zones: ["a", "a", "b", "b", "a", "b"])
+        #expect(cluster.runUntilPlaced([cluster.addNode(), cluster.addNode()]))
+        let state = try #require(cluster.state(5))
+        #expect(
+            state.shards.map { state.slots.slots(of: $0.id).count }.sorted() == [0, 8192, 8192])
+        for shard in state.shards {
+            let zones = ([shard.primary] + shard.replicas).compactMap { state.nodes[$0]?.zone }
+            #expect(zones.sorted() == ["a", "b"])
+        }
+    }
+
+    @Test func `a silent founder blocks the others, which say so and take no change`() {
+        let cluster = VirtualCluster(nodes: 3, seed: 2, settings: Self.settings(3))
+        cluster.kill(2)
+        cluster.run(for: .seconds(10))
+        let reason = "founder 127.0.0.1:7003 is silent: nothing listens on 127.0.0.1:17003 (bus)"
+        #expect(cluster.obstacle(0) == reason)
+        #expect(cluster.events.count { $0.node == 1 && $0.event == .notFormed(reason) } == 1)
+        let answer = cluster.answer(1, .propose(.labelNode(cluster.id(1), zone: "a")))
+        #expect("\(String(describing: answer))".contains("--founders"))
+        cluster.start(2)
+        #expect(cluster.runUntilPlaced(0..<3))
+    }
+
+    @Test(arguments: [
+        "another --founders", "another --replicas-per-shard", "without --founders",
+        "a --bootstrap-token-file",
+    ])
+    func `a founder with other settings is named`(fault: String) {
+        let cluster = VirtualCluster(nodes: 2, seed: 3, settings: Self.settings(2))
+        cluster.kill(1)
+        switch fault {
+        case "another --founders": cluster.settings = Self.settings(3)
+        case "another --replicas-per-shard": cluster.settings = Self.settings(2, replicas: 1)
+        case "without --founders": cluster.settings = .brisk
+        default: break
+        }
+        cluster.start(1)
+        if fault.hasSuffix("file") { cluster.nodes[1].engine?.posture = .closedByFile }
+        cluster.run(for: .seconds(5))
+        #expect(cluster.obstacle(0)?.contains("7002") == true)
+        #expect(cluster.obstacle(0)?.contains(fault) == true, "\(cluster.trace)")
+        #expect(cluster.state(0)?.isBlank == true && cluster.state(1)?.isBlank == true)
+    }
+
+    @Test func `a founder finds itself under another name, but not under two`() {
+        var settings = Self.settings(2)
+        settings.forming.founders = (0..<2).map { Self.founder($0, host: "localhost") }
+        #expect(VirtualCluster(nodes: 2, seed: 4, settings: settings).runUntilPlaced(0..<2))
+        settings.forming.founders.append(Self.founder(1))
+        let cluster = VirtualCluster(nodes: 2, seed: 4, settings: settings)
+        cluster.run(for: .seconds(5))
+        for node in 0..<2 {
+            let text = "localhost:7002 and 127.0.0.1:7002 are the same node"
+            #expect(cluster.obstacle(node)?.hasPrefix(text) == true, "\(cluster.trace)")
+        }
+    }
+
+    @Test func `a removed node stays out, and a new one takes its place`() throws {
+        let cluster = formed(4, replicas: 1)
+        let shard = try #require(cluster.state(0)?.nodes[cluster.id(3)]?.shard)
+        _ = cluster.answer(0, .propose(.removeNode(cluster.id(3))))
+        cluster.run(for: .seconds(3))
+        cluster.kill(3)
+        cluster.start(3)
+        cluster.run(for: .seconds(10))
+        #expect(cluster.state(0)?.nodes.count == 3)
+        #expect(cluster.view(3)?.condition.hasLeft == true)
+        let new = cluster.addNode()
+        #expect(cluster.runUntilPlaced([new]))
+        #expect(cluster.state(new)?.nodes[cluster.id(new)]?.shard == shard)
+    }
+
+    @Test func `a wiped primary without a replica serves nothing until its slots are given up`()
+        throws
+    {
+        let cluster = formed(3, replicas: 0)
+        let former = cluster.id(0)
+        let slots = try #require(cluster.state(1)).slots(servedBy: former)
+        cluster.wipe(0)
+        cluster.run(for: .seconds(20))
+        #expect(cluster.state(0)?.slots(servedBy: former) == slots)
+        #expect(cluster.obstacle(0)?.contains("take the slots from that shard") == true)
+        _ = cluster.answer(1, .propose(.unassignSlots(slots, from: nil)))
+        #expect(cluster.runUntilPlaced([0]), "\(cluster.trace)")
+        #expect(cluster.state(0)?.nodes.count == 3)
+    }
+
+    @Test func `a node without a token file does not join closed ones`() {
+        let cluster = formed(1, replicas: 0)
+        cluster.nodes[0].engine?.posture = .closedByFile
+        let new = cluster.addNode()
+        cluster.run(for: .seconds(5))
+        #expect(cluster.obstacle(new)?.contains("--bootstrap-token-file") == true)
+        cluster.nodes[new].engine?.posture = .closedByFile
+        #expect(cluster.runUntilPlaced([new]))
+    }
+
+    @Test func `founders can be named for a cluster that an operator has formed`() {
+        let cluster = VirtualCluster.bootstrapped(3, seed: 5)
+        cluster.settings = Self.settings(2, replicas: 1)
+        let new = cluster.addNode()
+        #expect(cluster.runUntilPlaced([new]))
+        #expect(cluster.state(new)?.role(of: cluster.id(new)) == .replica)
+    }
+}
+
+extension VirtualCluster {
+    fileprivate func obstacle(_ node: Int) -> String? { nodes[node].engine?.formingObstacle }
+
+    /// Until each of these nodes has its role in a cluster.
+    fileprivate func runUntilPlaced(_ indices: some Collection<Int>) -> Bool {
+        run(for: .seconds(30)) {
+            indices.allSatisfy { index in
+                guard let state = state(index) else { return false }
+                return !state.isBlank && state.nodes[id(index)] != nil && obstacle(index) == nil
+            }
+        }
+    }
+
+    fileprivate func wipe(_ index: Int) {
+        var random = SplitMix64(seed: ~seed)
+        let identity = NodeIdentity.founder(.random(using: &random), using: &random)
+        restore(index, from: Disk(identity: identity))
+    }
+}

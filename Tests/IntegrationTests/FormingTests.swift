@@ -1,0 +1,98 @@
+import Foundation
+import TestCertificates
+import Testing
+
+extension RealProcesses {
+    /// Four founders with a secret, a bootstrap token and TLS, which know each other by a name.
+    @Suite struct Forming {
+        private static let token = "forming-0123456789abcdef0123456789abcdef"
+        private let authority: CertificateAuthority
+
+        init() throws { authority = try CertificateAuthority() }
+
+        private func options(base: Int, in folder: String) throws -> [String] {
+            let pair = try authority.install(authority.issue("node", names: "DNS:localhost"))
+            for (name, text) in ["secret": String(Self.token.reversed()), "token": Self.token] {
+                _ = FileManager.default.createFile(
+                    atPath: "\(folder)/\(name)", contents: Data(text.utf8),
+                    attributes: [.posixPermissions: 0o600])
+            }
+            return [
+                "--founders", (base..<base + 4).map { "localhost:\($0)" }.joined(separator: ","),
+                "--replicas-per-shard", "1", "--announce-host", "localhost",
+                "--cluster-secret-file", "\(folder)/secret",
+                "--bootstrap-token-file", "\(folder)/token",
+                "--tls-cert-file", pair.certificate, "--tls-key-file", pair.key,
+            ]
+        }
+
+        private func get(_ path: String, of node: TestNode) async throws -> String {
+            try await run([
+                "curl", "-s", "-w", " %{http_code}", "--cacert", authority.file,
+                "--oauth2-bearer", Self.token, "https://localhost:\(node.client.httpPort)\(path)",
+            ]).text
+        }
+
+        private func redis(_ node: TestNode, _ words: String...) async throws -> String {
+            try await run(
+                ["redis-cli", "--tls", "--cacert", authority.file, "-h", "localhost", "-c"]
+                    + ["--user", "bootstrap", "--pass", Self.token, "--no-auth-warning"]
+                    + ["-p", "\(node.client.port)"] + words
+            ).line
+        }
+
+        private func expect(_ text: String, in path: String, of node: TestNode) async throws {
+            try await eventually(
+                "\(path) has '\(text)': \(node.logText)",
+                holds: { try await get(path, of: node).contains(text) })
+        }
+
+        private func waitUntilReady(_ node: TestNode) async throws {
+            try await eventually(
+                "the node is ready: \(node.logText)",
+                holds: { try await get("/readyz", of: node).hasSuffix(" 200") })
+        }
+
+        @Test func `secured founders form, and a wiped one goes back to its shard`() async throws {
+            try await withFolder { folder in
+                let base = try Ports.base(for: 4)
+                let options = try options(base: base, in: folder)
+                let nodes = (base..<base + 4).map {
+                    TestNode(port: $0, in: folder, options: options)
+                }
+                defer { nodes.forEach { $0.destroy() } }
+                for node in nodes.dropFirst() { try node.launch() }
+                let silence = "founder localhost:\(base) is silent"
+                for path in ["/readyz", "/v1/cluster", "/v1/cluster/problems"] {
+                    try await expect(silence, in: path, of: nodes[1])
+                }
+                #expect(try await get("/readyz", of: nodes[1]).hasSuffix(" 503"))
+                try await eventually("a log line", holds: { nodes[1].logText.contains(silence) })
+
+                try nodes[0].launch()
+                for node in nodes { try await waitUntilReady(node) }
+                // The first node is the coordinator, and the primary of this key's slot.
+                let key = "{06S}k"
+                #expect(try await redis(nodes[0], "SET", key, "v") == "OK")
+                try await eventually(
+                    "the replica has the key",
+                    holds: {
+                        var counts: [String] = []
+                        for node in nodes { counts.append(try await redis(node, "DBSIZE")) }
+                        return counts.count { $0 == "1" } == 2
+                    })
+                let shard = try await redis(nodes[0], "CLUSTER", "MYSHARDID")
+
+                try await nodes[0].kill()
+                try FileManager.default.removeItem(atPath: nodes[0].data)
+                try nodes[0].launch()
+                try await waitUntilReady(nodes[0])
+                #expect(try await redis(nodes[0], "CLUSTER", "MYSHARDID") == shard)
+                #expect(try await redis(nodes[0], "ROLE").hasPrefix("slave"))
+                #expect(try await redis(nodes[0], "GET", key) == "v")
+                let members = try await redis(nodes[0], "CLUSTER", "NODES")
+                #expect(members.split(separator: "\n").count == 4, "\(members)")
+            }
+        }
+    }
+}
