@@ -75,11 +75,16 @@ struct CommandError: Error, CustomStringConvertible {
 
     var description: String { ([message] + details).joined(separator: "; ") }
 
+    var lines: [StyledText] {
+        var lines: [StyledText] = message.isEmpty ? [] : ["\("error:", .red) \(message.inOurTerms)"]
+        for detail in details { lines.append("  \(detail.inOurTerms)") }
+        if let hint { lines.append("\("hint:", .bold) \(hint)") }
+        return lines
+    }
+
     /// Prints the error on standard error.
     func report() {
         Terminal.clearTransientLine()
-        if !message.isEmpty { Terminal.note("\("error:", .red) \(message)") }
-        for detail in details { Terminal.note("  \(detail)") }
-        if let hint { Terminal.note("\("hint:", .bold) \(hint)") }
+        for line in lines { Terminal.note(line) }
     }
 }

@@ -25,17 +25,30 @@ struct Emberctl: ParsableCommand {
 
     /// Commands that show the cluster.
     private static var inspecting: [any ParsableCommand.Type] {
-        []
+        [
+            StatusCommand.self,
+            ProblemsCommand.self,
+            WaitCommand.self,
+        ]
     }
 
     /// Commands that change its nodes, slots and settings.
     private static var changing: [any ParsableCommand.Type] {
-        []
+        [
+            FormationCommand.self,
+            NodeCommand.self,
+            SlotsCommand.self,
+            RebalanceCommand.self,
+            FailoverCommand.self,
+            OperationCommand.self,
+        ]
     }
 
     /// Commands that copy keys in or out.
     private static var data: [any ParsableCommand.Type] {
-        []
+        [
+            ImportCommand.self
+        ]
     }
 
     /// Commands about users and their rights.
@@ -45,7 +58,9 @@ struct Emberctl: ParsableCommand {
 
     /// Commands that concern this machine.
     private static var local: [any ParsableCommand.Type] {
-        []
+        [
+            ContextCommand.self
+        ]
     }
 
     /// They stand here too, so that they may come before the name of a command.

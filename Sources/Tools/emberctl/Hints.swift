@@ -25,7 +25,6 @@ extension BlockerDocument {
         }
         let id = subject.drop { $0 != ":" }.dropFirst()
         return switch BlockerCode(rawValue: code) {
-        case .servesSlots?: "run 'emberctl node drain \(id.prefix(8))' first"
         case .hasReplicas?:
             "fail the shard over with 'emberctl failover \(id.prefix(8))', or remove its replicas"
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
@@ -33,6 +32,26 @@ extension BlockerDocument {
         case .nodeUnreachable?: "check that the node runs, and that its bus port is open"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
         default: nil
+        }
+    }
+}
+
+extension String {
+    /// The requests that the texts of nodes name, and the commands that send them.
+    private static let commands = [
+        ("POST /v1/cluster/bootstrap", "cluster create"), ("POST /v1/drains", "node drain"),
+        ("POST /v1/failovers,", "failover"), ("PUT /v1/nodes/{id}/replication", "node replicate"),
+        ("PUT /v1/cluster/feature_level", "upgrade"), ("GET /v1/whoami", "whoami"),
+        ("GET /v1/operations", "operation list"), ("GET /v1/nodes", "node list"),
+        ("GET /v1/tokens", "token list"),
+    ]
+
+    /// The text of a node, with commands of `emberctl` in place of requests.
+    var inOurTerms: String {
+        Self.commands.reduce(self) { text, pair in
+            guard let range = text.firstRange(of: pair.0) else { return text }
+            let rest = text[range.upperBound...]
+            return "\(text[..<range.lowerBound])'emberctl \(pair.1)'\(rest)"
         }
     }
 }

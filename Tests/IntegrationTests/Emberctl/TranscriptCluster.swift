@@ -29,7 +29,12 @@ final class TranscriptCluster {
                 folder + "/token", "--tls-cert-file", pair.certificate, "--tls-key-file", pair.key,
             ]
             variables = ["EMBER_CA_FILE": authority.file, "EMBER_TOKEN_FILE": folder + "/token"]
+            let user = try authority.issue("alice")
+            variables["CERT"] = user.certificate
+            variables["KEY"] = user.key
             self.authority = authority
+            options += ["--tls-ca-cert-file", authority.file, "--tls-auth-clients", "optional"]
+            options += ["--tls-auth-clients-user", "CN"]
         }
         basePort = base
         nodes = (0..<count).map { [options] index in
@@ -69,8 +74,10 @@ final class TranscriptCluster {
     func outputs(of transcript: Transcript) async throws -> [[String]] {
         try await withFolder { folder in
             let programs = URL(fileURLWithPath: try Environment.node).deletingLastPathComponent()
+            let tools = try Environment.repository + "/Tests/Tools/bin"
             var environment = variables
-            environment["PATH"] = "\(programs.path):\(Environment.forChildren["PATH"] ?? "/bin")"
+            environment["PATH"] =
+                "\(programs.path):\(tools):\(Environment.forChildren["PATH"] ?? "/bin")"
             environment["HOME"] = folder
             environment["REPOSITORY"] = try Environment.repository
             for name in ["XDG_CONFIG_HOME", "XDG_STATE_HOME", "NO_COLOR"] { environment[name] = "" }

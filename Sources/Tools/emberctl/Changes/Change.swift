@@ -21,7 +21,7 @@ struct Change {
 
     var request: APIRequest
     /// The steps for people. By default each step of the plan gets one line.
-    var describe: (PlanDocument, TopologyDocument) -> [StyledText] = { plan, topology in
+    var describe: (PlanDocument, TopologyDocument) throws -> [StyledText] = { plan, topology in
         plan.plan.map { $0.line(in: topology) }
     }
     /// Ties the request to the plan that was confirmed.
@@ -30,6 +30,8 @@ struct Change {
     }
     /// What is said when the plan is empty.
     var whenEmpty: StyledText = "Nothing to do."
+    /// Steps that the request takes although its plan is empty.
+    var unplannedSteps: [StyledText] = []
 
     init(_ request: APIRequest) {
         self.request = request
@@ -44,7 +46,7 @@ struct Change {
         for _ in 0..<Self.planLimit {
             let topology = try client.topology()
             let plan = try dryRun(with: client)
-            let lines = self.lines(of: plan, in: topology)
+            let lines = try self.lines(of: plan, in: topology)
             if lines != confirmed {
                 if confirmed != nil { output.say("The cluster has changed, and so has the plan.") }
                 guard try review(plan, as: lines, options, output) else { return nil }
@@ -70,14 +72,20 @@ struct Change {
         return try client.send(dryRun).decode()
     }
 
-    private func lines(of plan: PlanDocument, in topology: TopologyDocument) -> [StyledText] {
+    private func lines(of plan: PlanDocument, in topology: TopologyDocument) throws -> [StyledText]
+    {
         var lines: [StyledText] = []
-        if !plan.plan.isEmpty {
+        if !isEmpty(plan) {
             lines.append(StyledText("Plan:", .bold))
-            for step in describe(plan, topology) { lines.append("  \(step)") }
+            let steps = plan.plan.isEmpty ? unplannedSteps : try describe(plan, topology)
+            for step in steps { lines.append("  \(step)") }
         }
         for warning in plan.warnings { lines.append("\("warning:", .yellow) \(warning)") }
         return lines
+    }
+
+    private func isEmpty(_ plan: PlanDocument) -> Bool {
+        plan.plan.isEmpty && unplannedSteps.isEmpty
     }
 
     /// Shows the plan and asks. Returns whether it is to be applied.
@@ -85,13 +93,13 @@ struct Change {
         _ plan: PlanDocument, as lines: [StyledText], _ options: ChangeOptions,
         _ output: OutputFormat
     ) throws -> Bool {
-        let isApplied = !options.dryRun && !plan.plan.isEmpty && plan.blockers.isEmpty
+        let isApplied = !options.dryRun && !isEmpty(plan) && plan.blockers.isEmpty
         if isApplied {
             for line in lines { output.say(line) }
             if !options.yes { try Terminal.confirm("Apply this plan?") }
             return true
         }
-        let last = plan.plan.isEmpty ? whenEmpty : "This was a dry run. Nothing was changed."
+        let last = isEmpty(plan) ? whenEmpty : "This was a dry run. Nothing was changed."
         try output.print(plan) { plan.blockers.isEmpty ? lines + [last] : lines }
         guard let first = plan.blockers.first else { return false }
         throw CommandError(

@@ -53,7 +53,11 @@ struct OperationFollower {
     /// Prints the operation as the result of the command, and throws if it has not succeeded.
     func report(_ operation: OperationDocument) throws {
         let hasFailed = !operation.isRunning && operation.state != "succeeded"
-        try output.print(operation) { hasFailed ? [] : operation.outcome }
+        try output.print(operation) {
+            hasFailed
+                ? []
+                : operation.outcome(in: operation.failover == nil ? nil : try? client.topology())
+        }
         guard hasFailed else { return }
         let detail = operation.error?.detail ?? ""
         throw CommandError(
@@ -63,6 +67,17 @@ struct OperationFollower {
             details: operation.blockers.map(\.message).filter { !detail.contains($0) },
             hint: operation.blockers.lazy.compactMap(\.hint).first
                 ?? "'emberctl operation show \(operation.id)' has the details")
+    }
+
+    /// Follows an operation whose cut-over was asked for, and prints its result. An import that
+    /// cannot catch up goes back to following.
+    func finishCutOver(_ operation: OperationDocument) throws {
+        let last = try follow(operation)
+        guard last.isRunning else { return try report(last) }
+        throw CommandError(
+            "the cut-over was given up, and the source's writers go on",
+            details: last.blockers.map(\.message),
+            hint: "try again with 'emberctl operation cutover \(last.id)'")
     }
 
     private func poll(_ first: OperationDocument) throws -> OperationDocument {

@@ -26,10 +26,11 @@ extension OperationDocument {
     /// Whether it has done all that it can do before somebody asks for the cut-over.
     var awaitsCutOver: Bool {
         guard isRunning else { return false }
-        guard let migration else { return self.import != nil && phase == "following" }
+        guard let migration else {
+            return self.import != nil && phase == "following" && request?.import?.file == nil
+        }
         let states = migration.moves.compactMap(\.progress?.state)
-        return migration.options.cutover == CutOver.manual.rawValue
-            && states.contains(MoveState.ready.rawValue)
+        return migration.options.cutover == CutOver.manual.rawValue && phase == "ready"
             && !states.contains { $0 == "copying" || $0 == "securing" }
     }
 
@@ -45,12 +46,15 @@ extension OperationDocument {
             }
             progress.add(eta: keyImport.eta_ms)
         }
-        if let blocker = blockers.first { progress.details.append("waiting: \(blocker.message)") }
+        if awaitsCutOver {
+            progress = OperationProgress(label: "waiting for 'emberctl operation cutover'")
+        }
+        if let blocker = blockers.first { progress.details.append("blocked: \(blocker.message)") }
         return progress
     }
 
     /// The last words of a command about an operation that runs, or has succeeded.
-    var outcome: [StyledText] {
+    func outcome(in topology: TopologyDocument? = nil) -> [StyledText] {
         if awaitsCutOver {
             return [
                 "The \(kind) has copied the keys, and follows their changes.",
@@ -61,15 +65,14 @@ extension OperationDocument {
             return ["The \(kind) runs.", "  Follow it:  emberctl operation wait \(id)"]
         }
         let time = Format.duration(from: created_at, to: ended_at)
-        var result = ""
-        if let migration {
-            result =
-                ": moved \(Format.count(migration.slots_moved, "slot")) "
-                + "with \(Format.count(migration.keys_moved, "key"))"
-        } else if let keyImport = self.import {
-            result = ": copied \(Format.count(keyImport.keys_copied, "key"))"
+        let clause = result(in: topology).map { ": " + $0 } ?? ""
+        var lines: [StyledText] = ["The \(kind) has \("succeeded", .green) in \(time)\(clause)."]
+        for thing in self.import?.left_out ?? [] { lines.append("  Left out: \(thing)") }
+        if request?.import?.source != nil {
+            lines.append(
+                "Send the clients to this cluster within ten minutes, and stop the source.")
         }
-        return ["The \(kind) has \("succeeded", .green) in \(time)\(result)."]
+        return lines
     }
 }
 

@@ -36,8 +36,15 @@ final class APIClient: Sendable {
     var endpoint: Endpoint { state.withLock { $0.endpoints[0] } }
 
     /// A client with the same credentials that talks to one node only.
-    func pinned(to endpoint: Endpoint) -> APIClient {
-        APIClient(endpoints: [endpoint], credentials: credentials, retryTimeout: retryTimeout)
+    func pinned(to endpoint: Endpoint, retryTimeout: Duration? = nil) -> APIClient {
+        let client = APIClient(
+            endpoints: [endpoint], credentials: credentials,
+            retryTimeout: retryTimeout ?? self.retryTimeout)
+        // It takes an open connection along, which saves a TLS handshake.
+        if let connection = state.withLock({ $0.idle.popLast() }) {
+            client.state.withLock { $0.idle.append(connection) }
+        }
+        return client
     }
 
     /// The API of a node: with TLS if the present endpoint has it.
@@ -110,7 +117,7 @@ final class APIClient: Sendable {
 
     private func send(_ request: APIRequest, download: Download?) throws -> APIResponse {
         var request = request
-        if request.method == "POST", request.headers["Idempotency-Key"] == nil {
+        if request.method == "POST", request.needsKey, request.headers["Idempotency-Key"] == nil {
             let parts = (0..<2).map { _ in String(UInt64.random(in: 0 ... .max), radix: 16) }
             request.headers["Idempotency-Key"] = "emberctl-" + parts.joined()
         }
@@ -177,7 +184,7 @@ final class APIClient: Sendable {
     }
 
     /// Makes the endpoint the last one to be tried.
-    private func demote(_ endpoint: Endpoint) {
+    func demote(_ endpoint: Endpoint) {
         state.withLock { state in
             let others = state.endpoints.filter { $0 != endpoint }
             state.endpoints = others + [endpoint]

@@ -27,6 +27,8 @@ struct APIRequest {
     var timeout: Duration
     /// Whether a node's "try again" is followed. A node that does not answer is always skipped.
     var isRetried = true
+    /// Whether a `POST` gets an idempotency key.
+    var needsKey = true
 
     init(_ method: String, _ path: String, query: [String: String] = [:]) {
         self.method = method

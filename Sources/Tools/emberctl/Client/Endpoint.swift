@@ -17,7 +17,7 @@ struct Endpoint: Hashable, Sendable, CustomStringConvertible {
     /// Reads `[http[s]://]HOST[:PORT]`, with an IPv6 address in brackets.
     ///
     /// - Parameter usesTLS: Applies when the text names no scheme.
-    init?(_ text: String, usesTLS: Bool) {
+    init?(_ text: String, usesTLS: Bool, defaultPort: UInt16 = Endpoint.defaultPort) {
         var rest = text[...]
         self.usesTLS = usesTLS
         for (scheme, isSecure) in [("http://", false), ("https://", true)]
@@ -26,7 +26,7 @@ struct Endpoint: Hashable, Sendable, CustomStringConvertible {
             self.usesTLS = isSecure
         }
         if rest.last == "/" { rest = rest.dropLast() }
-        port = Self.defaultPort
+        port = defaultPort
         if rest.last != "]", let colon = rest.lastIndex(of: ":") {
             guard let number = UInt16(rest[colon...].dropFirst()), number > 0 else { return nil }
             port = number

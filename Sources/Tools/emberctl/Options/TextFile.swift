@@ -26,15 +26,13 @@ enum TextFile {
         throw CommandError("\(path) is larger than 1 MiB", status: .usage)
     }
 
-    /// The one line of a file that holds a token or a password.
+    /// The first line of a file that holds a token or a password. A node's bootstrap token file has
+    /// several while its token is replaced.
     static func secret(_ path: String) throws -> String {
-        let lines = try read(path).split(whereSeparator: \.isNewline)
-        guard lines.count == 1 else {
-            throw CommandError(
-                "\(path) has \(lines.count) lines", hint: "it must hold the secret alone",
-                status: .usage)
+        guard let line = try read(path).split(whereSeparator: \.isNewline).first else {
+            throw CommandError("\(path == "-" ? "standard input" : path) is empty", status: .usage)
         }
-        return String(lines[0])
+        return String(line)
     }
 
     /// Writes a file with mode 600. After a crash it has its old content or the new one.

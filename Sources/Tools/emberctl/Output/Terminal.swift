@@ -71,11 +71,32 @@ enum Terminal {
                 hint: "add --yes to go ahead, or --dry-run to see the plan only",
                 status: .notConfirmed)
         }
+        guard try !ask(question) else { return }
+        note("Nothing was changed.")
+        throw CommandError(.notConfirmed)
+    }
+
+    /// Whether the answer is yes.
+    static func ask(_ question: String) throws -> Bool {
         note("\(question, .bold) [y/N] ", terminator: "")
         let answer = readLine()?.lowercased().filter { !$0.isWhitespace }
         try Interrupt.check()
-        guard answer != "y", answer != "yes" else { return }
-        note(answer == nil ? "\nNothing was changed." : "Nothing was changed.")
-        throw CommandError(.notConfirmed)
+        if answer == nil { note() }
+        return answer == "y" || answer == "yes"
+    }
+
+    /// Replaces the screen with the lines, as far as they fit.
+    static func redraw(_ lines: [StyledText]) {
+        let (columns, rows) = size(of: STDOUT_FILENO)
+        var shown = lines
+        if shown.count >= rows {
+            shown = Array(lines.prefix(max(rows - 2, 0)))
+            shown.append(StyledText("and \(lines.count - shown.count) more lines", .dim))
+        }
+        let inColor = hasColor(STDOUT_FILENO)
+        let text = shown.map {
+            $0.prefix(width: columns - 1).rendered(inColor: inColor) + "\u{1B}[K\n"
+        }
+        write("\u{1B}[H" + text.joined() + "\u{1B}[J")
     }
 }

@@ -1,0 +1,62 @@
+import APIDocuments
+import EmberCluster
+
+/// Shows the moves of a plan as a table: which slots go from where to where, and how much that is.
+final class MovePlan {
+    private let client: APIClient
+    /// They are read once, so that clients' writes do not make a confirmed plan a different one.
+    private lazy var keys = weights("keys")
+    private lazy var bytes = weights("memory")
+
+    init(client: APIClient) {
+        self.client = client
+    }
+
+    func lines(of plan: PlanDocument, in topology: TopologyDocument) -> [StyledText] {
+        var table = Table(
+            ["FROM", "TO", "SLOTS", "RANGES", "KEYS", "SIZE"],
+            rightAligned: ["SLOTS", "KEYS", "SIZE"])
+        let owners = topology.shards.map { (primary: $0.primary_id, slots: Self.set($0.slots)) }
+        var moves: [(source: String, target: String, slots: SlotSet)] = []
+        for step in plan.plan {
+            let target = topology.shard(withID: String(step.subject.dropFirst("shard:".count)))
+            let name = target.map { topology.name(ofNode: $0.primary_id) } ?? step.subject
+            let wanted = Self.set(step.slots)
+            for owner in owners {
+                let slots = wanted.intersection(owner.slots)
+                if !slots.isEmpty {
+                    moves.append((topology.name(ofNode: owner.primary), name, slots))
+                }
+            }
+        }
+        for move in moves.sorted(by: { $0.slots.ranges[0] < $1.slots.ranges[0] }) {
+            let ranges = move.slots.ranges.map {
+                SlotRangeDocument(start: $0.start.index, end: $0.end.index)
+            }
+            let cells = [
+                move.source, move.target, Format.count(move.slots.count), Format.slots(ranges),
+                Self.sum(keys, of: move.slots).map { Format.count($0) } ?? "-",
+                Self.sum(bytes, of: move.slots).map { Format.bytes($0) } ?? "-",
+            ]
+            table.add(cells.map { StyledText($0) })
+        }
+        return moves.isEmpty ? plan.plan.map { $0.line(in: topology) } : table.lines
+    }
+
+    private func weights(_ measure: String) -> SlotWeightsDocument? {
+        try? client.pinned(to: client.endpoint, retryTimeout: .zero)
+            .get("/v1/slots/weights", query: ["measure": measure], as: SlotWeightsDocument.self)
+    }
+
+    /// Nil unless all of the slots were reported.
+    private static func sum(_ document: SlotWeightsDocument?, of slots: SlotSet) -> UInt64? {
+        guard let document, document.weights.count == HashSlot.count,
+            set(document.unreported_slots).intersection(slots).isEmpty
+        else { return nil }
+        return slots.slots.reduce(0) { $0 &+ document.weights[$1.index] }
+    }
+
+    private static func set(_ ranges: [SlotRangeDocument]) -> SlotSet {
+        SlotSet(ranges.compactMap { SlotRange(start: $0.start, end: $0.end) })
+    }
+}

@@ -1,0 +1,138 @@
+import ArgumentParser
+
+struct ContextCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "context", abstract: "Saves the addresses and credentials of clusters.",
+        discussion: """
+            The current context applies when no option or variable names endpoints. Contexts are \
+            in ~/.config/emberctl/contexts.json, or in the file that EMBER_CONTEXTS_FILE names.
+            """, subcommands: [Save.self, Use.self, List.self, Remove.self])
+
+    /// A context without its token.
+    private struct Entry: Encodable {
+        var name: String
+        var is_current: Bool
+        var has_token: Bool
+        var context: Context
+    }
+
+    private static var names: CompletionKind {
+        .custom { _, _, _ in (try? ContextFile.load().contexts.keys.sorted()) ?? [] }
+    }
+
+    private static func entries() throws -> [Entry] {
+        let file = try ContextFile.load()
+        return file.contexts.sorted { $0.key < $1.key }.map { name, saved in
+            var context = saved
+            context.token = nil
+            return Entry(
+                name: name, is_current: name == file.current,
+                has_token: saved.token != nil || saved.token_file != nil, context: context)
+        }
+    }
+
+    struct Save: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            commandName: "set",
+            abstract: "Saves the global options under a name, or changes those of a context.",
+            discussion: """
+                It saves the paths of files. With '--token-file -' it saves the token itself. An \
+                empty value removes a setting. The first context becomes the current one.
+
+                  emberctl context set prod -e db1:7379,db2:7379 --ca-file ca.crt --token-file token
+                """)
+
+        @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func validate() throws {
+            guard !name.isEmpty else { throw ValidationError("The name must not be empty.") }
+        }
+
+        func run() throws {
+            var given = options.given
+            if given.token_file == "-" {
+                (given.token, given.token_file) = (try TextFile.secret("-"), nil)
+            }
+            try ContextFile.update { file in
+                var context = given.completed(by: file.contexts[name] ?? Context())
+                for path in [\Context.token_file, \.ca_file, \.cert_file, \.key_file] {
+                    let value = context[keyPath: path] ?? ""
+                    context[keyPath: path] = value.isEmpty ? nil : TextFile.absolute(value)
+                }
+                guard context.endpoints?.isEmpty == false else {
+                    throw CommandError("a context needs --endpoints", status: .usage)
+                }
+                _ = try context.client(retryTimeout: .zero)
+                if file.contexts.isEmpty { file.current = name }
+                file.contexts[name] = context
+            }
+            let entry = try entries().first { $0.name == name }
+            try options.output.print(entry) {
+                entry?.is_current == true
+                    ? ["Context '\(name)' is saved, and is the current one."]
+                    : ["Context '\(name)' is saved.", "  Use it:  emberctl context use \(name)"]
+            }
+        }
+    }
+
+    struct Use: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Chooses the current context.")
+
+        @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            try ContextFile.update { file in
+                _ = try file.context(named: name)
+                file.current = name
+            }
+            for variable in ["EMBER_ENDPOINTS", "EMBER_CONTEXT"]
+            where Environment.variable(variable) != nil {
+                Terminal.note("\("warning:", .yellow) \(variable) is set, and goes before it")
+            }
+            try options.output.print(["current": name]) { ["The current context is '\(name)'."] }
+        }
+    }
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the contexts. It shows no token.")
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let all = try entries()
+            var table = Table(["CURRENT", "NAME", "ENDPOINTS", "TOKEN", "CA", "CERTIFICATE"])
+            for entry in all {
+                let context = entry.context
+                let cells = [
+                    entry.is_current ? "*" : "", entry.name,
+                    (context.endpoints ?? []).joined(separator: ","),
+                    context.token_file ?? (entry.has_token ? "saved" : "-"), context.ca_file ?? "-",
+                    context.cert_file ?? "-",
+                ]
+                table.add(cells.map { StyledText($0) })
+            }
+            try options.output.print(all) {
+                all.isEmpty ? ["No contexts. 'emberctl context set' saves one."] : table.lines
+            }
+        }
+    }
+
+    struct Remove: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Forgets a context.")
+
+        @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            try ContextFile.update { file in
+                _ = try file.context(named: name)
+                file.contexts[name] = nil
+                if file.current == name { file.current = nil }
+            }
+            try options.output.print(["removed": name]) { ["Context '\(name)' is removed."] }
+        }
+    }
+}

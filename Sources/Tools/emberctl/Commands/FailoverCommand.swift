@@ -1,0 +1,62 @@
+import APIDocuments
+import ArgumentParser
+
+struct FailoverCommand: ParsableCommand {
+    enum Mode: String, ExpressibleByArgument, CaseIterable {
+        case graceful
+        case forced
+        case unsafe
+    }
+
+    static let configuration = CommandConfiguration(
+        commandName: "failover", abstract: "Makes a replica the primary of its shard.",
+        discussion: """
+            'graceful' asks the primary to hand over, and loses no write. 'forced' does not ask it, \
+            and takes a replica that is in sync. 'unsafe' takes any replica, and loses what that \
+            lacks.
+            """)
+
+    @Argument(help: ArgumentHelp("The shard, or its primary.", valueName: "shard-or-node"))
+    var subject: String
+
+    @Option(help: ArgumentHelp("The next primary; by default the best replica.", valueName: "node"))
+    var to: String?
+
+    @Option(help: "What may be lost.") var mode = Mode.graceful
+
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var follow: FollowOptions
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func run() throws {
+        let client = try options.client()
+        let (shard, node) = try client.shard(named: subject)
+        // A script that runs twice must not swap the shard back.
+        if let node, node.role == "replica", to == nil {
+            throw CommandError(
+                "\(node.address) is a replica",
+                hint: "to promote it, run 'emberctl failover \(Format.id(shard.id)) --to "
+                    + "\(node.address)'")
+        }
+        let successor = try self.successor(in: shard, client)
+        let level = try client.get("/v1/cluster", as: ClusterDocument.self).feature_level
+        let body = FailoverRequestDocument(
+            shard_id: shard.id, mode: mode.rawValue, target_node_id: successor,
+            expected_primary_id: level >= 4 ? shard.primary_id : nil)
+        var failover = Change(try APIRequest("POST", "/v1/failovers", json: body))
+        failover.describe = { _, topology in
+            let next = successor.map(topology.name(ofNode:)) ?? "the replica with the most data"
+            return ["fail over \(topology.name(ofShard: shard.id)) to \(next), \(mode.rawValue)"]
+        }
+        try failover.start(with: client, change, follow, output: options.output)
+    }
+
+    /// A handover goes to the replica that the plan names. In the other modes the leader chooses,
+    /// because only it learns which replica has the most data.
+    private func successor(in shard: ShardDocument, _ client: APIClient) throws -> String? {
+        if let to { return try client.node(named: to).id }
+        guard mode == .graceful else { return nil }
+        let path = "/v1/shards/\(shard.id)/failover_preview"
+        return try client.get(path, as: FailoverPreviewDocument.self).target_node_id
+    }
+}

@@ -1,0 +1,85 @@
+import APIDocuments
+import ArgumentParser
+
+struct FormationCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "cluster", abstract: "Forms a cluster.", subcommands: [Create.self])
+
+    struct Create: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Makes one cluster of new nodes, and spreads the slots over its shards.",
+            discussion: """
+                The members of a shard get different zones or hosts, as far as possible. If \
+                nothing names endpoints, the first node gets the request, 1000 above its port.
+
+                  emberctl cluster create 10.0.0.{1..6}:6379 --replicas-per-shard 1
+                """)
+
+        @Argument(help: ArgumentHelp("The Redis address of each node.", valueName: "address"))
+        var addresses: [NodeAddressArgument]
+
+        @Option(help: ArgumentHelp("Replicas of each primary.", valueName: "count"))
+        var replicasPerShard = 0
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client(fallback: addresses[0].api)
+            let manifest = ClusterManifestDocument(
+                nodes: addresses.map { NodeTargetDocument(address: $0.text, bus_port: $0.busPort) },
+                replicas_per_shard: replicasPerShard == 0 ? nil : replicasPerShard)
+            var creation = Change(try APIRequest("POST", "/v1/cluster/bootstrap", json: manifest))
+            creation.whenEmpty = "These nodes are a cluster already."
+            creation.describe = { plan, topology in
+                // A context for another cluster must not make that one take these nodes.
+                guard topology.slots_assigned == 0 else {
+                    throw CommandError(
+                        "the cluster at \(client.endpoint) is formed already",
+                        hint: "grow it with 'emberctl node add'; for a new cluster, add "
+                            + "--endpoints \(addresses[0].api)")
+                }
+                return Self.shards(of: plan, in: topology).lines
+            }
+            try creation.start(with: client, change, follow, output: options.output)
+        }
+
+        private static func shards(of plan: PlanDocument, in topology: TopologyDocument) -> Table {
+            func label(_ step: PlanStepDocument) -> String {
+                let zone = step.zone ?? ""
+                return topology.name(ofSubject: step.subject) + (zone.isEmpty ? "" : " (\(zone))")
+            }
+            var table = Table(["SLOTS", "PRIMARY", "REPLICAS"])
+            for step in plan.plan where step.action == "assign_slots" {
+                let primary = topology.name(ofSubject: step.subject)
+                let replicas = plan.plan.filter { $0.primary_address == primary }.map(label)
+                table.add([
+                    StyledText(Format.slots(step.slots)), StyledText(label(step)),
+                    StyledText(replicas.isEmpty ? "-" : replicas.joined(separator: ", ")),
+                ])
+            }
+            return table
+        }
+    }
+}
+
+/// The Redis address of a node that is no member yet: `HOST[:PORT][@BUSPORT]`.
+struct NodeAddressArgument: ExpressibleByArgument {
+    /// As `host:port`.
+    let text: String
+    let busPort: Int?
+    /// Where its API is, unless a setting has moved that.
+    let api: String
+
+    init?(argument: String) {
+        let parts = argument.split(separator: "@", maxSplits: 1, omittingEmptySubsequences: false)
+        guard !argument.contains("/"),
+            let address = Endpoint(String(parts[0]), usesTLS: false, defaultPort: 6379)
+        else { return nil }
+        busPort = parts.count == 2 ? Int(parts[1]) : nil
+        guard parts.count == 1 || busPort != nil else { return nil }
+        text = Endpoint.authority(address.host, address.port)
+        api = Endpoint.authority(address.host, address.port &+ 1_000)
+    }
+}

@@ -1,0 +1,86 @@
+import APIDocuments
+import ArgumentParser
+import Glibc
+
+struct ImportCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "import", abstract: "Takes over the keys of a running Redis or Valkey.",
+        discussion: """
+            It copies the keys, and then follows their changes. Write to the source only, until \
+            the cut-over. That holds the source's writers back for ten minutes, in which you send \
+            the clients to this cluster.
+            """)
+
+    @Argument(help: "The address of a primary, or of any node of a cluster.")
+    var source: String?
+
+    @Option(help: ArgumentHelp("An RDB file in the data directory of the node.", valueName: "name"))
+    var file: String?
+
+    @Option(help: "An ACL user of the source.") var username: String?
+
+    @Option(
+        help: ArgumentHelp("Has the source's password; - is standard input.", valueName: "file"),
+        completion: .file())
+    var passwordFile: String?
+
+    @Flag(help: "The source speaks TLS.") var tls = false
+    @Flag(help: "This cluster may have keys already.") var merge = false
+    @Flag(help: "Leaves out what this cluster does not store.") var partial = false
+    @Flag(help: "Cuts over as soon as the keys are copied.") var cutover = false
+
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var follow: FollowOptions
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func validate() throws {
+        guard (source == nil) != (file == nil) else {
+            throw ValidationError("Name either a source or a --file.")
+        }
+        guard !cutover || (file == nil && !follow.noWait) else {
+            throw ValidationError("--cutover goes neither with --file nor with --no-wait.")
+        }
+    }
+
+    func run() throws {
+        let client = try options.client()
+        try client.topology()
+        // Only one node has the file.
+        let starter = file == nil ? client : client.pinned(to: client.endpoint)
+        guard
+            let response = try plannedChange().apply(with: starter, change, output: options.output)
+        else { return }
+        let follower = OperationFollower(
+            client: client, output: options.output, timeout: follow.timeout?.duration)
+        var operation: OperationDocument = try response.decode()
+        if !follow.noWait { operation = try follower.follow(operation) }
+        if operation.awaitsCutOver, !follow.noWait, try cutover || asksForCutOver(operation) {
+            var request = operation.action("cutover")
+            request.headers["X-Reason"] = change.reason
+            return try follower.finishCutOver(client.send(request).decode())
+        }
+        try follower.report(operation)
+    }
+
+    private func plannedChange() throws -> Change {
+        let body = ImportRequestDocument(
+            source: source, file: file, username: username,
+            password: try passwordFile.map(TextFile.secret), merge: merge, partial: partial,
+            tls: tls ? true : nil)
+        var keyImport = Change(try APIRequest("POST", "/v1/imports", json: body))
+        // The dry run scans each source for some seconds.
+        keyImport.request.timeout = .seconds(60)
+        keyImport.describe = { plan, topology in
+            let steps = plan.plan.map { $0.line(in: topology) }
+            return cutover ? steps + [OperationDocument.importCutOverStep] : steps
+        }
+        return keyImport
+    }
+
+    private func asksForCutOver(_ operation: OperationDocument) throws -> Bool {
+        guard !change.yes, isatty(STDIN_FILENO) == 1 else { return false }
+        Terminal.note("The keys are copied, and import \(operation.id) follows their changes.")
+        Terminal.note("Next: \(OperationDocument.importCutOverStep).")
+        return try Terminal.ask("Cut over now?")
+    }
+}

@@ -1,0 +1,175 @@
+import APIDocuments
+import ArgumentParser
+
+struct NodeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "node", abstract: "Lists, adds, drains and removes nodes.",
+        discussion: "A member goes by its id, the first digits of that, or its Redis address.",
+        subcommands: [List.self, Add.self, Replicate.self, Drain.self, Remove.self])
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Lists the members.")
+
+        @Option(help: "Only primary or replica.", completion: .list(["primary", "replica"]))
+        var role: String?
+
+        @Option(help: "Only those of this zone.") var zone: String?
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let filters = ["role": role, "zone": zone].compactMapValues { $0 }
+            let nodes = try options.client()
+                .list("/v1/nodes", \NodeListDocument.nodes, query: filters)
+                .sorted { ($0.host, $0.resp_port) < ($1.host, $1.resp_port) }
+            var table = Table(
+                ["NODE", "ADDRESS", "API", "ROLE", "SHARD", "SLOTS", "ZONE", "STATE", "RAFT"],
+                rightAligned: ["SLOTS"])
+            for node in nodes {
+                let texts = [
+                    Format.id(node.id), node.address, Endpoint.authority(node.host, node.http_port),
+                    node.role, Format.id(node.shard_id), Format.count(node.slot_count),
+                    node.zone.isEmpty ? "-" : node.zone,
+                ]
+                let raft =
+                    node.is_leader ? "leader" : node.raft_role == "none" ? "-" : node.raft_role
+                table.add(texts.map { StyledText($0) } + [node.styledHealth, StyledText(raft)])
+            }
+            try options.output.print(nodes) { table.lines }
+        }
+    }
+
+    struct Add: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Adds a new node, as a replica or as a shard without slots.",
+            discussion: "'emberctl rebalance' then gives a new shard its share of the slots.")
+
+        @Argument(help: "Its Redis address; @PORT after it names another bus port.")
+        var address: NodeAddressArgument
+
+        @Option(help: ArgumentHelp("Makes it a replica of this primary.", valueName: "node"))
+        var replicaOf: String?
+
+        @Flag(help: "It takes the address of a member that is gone.")
+        var takeOverAddress = false
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let body = NodeAdditionDocument(
+                address: address.text, bus_port: address.busPort,
+                take_over_address: takeOverAddress ? true : nil)
+            var join = Change(try APIRequest("POST", "/v1/nodes", json: body))
+            if takeOverAddress {
+                // The plan is empty, because a member is listed at that address.
+                join.unplannedSteps = ["add \(address.text) in place of the member that is gone"]
+            }
+            guard let replicaOf else {
+                return try join.start(with: client, change, follow, output: options.output)
+            }
+            let replication = try Replication(of: replicaOf, client, follow, options.output)
+            if !takeOverAddress, let member = try? client.node(named: address.text) {
+                return try replication.attach(member, change)
+            }
+            try add(by: join, then: replication)
+        }
+
+        /// One plan and one question cover both steps.
+        private func add(by join: Change, then replication: Replication) throws {
+            let (client, primary) = (replication.client, replication.primary.address)
+            var join = join
+            if takeOverAddress { join.unplannedSteps.append("make it a replica of \(primary)") }
+            join.describe = { plan, topology in
+                plan.plan.map { $0.line(in: topology) }
+                    + ["make \(address.text) a replica of \(primary)"]
+            }
+            guard let response = try join.apply(with: client, change, output: options.output)
+            else { return }
+            let follower = OperationFollower(
+                client: client, output: options.output, timeout: follow.timeout?.duration)
+            do {
+                let operation = try follower.follow(response.decode())
+                guard operation.state == "succeeded" else { return try follower.report(operation) }
+            } catch let error as CommandError where error.status != .failure {
+                Terminal.note("After the join:  emberctl node replicate \(address.text) \(primary)")
+                throw error
+            }
+            var request = try replication.request(for: client.node(named: address.text))
+            request.headers["X-Reason"] = change.reason
+            try replication.finish(client.send(request).decode())
+        }
+    }
+
+    struct Replicate: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Makes a member the replica of a primary, and waits until it is in sync.")
+
+        @Argument(help: "A replica, or a primary without slots.") var node: String
+        @Argument(help: "The primary, or its shard.") var primary: String
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            try Replication(of: primary, client, follow, options.output)
+                .attach(client.node(named: node), change)
+        }
+    }
+
+    struct Drain: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lets other nodes serve what a node serves, before it is stopped or removed.",
+            discussion: "A replica takes over. If there is none, the slots move to other shards.")
+
+        @Argument(help: "Its id or address.") var node: String
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let body = DrainRequestDocument(node_id: member.id)
+            var drain = Change(try APIRequest("POST", "/v1/drains", json: body))
+            let moves = MovePlan(client: client)
+            drain.describe = { plan, topology in
+                guard plan.plan.first?.action == "fail_over" else {
+                    return moves.lines(of: plan, in: topology)
+                }
+                return ["hand \(topology.name(ofShard: member.shard_id)) over to a replica"]
+            }
+            drain.whenEmpty = "Nothing to do: \(member.address) serves no slots."
+            // The plan is empty while a drain of this node runs. The request then returns that one.
+            if member.slot_count > 0 { drain.unplannedSteps = ["follow the drain that runs"] }
+            try drain.start(with: client, change, follow, output: options.output)
+        }
+    }
+
+    struct Remove: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Removes a node that serves no slots from the cluster.")
+
+        @Argument(help: "Its id or address.") var node: String
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let member = try client.node(named: node)
+            let removal = Change(APIRequest("DELETE", "/v1/nodes/\(member.id)"))
+            guard try removal.apply(with: client, change, output: options.output) != nil else {
+                return
+            }
+            try options.output.print(member) {
+                ["\(member.address) is removed. If it runs, it is now a cluster of its own."]
+            }
+        }
+    }
+}

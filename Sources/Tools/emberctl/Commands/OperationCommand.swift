@@ -1,0 +1,259 @@
+import APIDocuments
+import ArgumentParser
+
+struct OperationCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "operation", abstract: "Shows, follows and steers long actions.",
+        discussion: "An operation goes by its id, or by a unique beginning or end of that.",
+        subcommands: [
+            List.self, Show.self, Wait.self, Pause.self, Resume.self, Update.self, Cutover.self,
+            Cancel.self, Acknowledge.self,
+        ])
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists operations, the newest first.")
+
+        @Option(
+            help: "Only this kind, such as migration.",
+            completion: .list(OperationKind.allCases.map(\.rawValue)))
+        var kind: String?
+
+        @Option(
+            help: "Only running, succeeded, failed or cancelled ones.",
+            completion: .list(OperationState.allCases.map(\.rawValue)))
+        var state: String?
+
+        @Option(help: ArgumentHelp("The most that are shown.", valueName: "count"))
+        var limit = 20
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func validate() throws {
+            guard limit > 0 else { throw ValidationError("--limit must be at least 1.") }
+        }
+
+        func run() throws {
+            let client = try options.client()
+            let operations = try client.list(
+                "/v1/operations", \OperationListDocument.operations,
+                query: ["kind": kind, "state": state].compactMapValues { $0 }, limit: limit)
+            try options.output.print(operations) {
+                guard !operations.isEmpty else { return ["No operations."] }
+                let topology = try client.topology()
+                var table = Table(
+                    ["ID", "KIND", "STATE", "AGE", "TOOK", "DETAIL"], rightAligned: ["AGE", "TOOK"])
+                for operation in operations {
+                    let took = operation.ended_at.map {
+                        Format.duration(from: operation.created_at, to: $0)
+                    }
+                    table.add([
+                        StyledText(operation.id), StyledText(operation.kind), operation.styledState,
+                        StyledText(Format.duration(from: operation.created_at)),
+                        StyledText(took ?? "-"), StyledText(operation.detail(in: topology)),
+                    ])
+                }
+                return table.lines
+            }
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Shows one operation.")
+
+        @Argument(help: "The operation.") var id: String
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let operation = try client.operation(named: id)
+            try options.output.print(operation) { try operation.lines(in: client.topology()) }
+        }
+    }
+
+    struct Wait: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Follows an operation to its end, and exits with 1 unless it succeeds.")
+
+        @Argument(help: "The operation.") var id: String
+
+        @Flag(help: "Also returns when only the cut-over is missing.") var ready = false
+
+        @Option(help: ArgumentHelp("Stops following after this time.", valueName: "duration"))
+        var timeout: TimeSpan?
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            try client.topology()
+            let follower = OperationFollower(
+                client: client, output: options.output, timeout: timeout?.duration,
+                stopsAtCutOver: ready)
+            try follower.report(follower.follow(client.operation(named: id)))
+        }
+    }
+
+    /// The arguments of the commands that change an operation.
+    struct Steering: ParsableArguments {
+        @Argument(help: "The operation.") var id: String
+        @OptionGroup var change: ChangeOptions
+
+        /// Plans the step, asks, and returns the changed operation. Nil if nothing was sent.
+        func apply(
+            _ client: APIClient, _ output: OutputFormat,
+            _ step: (OperationDocument) throws -> (request: APIRequest, text: StyledText)
+        ) throws -> OperationDocument? {
+            let (request, text) = try step(client.operation(named: id))
+            var steering = Change(request)
+            steering.describe = { _, _ in [text] }
+            // An operation changes with each of its steps. The order holds whatever its progress.
+            steering.bind = { _, _ in }
+            return try steering.apply(with: client, change, output: output)?.decode()
+        }
+    }
+
+    struct Pause: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Pauses an operation that moves slots.")
+
+        @OptionGroup var steering: Steering
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let paused = try steering.apply(options.client(), options.output) {
+                ($0.action("pause"), "pause \($0.kind) \($0.id)")
+            }
+            guard let paused else { return }
+            try options.output.print(paused) {
+                [
+                    "The \(paused.kind) is paused.",
+                    "  Resume it:  emberctl operation resume \(paused.id)",
+                ]
+            }
+        }
+    }
+
+    struct Resume: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Lets a paused operation go on.")
+
+        @OptionGroup var steering: Steering
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let resumed = try steering.apply(options.client(), options.output) {
+                ($0.action("resume"), "resume \($0.kind) \($0.id)")
+            }
+            if let resumed { try options.output.print(resumed) { resumed.outcome() } }
+        }
+    }
+
+    struct Update: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Changes the rate or the priority of an operation that moves slots.")
+
+        @OptionGroup var steering: Steering
+        @OptionGroup var move: MoveOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func validate() throws {
+            guard move.document != MigrationOptionsDocument() else {
+                throw ValidationError("Say what to change, such as --rate.")
+            }
+        }
+
+        func run() throws {
+            let updated = try steering.apply(options.client(), options.output) {
+                (
+                    try APIRequest("PATCH", "/v1/operations/\($0.id)", json: move.document),
+                    "give \($0.kind) \($0.id) \(move.document.summary)"
+                )
+            }
+            if let updated { try options.output.print(updated) { updated.outcome() } }
+        }
+    }
+
+    struct Cutover: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Finishes an import, or a move with --manual-cutover.")
+
+        @OptionGroup var steering: Steering
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let operation = try steering.apply(client, options.output) { operation in
+                let step: StyledText =
+                    operation.import == nil
+                    ? "let the slots of \(operation.kind) \(operation.id) change hands"
+                    : OperationDocument.importCutOverStep
+                return (operation.action("cutover"), step)
+            }
+            guard let operation else { return }
+            let follower = OperationFollower(
+                client: client, output: options.output, timeout: follow.timeout?.duration)
+            try follow.noWait ? follower.report(operation) : follower.finishCutOver(operation)
+        }
+    }
+
+    struct Cancel: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stops an operation. What it has done stays.")
+
+        @OptionGroup var steering: Steering
+
+        @Flag(help: "Closes an open slot of which one side is gone, and loses that side's keys.")
+        var unsafe = false
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let operation = try steering.apply(client, options.output) { operation in
+                var request = operation.action("cancel")
+                guard self.unsafe else {
+                    return (request, "cancel \(operation.kind) \(operation.id); what is done stays")
+                }
+                request.query["unsafe"] = "true"
+                return (request, "cancel \(operation.kind) \(operation.id), and lose keys")
+            }
+            guard let operation else { return }
+            // An open slot brings its keys back first.
+            let follower = OperationFollower(
+                client: client, output: options.output, stopsAtCutOver: false)
+            let ended = try follower.follow(operation)
+            guard ended.state == "cancelled" else { return try follower.report(ended) }
+            try options.output.print(ended) { ["The \(ended.kind) is cancelled."] }
+        }
+    }
+
+    struct Acknowledge: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Acknowledges a failover, so that it blocks no further automatic ones.")
+
+        @OptionGroup var steering: Steering
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let failover = try steering.apply(options.client(), options.output) {
+                ($0.action("acknowledge", in: "failovers"), "acknowledge failover \($0.id)")
+            }
+            guard let failover else { return }
+            try options.output.print(failover) { ["The failover is acknowledged."] }
+        }
+    }
+}
+
+extension OperationDocument {
+    static let importCutOverStep: StyledText =
+        "cut over: hold the source's writers back for ten minutes, and take their last changes"
+
+    /// Such a request does the same however often it is sent. It has no idempotency key, because
+    /// a cluster below feature level 4 would refuse one.
+    func action(_ action: String, in collection: String = "operations") -> APIRequest {
+        var request = APIRequest("POST", "/v1/\(collection)/\(id)/\(action)")
+        request.needsKey = false
+        return request
+    }
+}

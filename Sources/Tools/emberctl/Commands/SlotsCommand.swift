@@ -1,0 +1,124 @@
+import APIDocuments
+import ArgumentParser
+import EmberCluster
+
+struct SlotsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "slots", abstract: "Moves slots between shards.", subcommands: [Move.self])
+
+    struct Move: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Moves slots with their keys to another shard, while clients go on.",
+            discussion: "  emberctl slots move 0-999,5000 --to 10.0.0.2:6379 --rate 20MB")
+
+        @Argument(help: "Slots and ranges of them, separated by commas.", transform: Move.parse)
+        var ranges: SlotSet
+
+        @Option(help: ArgumentHelp("The shard that gets them, or a node of it.", valueName: "node"))
+        var to: String
+
+        @OptionGroup var move: MoveOptions
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var follow: FollowOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let body = MigrationRequestDocument(
+                slots: ranges.ranges.map { SlotRangeInput($0) },
+                target_shard_id: try client.shard(named: to).shard.id, options: move.document)
+            var migration = Change(try APIRequest("POST", "/v1/migrations", json: body))
+            migration.describe = MovePlan(client: client).lines
+            migration.whenEmpty = "Nothing to do: that shard has these slots."
+            try migration.start(with: client, change, follow, output: options.output)
+        }
+
+        private static func parse(_ text: String) throws -> SlotSet {
+            let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+            let ranges = parts.compactMap { SlotRange($0) }
+            guard ranges.count == parts.count else {
+                throw ValidationError("write slots from 0 to 16383, as in 0-999,5000")
+            }
+            return SlotSet(ranges)
+        }
+    }
+}
+
+struct RebalanceCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "rebalance", abstract: "Spreads the slots evenly over the shards.",
+        discussion: "It makes exactly the moves that its plan shows.")
+
+    @Option(
+        help: ArgumentHelp("Evens out slots, keys, memory or traffic.", valueName: "measure"),
+        completion: .list(RebalanceStrategy.allCases.map(\.rawValue)))
+    var by = RebalanceStrategy.slots.rawValue
+
+    @Option(
+        help: ArgumentHelp(
+            "Gives a shard a larger or smaller share than 1; 0 empties it. May be repeated.",
+            valueName: "node=weight"))
+    var weight: [String] = []
+
+    @Option(
+        help: ArgumentHelp(
+            "Moves nothing while no shard is further from its share.", valueName: "percent"))
+    var threshold: Int?
+
+    @OptionGroup var move: MoveOptions
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var follow: FollowOptions
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func validate() throws {
+        guard RebalanceStrategy(rawValue: by) != nil else {
+            throw ValidationError("--by takes slots, keys, memory or traffic.")
+        }
+    }
+
+    func run() throws {
+        let client = try options.client()
+        let weights = try weight.map { text in
+            let parts = text.split(separator: "=")
+            guard parts.count == 2, let number = Int(parts[1]) else {
+                throw CommandError("write --weight NODE=NUMBER, not '\(text)'", status: .usage)
+            }
+            let shard = try client.shard(named: String(parts[0])).shard
+            return ShardWeightDocument(shard_id: shard.id, weight: number)
+        }
+        let body = RebalanceRequestDocument(
+            strategy: by, weights: weights.isEmpty ? nil : weights, threshold_percent: threshold,
+            options: move.document)
+        var rebalance = Change(try APIRequest("POST", "/v1/rebalances", json: body))
+        rebalance.describe = MovePlan(client: client).lines
+        rebalance.whenEmpty = "Nothing to do: the shards are balanced."
+        rebalance.bind = { request, plan in
+            try request.setBody(
+                RebalanceRequestDocument(
+                    plan: plan.plan, based_on_revision: plan.based_on_revision,
+                    options: move.document))
+        }
+        try rebalance.start(with: client, change, follow, output: options.output)
+    }
+}
+
+/// How slots are moved.
+struct MoveOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Bytes a second that each shard sends, as in 20MB; 0 lifts the limit.",
+            valueName: "bytes"))
+    var rate: ByteCount?
+
+    @Option(help: ArgumentHelp("From 0 to 9. The highest goes first.", valueName: "number"))
+    var priority: Int?
+
+    @Flag(help: "Copies the keys, and then waits for 'emberctl operation cutover'.")
+    var manualCutover = false
+
+    var document: MigrationOptionsDocument {
+        MigrationOptionsDocument(
+            bytes_per_second: rate.map { UInt64($0.bytes) }, priority: priority,
+            cutover: manualCutover ? "manual" : nil)
+    }
+}

@@ -1,0 +1,98 @@
+import APIDocuments
+import ArgumentParser
+import EmberCluster
+import JSONCoding
+
+struct ProblemsCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "problems", abstract: "Lists what is wrong, and what to do about it.")
+
+    @Option(
+        help: ArgumentHelp("Only those that are critical, warning or info.", valueName: "level"),
+        completion: .list(["critical", "warning", "info"]))
+    var severity: String?
+
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func run() throws {
+        let problems = try options.client().list(
+            "/v1/cluster/problems", \FindingListDocument.problems,
+            query: ["severity": severity].compactMapValues { $0 })
+        try options.output.print(problems) {
+            problems.isEmpty ? ["No problems."] : Array(problems.map(lines).joined(separator: [""]))
+        }
+    }
+
+    private func lines(of finding: FindingDocument) -> [StyledText] {
+        let age = Format.duration(from: finding.began_at)
+        let commands: [StyledText] = finding.commands.map {
+            "    \(Remedy.command(for: $0), .cyan)"
+        }
+        return [
+            "\(finding.severity, finding.style)  \(finding.code, .bold), for \(age)",
+            "  \(finding.evidence)", "  To do: \(finding.remedy)",
+        ] + commands
+    }
+}
+
+/// The nodes propose `curl` commands. These lack the user's credentials, and show no plan.
+enum Remedy {
+    /// The `emberctl` command that does the same, or else the line as it is.
+    static func command(for line: String) -> String {
+        // curl -s [-X METHOD] 'URL' [--json 'BODY']
+        let parts = line.split(separator: "'")
+        guard line.hasPrefix("curl "), parts.count >= 2 else { return line }
+        let method = parts[0].split(separator: " ").dropFirst(3).first ?? "GET"
+        let path = parts[1].prefix { $0 != "?" }.split(separator: "/").dropFirst(3)
+        let body = parts.count > 3 ? Array(parts[3].utf8) : []
+        return arguments(String(method), path.map(String.init), body).map { "emberctl " + $0 }
+            ?? line
+    }
+
+    private static func arguments(_ method: String, _ path: [String], _ body: [UInt8]) -> String? {
+        func read<T: Decodable>(_ type: T.Type) -> T? { try? JSONReader.read(type, from: body) }
+        func short(_ id: String) -> String { id.count == 40 ? Format.id(id) : id }
+        let id = path.count > 1 ? short(path[1]) : ""
+        switch (method, path.first ?? "", path.count > 2 ? path[2] : "") {
+        case ("POST", "nodes", ""):
+            return read(NodeAdditionDocument.self).map { "node add \($0.address)" }
+        case ("DELETE", "nodes", ""):
+            return "node remove \(id)"
+        case ("PUT", "nodes", "replication"):
+            return read(ReplicationDocument.self).map {
+                "node replicate \(id) \(short($0.primary_id))"
+            }
+        case ("POST", "drains", ""):
+            return read(DrainRequestDocument.self).map { "node drain \(short($0.node_id))" }
+        case ("POST", "cluster", "") where id == "bootstrap":
+            return read(ClusterManifestDocument.self).map {
+                "cluster create " + $0.nodes.map(\.address).joined(separator: " ")
+            }
+        case ("POST", "failovers", ""):
+            return read(FailoverRequestDocument.self).map {
+                "failover \(short($0.shard_id)) --mode \($0.mode ?? "graceful")"
+            }
+        case ("POST", "failovers", "acknowledge"):
+            return "operation acknowledge \(id)"
+        case ("GET", "shards", "failover_preview"):
+            return "failover \(id) --mode forced --dry-run"
+        case ("POST", "migrations", ""):
+            return read(MigrationRequestDocument.self).map {
+                let slots = $0.slots.map(\.range.description).joined(separator: ",")
+                return "slots move \(slots) --to \(short($0.target_shard_id))"
+            }
+        case ("POST", "rebalances", ""):
+            return read(RebalanceRequestDocument.self).map {
+                "rebalance --by \($0.strategy ?? "slots")"
+            }
+        case ("GET", "operations", ""):
+            return "operation show \(id)"
+        case ("GET", "raft", ""):
+            return "node list"
+        case ("GET", "shards", "replication"):
+            return "status --watch"
+        default:
+            return nil
+        }
+    }
+}

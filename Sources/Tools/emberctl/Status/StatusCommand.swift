@@ -1,0 +1,64 @@
+import APIDocuments
+import ArgumentParser
+import Glibc
+
+struct StatusCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "status",
+        abstract: "Shows the cluster's health, the reasons for it, and all shards and nodes.",
+        discussion: "It needs one node, and no leader. It exits with 3 unless all is healthy.")
+
+    @Flag(name: [.short, .long], help: "Shows it again and again, until Ctrl-C.")
+    var watch = false
+
+    @Option(help: ArgumentHelp("The time between two rounds of --watch.", valueName: "duration"))
+    var interval = TimeSpan(.seconds(1))
+
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func validate() throws {
+        guard interval.duration >= .milliseconds(100) else {
+            throw ValidationError("--interval must be at least 100ms.")
+        }
+    }
+
+    func run() throws {
+        let client = try options.client()
+        guard !watch else { return try keepShowing(client) }
+        let status = try ClusterStatus(asking: client)
+        try options.output.print(status) { status.lines }
+        guard status.cluster.health == "healthy" else { throw CommandError(.unhealthy) }
+    }
+
+    /// Goes on while no node answers, because that is when an operator watches.
+    private func keepShowing(_ client: APIClient) throws {
+        var shown: [StyledText] = []
+        while true {
+            do {
+                let status = try ClusterStatus(asking: client)
+                if options.output == .json {
+                    Terminal.write(try JSONText.line(status) + "\n")
+                } else {
+                    show(status.lines, after: &shown)
+                }
+            } catch let error as CommandError where error.status == .unavailable {
+                if options.output == .json {
+                    error.report()
+                } else {
+                    show(error.lines, after: &shown)
+                }
+            }
+            try Interrupt.sleep(interval.duration)
+        }
+    }
+
+    /// A terminal is drawn anew. A file or a pipe gets each state once.
+    private func show(_ lines: [StyledText], after shown: inout [StyledText]) {
+        if Terminal.isInteractive(STDOUT_FILENO) {
+            Terminal.redraw(lines)
+        } else if lines != shown {
+            Terminal.print(lines: lines + [""])
+        }
+        shown = lines
+    }
+}

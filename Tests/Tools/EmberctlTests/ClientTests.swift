@@ -1,0 +1,108 @@
+import APIDocuments
+import Testing
+
+@testable import emberctl
+
+@Suite struct ClientTests {
+    private let node = Endpoint(host: "db", port: 7379, usesTLS: false)
+
+    private func reply(_ status: Int, _ body: String) -> APIResponse {
+        APIResponse(endpoint: node, status: status, body: Array(body.utf8))
+    }
+
+    private func refusal(_ status: Int, _ code: String, retryable: Bool) -> APIResponse {
+        reply(
+            status,
+            """
+            {"type": "", "title": "", "status": \(status), "detail": "no", "instance": "",
+             "code": "\(code)", "retryable": \(retryable)}
+            """)
+    }
+
+    private func retry(_ method: String) -> RetryState {
+        RetryState(for: APIRequest(method, "/"), until: .now + .seconds(600))
+    }
+
+    @Test func `an endpoint is a host, with or without a scheme and a port`() {
+        let texts = ["db", "db:1/", "https://[::1]", "[::1]:2"]
+        #expect(
+            texts.map { Endpoint($0, usesTLS: false)?.description } == [
+                "http://db:7379", "http://db:1", "https://[::1]:7379", "http://[::1]:2",
+            ])
+        for text in ["", ":1", "db:0", "db:65536", "::1", "db/v1", "user@db", "file:///etc"] {
+            #expect(Endpoint(text, usesTLS: false) == nil, "\(text)")
+        }
+    }
+
+    @Test func `a name cannot leave its place in the URL`() {
+        let request = APIRequest("GET", "/" + APIRequest.escape("a/b?"), query: ["k": "é &+"])
+        #expect(request.target == "/a%2fb%3f?k=%c3%a9%20%26%2b")
+    }
+
+    @Test func `fields and values of a later version are tolerated`() throws {
+        let json = """
+            {"id": "1", "kind": "defrag", "state": "running", "phase": "new_phase", "subject": "disk:7",
+             "created_by": "", "created_at": "", "revision": 1, "is_cancellable": true, "defrag": {},
+             "request": {"defrag": {"depth": 3}},
+             "blockers": [{"code": "busy_disk", "subject": "", "message": "busy", "more": 1}]}
+            """
+        let operation: OperationDocument = try reply(200, json).decode()
+        #expect(operation.progress.summary == "new phase, blocked: busy")
+        #expect(operation.blockers.map(\.hint) == [nil])
+    }
+
+    @Test func `a read ends when no node answers, and a change of unknown outcome goes on`() throws
+    {
+        let lost = TransportError(reason: "reset", wasSent: true, isAboutTLS: false)
+        var (read, change) = (retry("GET"), retry("POST"))
+        try read.record(lost, at: node)
+        try change.record(lost, at: node)
+        let error = #expect(throws: CommandError.self) { try read.endRound() }
+        #expect(error?.status == .unavailable)
+        let pauses = [try change.endRound(), try change.endRound()]
+        #expect(pauses == [.milliseconds(50), .milliseconds(100)])
+    }
+
+    @Test func `only a refusal that may pass is retried, also one with an unknown code`() throws {
+        var state = retry("POST")
+        try state.record(refusal(503, "new_code", retryable: true))
+        _ = try state.endRound()
+        let error = #expect(throws: CommandError.self) {
+            try state.record(refusal(403, "forbidden", retryable: false))
+        }
+        #expect(error?.status == .denied)
+    }
+
+    @Test func `the credentials of the current context go to no other endpoints`() throws {
+        let saved = Context(endpoints: ["prod"], token: "secret")
+        func resolve(_ options: Context, _ variables: [String: String] = [:]) throws -> Context {
+            try Context.resolve(
+                options, named: nil, variables: { variables[$0] },
+                file: { ContextFile(current: "prod", contexts: ["prod": saved]) })
+        }
+        #expect(try resolve(Context()) == saved)
+        #expect(try resolve(Context(endpoints: ["other"])).token == nil)
+        #expect(try resolve(Context(), ["EMBER_ENDPOINTS": "other"]).token == nil)
+        #expect(try resolve(Context(token_file: "own"), ["EMBER_TOKEN": "x"]).token == nil)
+    }
+
+    @Test func `a remedy is shown as a command of emberctl, if there is one`() {
+        let id = String(repeating: "ab", count: 20)
+        let lines = [
+            #"curl -s -X POST 'http://a:1/v1/drains?wait=60s' --json '{"node_id": "\#(id)"}'"#,
+            "curl -s -X DELETE 'https://a:1/v1/nodes/\(id)'",
+            "curl -s -X DELETE 'http://a:1/v1/cluster/join'", "timedatectl",
+        ]
+        #expect(
+            lines.map(Remedy.command(for:)) == [
+                "emberctl node drain abababab", "emberctl node remove abababab", lines[2], lines[3],
+            ])
+    }
+
+    @Test func `quantities have units, and cannot overflow`() {
+        let spans = ["90s", "2h", "5", "-1s", "99999999999999d"].map { TimeSpan(argument: $0) }
+        #expect(spans.map { $0?.duration } == [.seconds(90), .seconds(7_200), nil, nil, nil])
+        let counts = ["0", "20MB", "1kib", "1x"].map { ByteCount(argument: $0)?.bytes }
+        #expect(counts == [0, 20_000_000, 1_024, nil])
+    }
+}
