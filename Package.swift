@@ -147,6 +147,7 @@ let data: [Target] = [
     Layer.data.target(
         "KeyStorage", ["EmberCluster", "ShardReplication", "WireCodec", "DurableLog"]),
     Layer.data.target("KeyImport", ["EmberCluster", "RESPCodec", "Keyspace"]),
+    Layer.data.target("KeyBackup", ["EmberCluster", "Keyspace", "KeyImport"]),
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests("KeyspaceTests", ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools"]),
@@ -170,6 +171,8 @@ let data: [Target] = [
         ]),
     Layer.data.tests(
         "KeyImportTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "RedisTools"]),
+    Layer.data.tests(
+        "KeyBackupTests", ["EmberCluster", "RESPCodec", "Keyspace", "KeyImport", "KeyBackup"]),
 ]
 
 /// One node, as the server and the simulator both run it: it reaches the world through ports.
@@ -179,7 +182,7 @@ let node: [Target] = [
         "ClusterService",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
-            "DataPath", "SecretHashing",
+            "DataPath", "SecretHashing", "KeyBackup",
         ]),
     Layer.node.target(
         "NodeDriver",
@@ -207,7 +210,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "SecretHashing",
+            "SecretHashing", "KeyBackup",
             "AccessControl",
         ]),
     Layer.server.target(
@@ -259,7 +262,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
-            "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing",
+            "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing", "Keyspace",
         ]),
     Layer.server.tests(
         "NodeTests",
@@ -294,7 +297,10 @@ let tools: [Target] = [
     Layer.tools.systemLibrary("CCurl", pkgConfig: "libcurl", package: "libcurl4-gnutls-dev"),
     Layer.tools.executable(
         "emberctl",
-        ["EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser]),
+        [
+            "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
+            "Keyspace", "KeyImport", "KeyBackup",
+        ]),
 
     Layer.tools.tests(
         "EmberctlTests",

@@ -5,7 +5,7 @@ enum ImportRules {
     static let pureRing: Set<String> = [
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
-        "ClusterEngine", "AccessControl",
+        "ClusterEngine", "AccessControl", "KeyBackup",
     ]
 
     /// The rules for calls hold here, too. Only `DataPath/Shared` has locks.
@@ -22,6 +22,7 @@ enum ImportRules {
         "Keyspace": ["EmberCluster", "RESPCodec", "CIsal"],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
+        "KeyBackup": ["EmberCluster", "Keyspace", "KeyImport"],
         "WireCodec": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "CIsal",
@@ -43,7 +44,7 @@ enum ImportRules {
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
-            "SecretHashing",
+            "SecretHashing", "KeyBackup",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization"],
@@ -70,7 +71,7 @@ enum ImportRules {
         "HTTPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "Glibc", "SecretHashing",
+            "Glibc", "SecretHashing", "KeyBackup",
             "Synchronization",
             "AccessControl",
         ],
@@ -101,7 +102,8 @@ enum ImportRules {
         // A client of the REST API. It knows the documents, and nothing of a node's insides.
         "emberctl": [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
-            "FoundationEssentials", "Glibc", "Synchronization",
+            "FoundationEssentials", "Glibc", "Synchronization", "Keyspace", "KeyImport",
+            "KeyBackup",
         ],
 
         "CCurl": [],

@@ -17,6 +17,8 @@ package struct ClusterService: Sendable {
     package let persistence: (any KeyPersistence)?
     /// Takes over keys of other servers.
     package let imports: any KeyImports
+    /// Sends the keys for backups. Nil for a node without a store.
+    let exports: KeyExports?
     /// For whom the use cases are carried out.
     package private(set) var caller = Caller.node
     /// The audit records that wait for the log. All copies of a service share them.
@@ -27,7 +29,7 @@ package struct ClusterService: Sendable {
     package init(
         control: any ControlPlane, keys: any SlotKeys, replicas: any ShardReplicas = NoReplicas(),
         keyFiles: any KeyFiles = NoKeyFiles(), persistence: (any KeyPersistence)? = nil,
-        imports: any KeyImports = NoImports()
+        imports: any KeyImports = NoImports(), exports: KeyExports? = nil
     ) {
         self.control = control
         self.keys = keys
@@ -35,6 +37,7 @@ package struct ClusterService: Sendable {
         self.keyFiles = keyFiles
         self.persistence = persistence
         self.imports = imports
+        self.exports = exports
     }
 
     /// The same service, for a client. An adapter calls this for each request.

@@ -138,6 +138,11 @@ package protocol ShardReplicas: Sendable {
     /// Nil until the node knows its shard.
     var status: ReplicationStatus? { get }
 
+    /// How far the keys of this node go. Unlike ``status``, it is never out of date.
+    ///
+    /// - Returns: Nil while the node has no whole copy.
+    func place() async -> ReplicationPlace?
+
     /// Waits until so many replicas have all writes that were executed before the call.
     ///
     /// - Returns: The number of replicas that have them, which is less when the time is over.
@@ -152,6 +157,7 @@ package protocol ShardReplicas: Sendable {
 }
 
 extension ShardReplicas {
+    package func place() async -> ReplicationPlace? { nil }
     package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome { .stopped }
 }
 

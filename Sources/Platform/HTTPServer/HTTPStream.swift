@@ -23,7 +23,8 @@ package final class HTTPStreamBody: Sendable {
 /// A reply in the making: one task writes, libmicrohttpd reads.
 ///
 ///     open --(producer returns, or the server stops)--> ending --(all is sent)--> closed
-///     open, ending --(client gone, or cut)--> closed
+///     open --(producer aborts)--> aborting --(all is sent)--> closed, without the last chunk
+///     open, ending, aborting --(client gone, or cut)--> closed
 ///
 /// The connection is suspended while there is nothing to send. A client that does not read fills
 /// the buffer, which holds up the producer. After the idle time-out, libmicrohttpd closes the
@@ -39,6 +40,7 @@ package final class HTTPStream: Sendable {
     private enum Phase {
         case open
         case ending
+        case aborting
         case cut
     }
 
@@ -135,6 +137,10 @@ package final class HTTPStream: Sendable {
         return !Task.isCancelled && state.withLock { $0.phase == .open }
     }
 
+    /// Sends what is written, and then breaks the reply off, so that the client does not take it
+    /// for a whole one.
+    package func abort() { finish(.aborting) }
+
     private func waitForRoom() async {
         await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
@@ -167,6 +173,7 @@ package final class HTTPStream: Sendable {
                 return (count, hasRoom ? state.writer.take() : nil)
             }
             if state.phase == .ending { return (Self.end, nil) }
+            if state.phase == .aborting { return (Self.failure, nil) }
             // Under the lock: whoever finds the reader here may resume it at once.
             MHD_suspend_connection(connection.pointer)
             streams.suspendedCount.add(1, ordering: .relaxed)
@@ -203,7 +210,7 @@ package final class HTTPStream: Sendable {
 
     /// Ends the body if the client has lost its right. It learns why when it connects again.
     func endIfRevoked() {
-        if revocation?() != nil { finish() }
+        if revocation?() != nil { finish(isEndless ? .ending : .aborting) }
     }
 
     /// Ends the body here and now.
@@ -211,7 +218,7 @@ package final class HTTPStream: Sendable {
 
     private func finish(_ phase: Phase) {
         let (reader, writer, task) = state.withLock { state in
-            if state.phase != .cut { state.phase = phase }
+            if state.phase == .open || phase == .cut { state.phase = phase }
             return (state.reader.take(), state.writer.take(), state.task.take())
         }
         task?.cancel()

@@ -14,6 +14,8 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
     public var slots_assigned: Int
     /// Ascending; empty when every slot has an owner.
     public var unassigned_slots: [SlotRangeDocument]
+    /// Slots whose keys move one by one. Absent when there are none.
+    public var open_slots: [OpenSlotDocument]?
 
     package init(
         cluster_id: String, revision: UInt64, leader_id: String?, nodes: [TopologyNodeDocument],
@@ -26,6 +28,31 @@ public struct TopologyDocument: Codable, Hashable, Sendable {
         self.shards = shards
         self.slots_assigned = slots_assigned
         self.unassigned_slots = unassigned_slots
+    }
+}
+
+/// A slot that `CLUSTER SETSLOT` has opened. Each of its keys is at one of two shards.
+public struct OpenSlotDocument: Codable, Hashable, Sendable {
+    /// From 0 to 16383.
+    public var slot: Int
+    /// The migration that runs until the slot closes.
+    public var operation_id: String
+    /// It owns the slot until then.
+    public var source_shard_id: String
+    /// It has the keys that have moved.
+    public var target_shard_id: String
+    /// Keys move only to the target while this number stays the same. Null while they return.
+    @Nullable public var open_revision: UInt64?
+
+    package init(
+        slot: Int, operation_id: String, source_shard_id: String, target_shard_id: String,
+        open_revision: UInt64?
+    ) {
+        self.slot = slot
+        self.operation_id = operation_id
+        self.source_shard_id = source_shard_id
+        self.target_shard_id = target_shard_id
+        self.open_revision = open_revision
     }
 }
 

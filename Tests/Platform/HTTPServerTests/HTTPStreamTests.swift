@@ -36,6 +36,14 @@ private final class Producers: Sendable {
             }
             return .streaming(body, contentType: "text/plain")
         }
+        // Fails after its first line.
+        router.on(.get, "/broken", "getBroken") { _ in
+            let body = HTTPStreamBody { stream in
+                await stream.write(ByteBlock("hello\n".utf8))
+                stream.abort()
+            }
+            return .streaming(body, contentType: "text/plain")
+        }
         // Says hello, and then nothing but heartbeats.
         router.on(.get, "/quiet", "getQuiet") { _ in
             let body = HTTPStreamBody(heartbeat: ByteBlock("beat\n".utf8)) { stream in
@@ -96,6 +104,15 @@ private final class Producers: Sendable {
             }
             #expect(try await client.get("/ready").body == "ready")
             #expect(server.connections == 1)
+        }
+    }
+
+    @Test func `an aborted stream sends what it has, and no last chunk`() async throws {
+        try await withServer { server, _ in
+            let client = try HTTPClient(port: server.port)
+            _ = try await client.get("/broken")
+            #expect(try await client.chunk() == "hello\n")
+            await #expect(throws: (any Error).self) { try await client.chunk() }
         }
     }
 

@@ -44,6 +44,8 @@ private struct StubImports: KeyImports {
 
 /// Any node answers everything (DESIGN D8).
 @Suite(.serialized) struct AnyNodeTests {
+    /// A stream does not pass the bus. `BackupTests` has the redirection of keys.
+    private static let streams = ["watchEvents", "getShardRDB"]
     private let contract: Contract
 
     init() throws { contract = try Contract.load() }
@@ -84,7 +86,7 @@ private struct StubImports: KeyImports {
     /// Only the first node is a primary with replicas and keys, leads, and runs the import.
     @Test func `every read has the same answer at another node`() async throws {
         for operation in contract.operations
-        where operation.path.hasPrefix("/v1/") && operation.id != "watchEvents"
+        where operation.path.hasPrefix("/v1/") && !Self.streams.contains(operation.id)
             && (operation.method == "GET" || operation.id == "verifyShard")
         {
             let exchange = try #require(

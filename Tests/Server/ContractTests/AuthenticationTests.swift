@@ -70,7 +70,7 @@ extension RunningAPI {
                 || [
                     "getSnapshot", "restoreCluster", "startImport", "uploadImportData",
                     "restoreUsers", "listSlotKeys",
-                    "removeSetAside", "listNodeLogs",
+                    "removeSetAside", "listNodeLogs", "getShardRDB",
                 ]
                 .contains(operation.id)
             #expect((role == "admin") == isAdmin, "\(operation.id)")

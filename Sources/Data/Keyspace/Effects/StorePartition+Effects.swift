@@ -30,6 +30,7 @@ extension StorePartition {
     package mutating func take(_ role: StoreRole) {
         guard role != self.role else { return }
         self.role = role
+        if !role.isReadable { loadCount += 1 }
         if role == .primary {
             cancelArrivals()
             traffic.restart()

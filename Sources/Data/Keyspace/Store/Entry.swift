@@ -10,7 +10,8 @@
 //     23  (unused)        UInt8
 //     24  key, then value
 //
-// A value is overwritten in place while it fits; otherwise the entry moves to a new block.
+// A value is overwritten in place while it fits; otherwise the entry moves to a new block. The
+// bytes of a pinned entry are never overwritten; see `EntryPins`.
 
 /// A reference to one block. Trivial to copy: the ``StorePartition`` that made it frees it.
 struct Entry: Equatable {

@@ -33,6 +33,10 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Nil while the store has no sink.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
     package internal(set) var role = StoreRole.primary { didSet { isObserved = mustBeObserved } }
+    /// How often the store has given up its keys to load others.
+    var loadCount = 0
+    /// The last number that a pin got.
+    var lastPin: EntryPins.ID = 0
     /// Set while a write needs a replica in sync and there is none.
     var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
     private var mustBeObserved: Bool { effects != nil || role != .primary || lacksReplicas }
@@ -237,7 +241,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         }
         let capacity = entry.valueCapacity
         // Memory that a much shorter value would waste is given back.
-        if value.count <= capacity, capacity <= 64 || value.count > capacity / 4 {
+        if value.count <= capacity, capacity <= 64 || value.count > capacity / 4,
+            !contents.pins.holds(entry)
+        {
             entry.setValue(value)
             entry.type = .string
             return entry
@@ -317,7 +323,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         place.location?.replace(by: new)
         contents.expiries.replace(old, by: new)
         contents.entryGrew(at: place.table, by: new.byteCount - old.byteCount)
-        old.free()
+        contents.pins.free(old)
     }
 }
 
@@ -339,6 +345,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     /// Tables that no command can reach and that must still be freed. Their keys may still be in
     /// ``expiries``.
     private var dropped: [SlotTable] = []
+    var pins = EntryPins()
 
     init(slotCount: Int) {
         self.slotCount = slotCount
@@ -364,6 +371,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
             table.forEach { $0.free() }
             table.freeBuckets()
         }
+        pins.freeRemoved()
         tables.deallocate()
         occupied.deallocate()
     }
@@ -410,7 +418,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
         byteCount &+= tables[place].byteCount &- before
         if tables[place].count == 0 { occupied[place / 64] &= ~(1 &<< UInt64(place % 64)) }
         count &-= 1
-        entry.free()
+        pins.free(entry)
     }
 
     fileprivate mutating func entryGrew(at place: Int, by byteCount: Int) {
@@ -473,7 +481,7 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
                 let before = table.byteCount
                 table.remove(entry)
                 byteCount &+= table.byteCount &- before
-                entry.free()
+                pins.free(entry)
             }
             freed += entries.count
             if table.count > 0 { dropped.append(table) }

@@ -9,6 +9,10 @@ package struct CRC64: Sendable {
 
     package init(of bytes: UnsafeRawBufferPointer) { update(with: bytes) }
 
+    package mutating func update(with bytes: [UInt8]) {
+        bytes.withUnsafeBytes { update(with: $0) }
+    }
+
     /// Continues the checksum, so a file may be fed in pieces.
     package mutating func update(with bytes: UnsafeRawBufferPointer) {
         guard let start = bytes.baseAddress else { return }

@@ -19,51 +19,83 @@ package struct RDBFile: Sendable {
     /// Begins the file.
     ///
     /// - Parameter now: Unix seconds.
-    package init(now: Int64) {
-        let version = String(ValuePayload.version)
-        bytes = Array("REDIS".utf8) + Array(repeating: UInt8(ascii: "0"), count: 4 - version.count)
-        bytes += version.utf8
-        for (name, value) in [("redis-bits", "64"), ("ctime", "\(now)")] {
-            bytes.append(0xFA)
-            append(name)
-            append(value)
-        }
-        bytes += [0xFE, 0]
-    }
-
-    private mutating func append(_ text: String) {
-        Array(text.utf8).withUnsafeBytes { RDBString.append($0, to: &bytes) }
-    }
+    package init(now: Int64) { bytes = Self.header(now: now) }
 
     /// Size of the piece that ``take()`` would return now.
     package var pendingByteCount: Int { bytes.count }
 
     /// - Parameter expiry: In Unix milliseconds.
     fileprivate mutating func add(_ entry: Entry, expiry: Int64?) {
-        guard let codec = entry.type.codec else {
-            preconditionFailure("a stored value is a \(entry.type)")
-        }
-        if let expiry {
-            bytes.append(0xFC)
-            withUnsafeBytes(of: expiry.littleEndian) { bytes += $0 }
-        }
-        bytes.append(codec.written.rawValue)
-        RDBString.append(entry.key, to: &bytes)
-        codec.encode(entry.value, &bytes)
+        Self.append(entry, expiry: expiry, to: &bytes)
     }
 
     /// Returns the next piece of the file.
     package mutating func take() -> [UInt8] {
         defer { bytes = [] }
-        bytes.withUnsafeBytes { checksum.update(with: $0) }
+        checksum.update(with: bytes)
         return bytes
     }
 
     /// Returns the last piece of the file.
     package mutating func finish() -> [UInt8] {
-        bytes.append(0xFF)
         let piece = take()
-        return withUnsafeBytes(of: checksum.value.littleEndian) { piece + $0 }
+        return piece + Self.trailer(completing: &checksum)
+    }
+}
+
+// MARK: The parts of a file
+
+extension RDBFile {
+    /// Everything before the first key.
+    ///
+    /// - Parameter now: Unix seconds. Nil leaves the facts about the writer out.
+    package static func header(now: Int64?) -> [UInt8] {
+        let version = String(ValuePayload.version)
+        var bytes = Array("REDIS".utf8)
+        bytes += repeatElement(UInt8(ascii: "0"), count: 4 - version.count)
+        bytes += version.utf8
+        if let now {
+            bytes += field("redis-bits", Array("64".utf8))
+            bytes += field("ctime", Array("\(now)".utf8))
+        }
+        return bytes + [0xFE, 0]
+    }
+
+    /// An auxiliary field. It may stand between any two keys, and servers skip unknown ones.
+    package static func field(_ name: String, _ value: [UInt8]) -> [UInt8] {
+        var bytes: [UInt8] = [0xFA]
+        for string in [Array(name.utf8), value] {
+            string.withUnsafeBytes { RDBString.append($0, to: &bytes) }
+        }
+        return bytes
+    }
+
+    /// Everything behind the last key.
+    ///
+    /// - Parameter checksum: Of the bytes so far. It becomes the checksum of the file.
+    package static func trailer(completing checksum: inout CRC64) -> [UInt8] {
+        let end: [UInt8] = [0xFF]
+        checksum.update(with: end)
+        return withUnsafeBytes(of: checksum.value.littleEndian) { end + $0 }
+    }
+
+    /// - Parameter expiry: In Unix milliseconds.
+    static func append(_ entry: Entry, expiry: Int64?, to bytes: inout [UInt8]) {
+        guard let codec = entry.type.codec else {
+            preconditionFailure("a stored value is a \(entry.type)")
+        }
+        appendHead(codec.written, expiry: expiry, to: &bytes)
+        RDBString.append(entry.key, to: &bytes)
+        codec.encode(entry.value, &bytes)
+    }
+
+    /// Appends what stands before a key.
+    static func appendHead(_ type: RDBType, expiry: Int64?, to bytes: inout [UInt8]) {
+        if let expiry {
+            bytes.append(0xFC)
+            withUnsafeBytes(of: expiry.littleEndian) { bytes += $0 }
+        }
+        bytes.append(type.rawValue)
     }
 }
 

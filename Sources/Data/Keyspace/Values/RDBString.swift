@@ -51,11 +51,12 @@ package enum RDBString {
         }
     }
 
-    private static func appendLength(_ length: Int, to bytes: inout [UInt8]) {
+    static func appendLength(_ length: Int, to bytes: inout [UInt8]) {
         if length < 1 << 6 {
             bytes.append(UInt8(length))
         } else if length < 1 << 14 {
-            bytes += [0x40 | UInt8(length >> 8), UInt8(length & 0xFF)]
+            bytes.append(0x40 | UInt8(length >> 8))
+            bytes.append(UInt8(length & 0xFF))
         } else if let length = UInt32(exactly: length) {
             bytes.append(0x80)
             withUnsafeBytes(of: length.bigEndian) { bytes += $0 }

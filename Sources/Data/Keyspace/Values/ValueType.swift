@@ -41,6 +41,9 @@ struct ValueCodec: Sendable {
     let written: RDBType
     /// Appends the value as an RDB file holds it.
     let encode: @Sendable (_ value: UnsafeRawBufferPointer, _ bytes: inout [UInt8]) -> Void
+    /// For a type that an RDB file holds as a head and the stored bytes: appends the head. A backup
+    /// then sends a large value in pieces. With nil it calls ``encode`` for the whole value.
+    let encodeHead: (@Sendable (_ byteCount: Int, _ bytes: inout [UInt8]) -> Void)?
     /// The bytes to store for a value that an RDB file holds.
     let decode: @Sendable (RDBType, inout RDBReader) throws(ValuePayloadError) -> [UInt8]
     /// A hash that does not depend on the order in which parts of the value were added.
@@ -49,6 +52,7 @@ struct ValueCodec: Sendable {
     static let string = ValueCodec(
         written: .string,
         encode: { RDBString.append($0, to: &$1) },
+        encodeHead: { RDBString.appendLength($0, to: &$1) },
         decode: { (_, reader) throws(ValuePayloadError) in try reader.string() },
         digest: { SipHash.hash($0, seed: $1) })
 }

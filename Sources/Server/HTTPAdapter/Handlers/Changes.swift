@@ -56,7 +56,7 @@ extension ControlHandlers {
         }
     }
 
-    private func caller(of request: HTTPRequest) throws(Problem) -> Caller {
+    func caller(of request: HTTPRequest) throws(Problem) -> Caller {
         let action = "\(request.method.rawValue) \(request.path)"
         if let client = request.identity as? ForwardedClient {
             return Caller(principal: client.principal, address: client.address, action: action)

@@ -39,6 +39,7 @@ struct ControlHandlers: Sendable {
         addOperationKinds(to: &router)
         addOperations(to: &router)
         addSetAside(to: &router)
+        addBackups(to: &router)
         addStatistics(to: &router)
         addUsers(to: &router)
         addTokens(to: &router)

@@ -85,7 +85,7 @@ extension ControlHandlers {
 
 extension QueryParameters {
     /// Ranges as `0-100,200`.
-    fileprivate func slots(_ name: String) throws(Problem) -> SlotSet? {
+    func slots(_ name: String) throws(Problem) -> SlotSet? {
         guard let text = try text(name) else { return nil }
         let ranges = text.split(separator: ",", omittingEmptySubsequences: false).map {
             SlotRange($0)

@@ -7,6 +7,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import HTTPServer
+import KeyBackup
 
 extension ControlHandlers {
     func getTopology(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
@@ -26,6 +27,13 @@ extension TopologyDocument {
             shards: view.state.shards.map { ShardDocument($0, view, ownership) },
             slots_assigned: view.state.slots.assignedCount,
             unassigned_slots: view.state.slots.unassigned.ranges.map(SlotRangeDocument.init))
+        guard !view.state.openSlots.isEmpty else { return }
+        open_slots = view.state.openSlots.map {
+            OpenSlotDocument(
+                slot: $0.slot.index, operation_id: $0.job.description,
+                source_shard_id: $0.source.description, target_shard_id: $0.target.description,
+                open_revision: view.state.revision(ofOpen: $0.slot))
+        }
     }
 }
 

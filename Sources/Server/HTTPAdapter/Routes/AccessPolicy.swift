@@ -19,7 +19,7 @@ enum AccessRequirement: Hashable, Sendable {
         "listUsers", "getUser", "setUser", "updateUser", "deleteUser", "listTokens", "getToken",
         "createToken", "deleteToken", "listAuditRecords", "getSnapshot", "restoreCluster",
         "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "removeSetAside",
-        "listNodeLogs",
+        "listNodeLogs", "getShardRDB",
     ]
 
     init(_ route: Route, metrics: AccessRequirement) {

@@ -184,6 +184,18 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         return status
     }
 
+    package func place() async -> ReplicationPlace? {
+        await withCheckedContinuation { continuation in
+            onLoop { dataLoop in
+                let place = dataLoop?.driver.store.place
+                continuation.resume(
+                    returning: place.map {
+                        ReplicationPlace(historyID: $0.history.replicationID, offset: $0.offset)
+                    })
+            }
+        }
+    }
+
     package func wait(for count: Int, until deadline: Instant) async -> Int {
         // The client's commands are executed, so all its writes are below this offset.
         let offset = backlog.offset

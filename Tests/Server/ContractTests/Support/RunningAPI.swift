@@ -29,7 +29,8 @@ struct RunningAPI: Sendable {
         let (persistence, uploads) = (StubPersistence(), StubUploads())
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
-            persistence: persistence, imports: imports ?? uploads)
+            persistence: persistence, imports: imports ?? uploads,
+            exports: KeyExports(StubStore()))
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         settings.hasPublicMetrics = hasPublicMetrics

@@ -18,6 +18,10 @@ struct StubReplicas: ShardReplicas {
         return status
     }
 
+    func place() async -> ReplicationPlace? {
+        ReplicationPlace(historyID: String(repeating: "a", count: 40), offset: 1_000)
+    }
+
     func wait(for count: Int, until deadline: Instant) async -> Int { min(count, 1) }
 
     func compare() async -> ReplicaComparison? {

@@ -1,0 +1,57 @@
+package import EmberCluster
+package import KeyImport
+
+/// Reads one file of a backup in pieces, and compares it with what the manifest says.
+package struct FileCheck {
+    /// What is wrong with the file, as a clause about it.
+    package struct Fault: Error, Hashable, CustomStringConvertible {
+        package let description: String
+    }
+
+    private let slots: SlotSet
+    private let expectedKeyCount: Int
+    private var parser = RDBStream()
+    private var input = InputBytes()
+    private var keyCount = 0
+    private var hasEnded = false
+
+    package init(slots: SlotSet, keyCount: Int) {
+        self.slots = slots
+        expectedKeyCount = keyCount
+    }
+
+    /// Takes the next bytes of the file, and calls `visit` with each key that they complete.
+    package mutating func read(_ bytes: [UInt8], visit: (ImportedKey) -> Void) throws(Fault) {
+        input.append(bytes)
+        while let item = try next() {
+            switch item {
+            case .key(let key):
+                let slot = keySlot(key.name)
+                guard slots.contains(slot) else {
+                    throw Fault(
+                        description: "has a key of slot \(slot), which is not one of its own")
+                }
+                keyCount += 1
+                visit(key)
+            case .end: hasEnded = true
+            case .keyCount: break
+            case .leftOut: throw Fault(description: "has a value that this release does not know")
+            }
+        }
+    }
+
+    /// The file has no more bytes.
+    package func finish() throws(Fault) {
+        guard hasEnded else { throw Fault(description: "is cut short") }
+        guard input.count == 0 else { throw Fault(description: "has bytes behind its end") }
+        guard keyCount == expectedKeyCount else {
+            throw Fault(description: "has \(keyCount) keys instead of \(expectedKeyCount)")
+        }
+    }
+
+    private mutating func next() throws(Fault) -> RDBStream.Item? {
+        do throws(ImportError) { return try parser.next(from: &input) } catch {
+            throw Fault(description: "is damaged: \(error)")
+        }
+    }
+}

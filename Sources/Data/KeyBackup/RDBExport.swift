@@ -1,0 +1,127 @@
+package import EmberCluster
+package import Keyspace
+
+/// Composes the stream of a claim's slots, as `StreamMark.swift` describes it.
+///
+///     reading ──▶ confirming ──▶ reading | whole | broken
+///        └──────▶ broken                  a value was lost while it was sent
+///
+/// The stream gets its end only if the node vouches for every slot.
+package struct RDBExport: Sendable {
+    package enum Step: Hashable, Sendable {
+        case send([UInt8])
+        /// Call ``confirm(with:)``.
+        case confirm
+        /// Nothing follows. The client must notice if the stream is not whole.
+        case end(isWhole: Bool)
+    }
+
+    private enum Phase {
+        case reading
+        /// - Parameter isLast: Whether no further slot can be read.
+        case confirming(isLast: Bool)
+        case ended(isWhole: Bool)
+    }
+
+    /// The longest distance between two checkpoints, in pieces. Each checkpoint costs a round of
+    /// heartbeats, and a client fetches again what follows the last one.
+    private static let checkpointPieceLimit = 128
+
+    private let claim: SlotClaim
+    private let loadCount: Int
+    private let limits: RDBSlotReader.Limits
+    private var phase = Phase.reading
+    private var unread: SlotSet.Slots
+    /// Nil after the last slot.
+    private var reader: RDBSlotReader?
+    private var bytes = StreamMark.streamHeader
+    /// Of the bytes that were sent.
+    private var checksum = CRC64()
+    /// The end in the last checkpoint.
+    private var confirmedEnd = 0
+    private var unconfirmedByteCount = 0
+    /// In pieces. It begins low and doubles, so that a stream gets ahead of a tool that opens one
+    /// slot after the other.
+    private var checkpointDistance = 1
+
+    /// - Parameter loadCount: ``RDBSource/loadCount`` from before step 2 of the claim.
+    package init(
+        _ claim: SlotClaim, loadCount: Int, limits: RDBSlotReader.Limits = RDBSlotReader.Limits()
+    ) {
+        self.claim = claim
+        self.loadCount = loadCount
+        self.limits = limits
+        unread = claim.slots.slots
+        beginNextSlot()
+    }
+
+    /// Reads about one piece, or one slot that is copied at one moment.
+    package mutating func next(from source: any RDBSource) -> Step {
+        while case .reading = phase, bytes.count < limits.piece { read(from: source) }
+        guard bytes.isEmpty else {
+            defer { bytes = [] }
+            checksum.update(with: bytes)
+            return .send(bytes)
+        }
+        if case .ended(let isWhole) = phase { return .end(isWhole: isWhole) }
+        return .confirm
+    }
+
+    /// - Parameter state: A linearizable read that began after ``Step/confirm``; nil if it failed.
+    package mutating func confirm(with state: ClusterState?) {
+        guard case .confirming(let isLast) = phase else { preconditionFailure("nothing waits") }
+        guard let state else { return phase = .ended(isWhole: false) }
+        let read = reader?.slot.index ?? HashSlot.count
+        let doubted = claim.doubted(in: state).slots.first { $0.index >= confirmedEnd }
+        confirmedEnd = min(read, doubted?.index ?? read)
+        bytes = StreamMark.checkpoint(end: confirmedEnd, checksum: checksum.value).bytes
+        if confirmedEnd == HashSlot.count {
+            var whole = checksum
+            whole.update(with: bytes)
+            bytes += RDBFile.trailer(completing: &whole)
+            phase = .ended(isWhole: true)
+        } else {
+            phase = isLast || confirmedEnd < read ? .ended(isWhole: false) : .reading
+        }
+        unconfirmedByteCount = 0
+        checkpointDistance = min(2 * checkpointDistance, Self.checkpointPieceLimit)
+    }
+
+    /// Releases what the export holds in the store. Call this once at its end, whole or not.
+    package mutating func close(_ source: any RDBSource) {
+        if var reader = reader.take() { source.cancel(&reader) }
+        (phase, bytes) = (.ended(isWhole: false), [])
+    }
+
+    private mutating func beginNextSlot() {
+        reader = unread.next().map { [claim, loadCount, limits] slot in
+            RDBSlotReader(
+                slot, generation: claim.generations[slot], loadCount: loadCount, limits: limits)
+        }
+    }
+
+    private mutating func read(from source: any RDBSource) {
+        guard var reader else { return phase = .confirming(isLast: true) }
+        let (start, hasMark) = (bytes.count, !reader.isWithinRecord)
+        if bytes.isEmpty { bytes.reserveCapacity(2 * limits.piece) }
+        if hasMark { bytes += repeatElement(0, count: StreamMark.byteCount) }
+        switch source.read(&reader, into: &bytes) {
+        case .records(0, _): bytes.removeSubrange(start...)
+        case .records(let keyCount, let byteCount):
+            let mark = StreamMark.keys(
+                slot: reader.slot.index, keyCount: keyCount, byteCount: byteCount)
+            bytes.replaceSubrange(start..<start + StreamMark.byteCount, with: mark.bytes)
+            unconfirmedByteCount += byteCount
+        case .rest: break
+        case .lost:
+            bytes.removeSubrange(start...)
+            // A checkpoint cannot stand within a record.
+            return phase = hasMark ? .confirming(isLast: true) : .ended(isWhole: false)
+        }
+        guard reader.isAtEnd else { return self.reader = reader }
+        beginNextSlot()
+        if unconfirmedByteCount >= checkpointDistance * limits.piece {
+            phase = .confirming(isLast: false)
+        }
+    }
+}

@@ -1,0 +1,58 @@
+// The stream of a shard's keys is an RDB file with marks in it. They are auxiliary fields, which
+// servers skip. With them a client can keep the good part of a stream that breaks off, and need not
+// parse the keys.
+//
+//     "REDIS0010" FE 00
+//     FA "ember" 00 slot(2) key count(4) byte count(8)    so many bytes of that slot's keys follow
+//     FA "ember" 01 slot(2) 00000000     checksum(8)      the slots below this one are whole
+//     FF checksum                                         only after the checkpoint of slot 16384
+//
+// Slots are ascending, and one slot may have several runs of keys. The checksum is the CRC-64 of
+// the stream before the mark. Numbers are little-endian.
+
+import EmberCluster
+import Keyspace
+
+/// One mark in the stream of a shard's keys.
+enum StreamMark: Hashable {
+    case keys(slot: Int, keyCount: Int, byteCount: Int)
+    /// The node vouches for all slots of the request that are lower than `end`.
+    case checkpoint(end: Int, checksum: UInt64)
+
+    /// The bytes with which a stream begins.
+    static let streamHeader = RDBFile.header(now: nil)
+    private static let valueByteCount = 15
+    private static let prefix = Array(
+        RDBFile.field("ember", Array(repeating: 0, count: valueByteCount)).dropLast(valueByteCount))
+    static let byteCount = prefix.count + valueByteCount
+
+    var bytes: [UInt8] {
+        let fields: (kind: UInt8, slot: Int, count: Int, last: UInt64) =
+            switch self {
+            case .keys(let slot, let keys, let bytes): (0, slot, keys, UInt64(bytes))
+            case .checkpoint(let end, let checksum): (1, end, 0, checksum)
+            }
+        var bytes = Self.prefix
+        bytes.append(fields.kind)
+        withUnsafeBytes(of: UInt16(fields.slot).littleEndian) { bytes += $0 }
+        withUnsafeBytes(of: UInt32(fields.count).littleEndian) { bytes += $0 }
+        withUnsafeBytes(of: fields.last.littleEndian) { bytes += $0 }
+        return bytes
+    }
+
+    /// Nil for anything but a mark.
+    init?(_ bytes: [UInt8]) {
+        guard bytes.count == Self.byteCount, bytes.starts(with: Self.prefix) else { return nil }
+        func number(at offset: Int, count: Int) -> UInt64 {
+            bytes.dropFirst(Self.prefix.count + offset).prefix(count).reversed()
+                .reduce(0) { $0 << 8 | UInt64($1) }
+        }
+        let (slot, last) = (Int(number(at: 1, count: 2)), number(at: 7, count: 8))
+        switch number(at: 0, count: 1) {
+        case 0 where slot < HashSlot.count && last <= UInt64(Int.max):
+            self = .keys(slot: slot, keyCount: Int(number(at: 3, count: 4)), byteCount: Int(last))
+        case 1 where slot <= HashSlot.count: self = .checkpoint(end: slot, checksum: last)
+        default: return nil
+        }
+    }
+}

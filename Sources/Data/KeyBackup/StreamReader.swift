@@ -1,0 +1,85 @@
+import EmberCluster
+import Keyspace
+
+/// The bytes of a node are no stream of the slots that were asked for.
+package struct DamagedStream: Error, Hashable, CustomStringConvertible {
+    package let description: String
+
+    init(_ description: String) { self.description = description }
+}
+
+/// Takes the stream of `StreamMark.swift` apart, in pieces of any size.
+struct StreamReader {
+    enum Event {
+        /// A run of keys begins.
+        case keys(slot: Int, keyCount: Int)
+        case records(UnsafeRawBufferPointer)
+        /// The node vouches for the slots below this one.
+        case checkpoint(end: Int)
+    }
+
+    private let slots: SlotSet
+    private var hasHeader = false
+    /// The beginning of the header, or of a mark.
+    private var partial: [UInt8] = []
+    /// Bytes that are left of the present run of keys.
+    private var remaining = 0
+    private var checksum = CRC64()
+    /// No further keys may have a lower slot.
+    private var lowestSlot = 0
+    private var confirmedEnd = 0
+
+    /// - Parameter slots: The slots that were asked for.
+    init(of slots: SlotSet) { self.slots = slots }
+
+    /// Whether the node has vouched for all slots. Only the end of the file follows.
+    var isWhole: Bool { confirmedEnd == HashSlot.count }
+
+    /// - Throws: ``DamagedStream``, and what `handle` throws.
+    mutating func read(_ bytes: UnsafeRawBufferPointer, handle: (Event) throws -> Void) throws {
+        var rest = bytes[...]
+        while !rest.isEmpty, !isWhole {
+            if remaining > 0 {
+                let records = UnsafeRawBufferPointer(rebasing: rest.prefix(remaining))
+                checksum.update(with: records)
+                remaining -= records.count
+                rest = rest.dropFirst(records.count)
+                try handle(.records(records))
+                continue
+            }
+            let size = hasHeader ? StreamMark.byteCount : StreamMark.streamHeader.count
+            let piece = rest.prefix(size - partial.count)
+            partial += piece
+            rest = rest.dropFirst(piece.count)
+            guard partial.count == size else { return }
+            if hasHeader { try handle(takeMark()) } else { try takeHeader() }
+            checksum.update(with: partial)
+            partial.removeAll(keepingCapacity: true)
+        }
+    }
+
+    private mutating func takeHeader() throws(DamagedStream) {
+        guard partial == StreamMark.streamHeader else {
+            throw DamagedStream("the reply is no RDB file of a version that this program knows")
+        }
+        hasHeader = true
+    }
+
+    private mutating func takeMark() throws(DamagedStream) -> Event {
+        switch StreamMark(partial) {
+        case .keys(let slot, let keyCount, let byteCount)?:
+            guard slot >= lowestSlot, HashSlot(slot).map(slots.contains) == true else {
+                throw DamagedStream("keys of slot \(slot) were not expected")
+            }
+            (lowestSlot, remaining) = (slot, byteCount)
+            return .keys(slot: slot, keyCount: keyCount)
+        case .checkpoint(let end, let stated)?:
+            guard stated == checksum.value, end >= confirmedEnd else {
+                throw DamagedStream("the keys were damaged on their way")
+            }
+            (confirmedEnd, lowestSlot) = (end, max(lowestSlot, end))
+            return .checkpoint(end: end)
+        case nil: throw DamagedStream("the keys were damaged on their way")
+        }
+    }
+}

@@ -1,0 +1,97 @@
+// The keys of a shard as an RDB stream. `SlotClaim` has the rule by which a node vouches for them;
+// this file waits for what its steps need.
+
+package import ClusterEngine
+package import EmberCluster
+import GossipProtocol
+import KeyBackup
+import Keyspace
+import RaftConsensus
+
+extension ClusterService {
+    /// A replica that needs longer to reach its primary's offset does not count as caught up.
+    private static let catchUpTimeout = Duration.seconds(2)
+
+    /// The node that should send the shard's keys: this one if it can, else a replica that is in
+    /// sync and alive, else the primary.
+    ///
+    /// - Parameter isOpen: Only primaries send the halves of an open slot.
+    /// - Throws: ``ClusterError/unknownShard(_:)``.
+    package func exporter(
+        of id: ShardID, isOpen: Bool, in view: ClusterView
+    ) throws(ClusterError) -> ClusterNode {
+        guard let shard = view.state.shards[id] else { throw .unknownShard(id) }
+        let own = shard.replicas.first { $0 == view.selfID }
+        let replica = shard.inSync.map(\.node).first {
+            $0 != shard.primary && view.health(of: $0) == .alive
+        }
+        let needsPrimary = isOpen || shard.primary == view.selfID
+        let chosen = needsPrimary ? shard.primary : own ?? replica ?? shard.primary
+        guard let node = view.state.nodes[chosen] else { throw .unknownShard(id) }
+        return node
+    }
+
+    /// Prepares a stream of this node's keys, and records that in the audit.
+    ///
+    /// - Parameters:
+    ///   - slots: Nil for all slots of the shard.
+    ///   - openRevision: Asks for this shard's half of an open slot.
+    ///   - askPrimary: Gets ``leasedPlace(of:)`` from that node; nil if it gives none.
+    /// - Throws: ``ClusterError/notReady(_:)`` if this node cannot vouch for the slots now, and
+    ///   what ``linearizableView()`` and `SlotClaim.init` throw.
+    package func exportKeys(
+        of id: ShardID, slots: SlotSet?, openRevision: Revision?,
+        askPrimary: (NodeID) async -> ReplicationPlace?
+    ) async throws(ClusterError) -> KeyExport {
+        try authorize(.admin)
+        guard let exports else { throw .unsupported("this node has no keys") }
+        let loadCount = exports.source.loadCount
+        let view = try await linearizableView()
+        guard try exporter(of: id, isOpen: openRevision != nil, in: view).id == view.selfID,
+            let primary = view.state.shards[id]?.primary
+        else { throw .notReady("the role of this node has just changed") }
+        let claim = try SlotClaim(
+            slots, of: id, openRevision: openRevision, in: view.state,
+            at: view.raft.applied.rawValue)
+        if primary == view.selfID {
+            try requireLease(of: id)
+        } else {
+            try await catchUp(with: await askPrimary(primary))
+        }
+        exports.source.follow(published.routing.owned, at: now())
+        guard let export = exports.open(RDBExport(claim, loadCount: loadCount)) else {
+            throw .notReady("this node sends \(KeyExports.streamLimit) backups already")
+        }
+        recordChange(ChangeSummary("back_up", of: "shard:\(id)", "\(claim.slots.count) slots"))
+        return export
+    }
+
+    /// The end of the shard's stream. It is behind every write that a client has seen succeed.
+    ///
+    /// - Throws: ``ClusterError/notReady(_:)`` unless this node serves the shard.
+    package func leasedPlace(of id: ShardID) async throws(ClusterError) -> ReplicationPlace {
+        try requireLease(of: id)
+        guard let place = await replicas.place() else { throw .notReady("it has no stream yet") }
+        // The place must be that of a primary, too.
+        try requireLease(of: id)
+        return place
+    }
+
+    private func requireLease(of id: ShardID) throws(ClusterError) {
+        let view = view
+        guard view.state.shards[id]?.primary == view.selfID, holdsLease else {
+            throw .notReady("this node holds no lease for the shard")
+        }
+    }
+
+    private func catchUp(with goal: ReplicationPlace?) async throws(ClusterError) {
+        guard let goal else { throw .notReady("the primary does not say how far its writes go") }
+        let deadline = deadline(Self.catchUpTimeout)
+        while now() < deadline, !Task.isCancelled {
+            let place = await replicas.place()
+            if let place, place.historyID == goal.historyID, place.offset >= goal.offset { return }
+            try? await Task.sleep(for: .milliseconds(5))
+        }
+        throw .notReady("this replica is behind its primary")
+    }
+}

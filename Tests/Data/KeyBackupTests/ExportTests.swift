@@ -1,0 +1,172 @@
+@testable import EmberCluster
+import KeyBackup
+import Keyspace
+import Testing
+
+/// The first shard has two slots. Each case of the rule stands here alone; `InterleavingTests`
+/// mixes them.
+struct ExportTests {
+    private static let large = String(repeating: "0123456789", count: 100)
+    private let low = keySlot("{b}")
+    private let high = keySlot("{a}")
+    private let store = Store(seed: 1)
+    private var log = Log()
+
+    init() {
+        for slot in [low, high] {
+            log.assign(slot, to: log.shards[0])
+            store.apply(.empty(slot, generation: log.state.generations[slot]))
+        }
+        store.execute("SET", "{b}small", "7", "PXAT", "4000000000000")
+        store.execute("SET", "{a}large", Self.large, "PXAT", "4000000000001")
+    }
+
+    private var both: SlotSet { SlotSet(low).union(SlotSet(high)) }
+
+    private func export() throws -> RDBExport {
+        let claim = try SlotClaim(nil, of: log.shards[0], in: log.state, at: log.index)
+        return RDBExport(claim, loadCount: store.loadCount, limits: .tiny)
+    }
+
+    /// Runs the export to its end, or for so many pieces.
+    private func run(
+        _ export: inout RDBExport, pieces: Int = 10_000
+    ) -> (pieces: [[UInt8]], isWhole: Bool) {
+        var sent: [[UInt8]] = []
+        while sent.count < pieces {
+            switch export.next(from: store) {
+            case .send(let bytes): sent.append(bytes)
+            case .confirm: export.confirm(with: log.state)
+            case .end(let isWhole): return (sent, isWhole)
+            }
+        }
+        return (sent, false)
+    }
+
+    /// The file that a client makes of a stream.
+    private func file(of stream: [UInt8]) throws -> (file: ShardFile, bytes: [UInt8]) {
+        var plan = BackupPlan(slots: both)
+        let node = NodeID(high: 1, middle: 0, low: 0)
+        let shard = BackupPlan.Shard(log.shards[0], slots: both, primary: node, replicas: [])
+        var receiver = plan.start(in: [shard], openings: [], limit: 1)[0].makeReceiver()
+        let output = MemoryOutput()
+        var file = try ShardFile(writingTo: output, now: 1)
+        try? stream.withUnsafeBytes { try receiver.receive($0, into: &file) }
+        try file.finish()
+        return (file, output.bytes)
+    }
+
+    private func wholeStream() throws -> [UInt8] {
+        var export = try self.export()
+        return Array(run(&export).pieces.joined())
+    }
+
+    @Test func `a stream is an RDB file, with the expiry times`() throws {
+        let stream = try wholeStream()
+        for bytes in [stream, try file(of: stream).bytes] {
+            let records = try keys(inFile: bytes)
+            #expect(records.map(\.value) == ["7", Self.large])
+            #expect(records.map(\.expiry) == [4_000_000_000_000, 4_000_000_000_001])
+        }
+    }
+
+    @Test func `no piece is large, whatever the size of a slot, a key or a value`() throws {
+        for number in 0..<500 { store.execute("SET", "{b}\(number)", "value") }
+        store.execute("SET", "{b}" + Self.large, Self.large)
+        var export = try self.export()
+        let pieces = run(&export).pieces
+        #expect(pieces.allSatisfy { $0.count < 300 })
+        #expect(try keys(inFile: Array(pieces.joined())).count == 503)
+    }
+
+    @Test(arguments: [
+        Effect.set("{a}large", String(repeating: "x", count: 1_000)), .append("{a}large", "y"),
+        .append("{a}large", String(repeating: "y", count: 5_000)), .delete("{a}large"),
+        .empty(keySlot("{a}"), generation: nil),
+    ])
+    func `a large value is sent as it was, although it changes meanwhile`(change: Effect) throws {
+        var export = try self.export()
+        let first = run(&export, pieces: 3).pieces
+        store.apply(change)
+        // This would take the memory of the old value, if that were free.
+        store.execute("SET", "{a}other", String(repeating: "z", count: 1_000))
+        let stream = Array((first + run(&export).pieces).joined())
+        #expect(try keys(inFile: stream).first { $0.name == "{a}large" }?.value == Self.large)
+    }
+
+    @Test func `a stream breaks off when its store is loaded anew`() throws {
+        store.execute("DEL", "{a}large")
+        for number in 0..<50 { store.execute("SET", "{a}\(number)", "value") }
+        var export = try self.export()
+        let first = run(&export, pieces: 2).pieces
+        store.apply(.beginLoading)
+        // A store that has restarted takes the generations of the topology for its own.
+        store.apply(.empty(high, generation: log.state.generations[high]))
+        store.apply(.endLoading)
+        let rest = run(&export)
+        #expect(!rest.isWhole)
+        let (file, bytes) = try self.file(of: Array((first + rest.pieces).joined()))
+        #expect(file.slots == SlotSet(low))
+        #expect(try keys(inFile: bytes).map(\.name) == ["{b}small"])
+    }
+
+    @Test mutating func `a slot that was open meanwhile is not vouched for`() throws {
+        var export = try self.export()
+        log.open(high, from: log.shards[0], to: log.shards[1])
+        #expect((try? self.export()) == nil)
+        log.apply(.endJob(try #require(log.state.openSlots[high]).job, .cancelled, at: 0))
+        log.close(try #require(log.state.openSlots[high]))
+        #expect(try file(of: Array(run(&export).pieces.joined())).file.slots == SlotSet(low))
+        #expect(try file(of: wholeStream()).file.slots == both)
+    }
+
+    @Test mutating func `half an open slot counts only while its keys move one way`() throws {
+        log.open(high, from: log.shards[0], to: log.shards[1])
+        let revision = try #require(log.state.revision(ofOpen: high))
+        let claim = try SlotClaim(
+            SlotSet(high), of: log.shards[1], openRevision: revision, in: log.state, at: log.index)
+        #expect(claim.doubted(in: log.state).isEmpty)
+        var failedOver = log.state
+        failedOver.shards[log.shards[0]]?.primarySince = log.index + 1
+        #expect(claim.doubted(in: failedOver) == SlotSet(high))
+        log.apply(.endJob(try #require(log.state.openSlots[high]).job, .cancelled, at: 0))
+        #expect(claim.doubted(in: log.state) == SlotSet(high))
+    }
+
+    @Test func `a stream that is cut or damaged anywhere brings no wrong key`() throws {
+        let stream = try wholeStream()
+        // The end of the file follows the last checkpoint.
+        for place in stride(from: 0, to: stream.count - 9, by: 7) {
+            var flipped = stream
+            flipped[place] ^= 0x10
+            for bad in [Array(stream[..<place]), flipped] {
+                let (file, bytes) = try self.file(of: bad)
+                let expected = [(low, "7"), (high, Self.large)].filter { file.slots.contains($0.0) }
+                #expect(try keys(inFile: bytes).map(\.value) == expected.map(\.1), "\(place)")
+                #expect(file.slots != both || place > stream.count - 9 - 15, "\(place)")
+            }
+        }
+    }
+
+    @Test func `a check finds a wrong byte, end, count and slot`() throws {
+        let good = try file(of: wholeStream()).bytes
+        func fault(_ bytes: [UInt8], slots: SlotSet, keyCount: Int = 2) -> String? {
+            var check = FileCheck(slots: slots, keyCount: keyCount)
+            do {
+                try check.read(bytes) { _ in }
+                try check.finish()
+                return nil
+            } catch {
+                return "\(error)"
+            }
+        }
+        var flipped = good
+        flipped[500] ^= 1
+        #expect(fault(good, slots: both) == nil)
+        #expect(fault(flipped, slots: both)?.contains("checksum") == true)
+        #expect(fault(good.dropLast(), slots: both) == "is cut short")
+        #expect(fault(good + [0], slots: both) == "has bytes behind its end")
+        #expect(fault(good, slots: both, keyCount: 3) == "has 2 keys instead of 3")
+        #expect(fault(good, slots: SlotSet(low))?.contains("slot \(high)") == true)
+    }
+}
