@@ -1,0 +1,172 @@
+import APIDocuments
+import EmberCluster
+import Glibc
+import KeyBackup
+
+/// Fetches the keys of all slots into the files of a backup. `BackupPlan` decides, and this carries
+/// it out.
+struct KeyCollector {
+    /// The pause before slots are asked for again, when the last attempt has brought nothing.
+    private static let retryPause = Duration.milliseconds(100)
+    private static let pollInterval = Duration.milliseconds(5)
+
+    private let client: APIClient
+    private let writer: BackupWriter
+    private let parallel: Int
+    private let timeout: Duration
+    private var topology: TopologyDocument
+    private var plan: BackupPlan
+    private var downloads: [ShardID: ShardDownload] = [:]
+    /// Why the last fetch from each node has failed.
+    private var failures: [NodeID: String] = [:]
+    /// When the first attempt since the last progress has brought nothing.
+    private var stalledSince: ContinuousClock.Instant?
+    /// When the topology is to be read again; nil while nothing has changed.
+    private var nextRound: ContinuousClock.Instant?
+
+    /// - Parameter timeout: The collector gives up when no slot has been completed for so long.
+    init(
+        _ topology: TopologyDocument, client: APIClient, writer: BackupWriter, parallel: Int,
+        timeout: Duration
+    ) {
+        self.topology = topology
+        self.client = client
+        self.writer = writer
+        self.parallel = parallel
+        self.timeout = timeout
+        plan = BackupPlan(
+            slots: SlotSet.all.subtracting(SlotSet(documents: topology.unassigned_slots)))
+    }
+
+    /// - Returns: The files, flushed and sorted by name.
+    mutating func run() throws -> [BackupManifest.File] {
+        let bar = ProgressBar()
+        try startFetches()
+        let expectedKeyCount = Terminal.isInteractive(STDERR_FILENO) ? countKeys() : nil
+        while !plan.isComplete {
+            try Interrupt.sleep(Self.pollInterval)
+            try endFetches()
+            if !plan.isComplete, let due = nextRound, due <= .now { try beginRound() }
+            show(on: bar, of: expectedKeyCount)
+        }
+        return try downloads.values.filter { !$0.slots.isEmpty }.map { try $0.finish() }
+            .sorted { $0.name < $1.name }
+    }
+
+    // MARK: Fetches
+
+    private mutating func beginRound() throws {
+        if let stalledSince, stalledSince.duration(to: .now) > timeout {
+            // A fetch of one huge slot may take longer, and still succeed.
+            if plan.running.isEmpty { throw timeoutError }
+            return
+        }
+        do {
+            let fresh = try client.topology()
+            if fresh.revision >= topology.revision { topology = fresh }
+        } catch let error as CommandError where error.status == .unavailable {
+            // The last topology serves until a node answers again.
+        }
+        try startFetches()
+    }
+
+    private mutating func startFetches() throws {
+        let shards = topology.shards.compactMap { BackupPlan.Shard($0, in: topology) }
+        let openings = (topology.open_slots ?? []).compactMap { BackupPlan.Opening($0) }
+        for fetch in plan.start(in: shards, openings: openings, limit: parallel) {
+            let download =
+                try downloads[fetch.shard]
+                ?? ShardDownload(of: fetch.shard, to: writer.createFile(of: fetch.shard))
+            downloads[fetch.shard] = download
+            let nodes = fetch.sources.compactMap { topology.node(withID: $0.node.description) }
+            download.start(fetch, from: nodes.map { client.pinned(to: client.endpoint(of: $0)) })
+        }
+        // Slots may be waiting for an owner, or for their keys to return.
+        if plan.running.isEmpty { stalledSince = stalledSince ?? .now }
+        let isWaiting = plan.running.reduce(0) { $0 + $1.slots.count } < plan.missing.count
+        nextRound = isWaiting && plan.running.count < parallel ? .now + Self.retryPause : nil
+    }
+
+    private mutating func endFetches() throws {
+        for download in downloads.values {
+            guard let outcome = download.takeOutcome() else { continue }
+            if let error = outcome.error, !Self.isOfNode(error) { throw error }
+            failures[outcome.fetch.sources[0].node] = outcome.error.map { "\($0)" }
+            let before = plan.missing.count
+            plan.end(outcome.fetch, vouched: download.slots)
+            if plan.missing.count < before {
+                (stalledSince, nextRound) = (nil, .now)
+            } else {
+                stalledSince = stalledSince ?? .now
+                nextRound = nextRound ?? .now + Self.retryPause
+            }
+        }
+    }
+
+    /// Whether another attempt, or another node, may do better.
+    private static func isOfNode(_ error: any Error) -> Bool {
+        guard let error = error as? CommandError else { return error is DamagedStream }
+        return error.status == .unavailable || error.status == .failure && error.problem != nil
+    }
+
+    private var timeoutError: CommandError {
+        let shards = topology.shards.filter {
+            !SlotSet(documents: $0.slots).intersection(plan.missing).isEmpty
+        }
+        let nodes = shards.flatMap { [$0.primary_id] + $0.replica_ids }
+        let causes = nodes.compactMap { id in
+            NodeID(hex: id).flatMap { failures[$0] }.map { "\(topology.name(ofNode: id)): \($0)" }
+        }
+        return CommandError(
+            "no node has sent the slots \(Format.slots(plan.missing.documents)) within "
+                + "\(Format.duration(timeout)), so there is no backup",
+            details: causes,
+            hint: "'emberctl status' shows whether they are served; emberctl must also reach "
+                + "the nodes at the addresses that they announce",
+            status: .unavailable)
+    }
+
+    // MARK: Progress
+
+    /// The keys of all primaries; nil if that is not known.
+    private func countKeys() -> Int? {
+        let primaries = Set(topology.shards.map(\.primary_id))
+        let nodes = try? client.list("/v1/nodes/stats", \NodeStatisticsListDocument.nodes)
+        return nodes?.filter { primaries.contains($0.node_id) }
+            .reduce(0) { $0 + ($1.usage?.key_count ?? 0) }
+    }
+
+    private func show(on bar: ProgressBar, of expectedKeyCount: Int?) {
+        let parts = downloads.values.map(\.progress)
+        let bytes = parts.reduce(0) { $0 + $1.byteCount }
+        let keys = parts.reduce(0) { $0 + $1.keyCount }
+        // The keys so far give the size of a key.
+        let total = expectedKeyCount.map { expected in
+            Int(Double(bytes) * Double(max(expected, keys, 1)) / Double(max(keys, 1)))
+        }
+        bar.show("backing up", bytes: bytes, of: total)
+    }
+}
+
+extension BackupPlan.Shard {
+    fileprivate init?(_ shard: ShardDocument, in topology: TopologyDocument) {
+        guard let id = ShardID(hex: shard.id), let primary = NodeID(hex: shard.primary_id) else {
+            return nil
+        }
+        let replicas = shard.in_sync_replica_ids.filter {
+            topology.node(withID: $0)?.health == "alive"
+        }
+        self.init(
+            id, slots: SlotSet(documents: shard.slots), primary: primary,
+            replicas: replicas.compactMap { NodeID(hex: $0) })
+    }
+}
+
+extension BackupPlan.Opening {
+    fileprivate init?(_ open: OpenSlotDocument) {
+        guard let slot = HashSlot(open.slot), let target = ShardID(hex: open.target_shard_id) else {
+            return nil
+        }
+        self.init(of: slot, to: target, revision: open.open_revision)
+    }
+}
