@@ -1,4 +1,4 @@
-package import ClusterEngine
+import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
