@@ -51,7 +51,7 @@ final class SourceFile: PieceSource {
     /// The next bytes from this offset on; none at the end. Blocks.
     ///
     /// - Throws: ``ImportError/interrupted(_:)`` if somebody has written to the file.
-    private func piece(at offset: Int) throws(ImportError) -> [UInt8] {
+    func piece(at offset: Int) throws(ImportError) -> [UInt8] {
         let bytes: [UInt8]
         do throws(DiskError) {
             bytes = try FileDisk.read(descriptor, name, from: offset, count: Self.pieceByteCount)
