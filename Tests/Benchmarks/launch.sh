@@ -34,6 +34,7 @@ launch() {
         esac
         shift
     done
+    [[ $name != backups || -n ${EMBER_NODE:-} ]] || build_release emberctl
     built EMBER_NODE ember-node
     if [[ $name == control ]]; then
         built EMBER_SIM ember-sim
