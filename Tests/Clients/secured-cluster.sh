@@ -58,6 +58,12 @@ as_admin() { # path [curl options]
         "$api$1" "${@:2}"
 }
 
+start_node() { # port
+    "$program" --data-dir "data/$1" --port "$1" --cluster-secret-file secret \
+        --bootstrap-token-file token --tls-cert-file node.crt --tls-key-file node.key 2>>"$1.log" &
+    pids+=($!)
+}
+
 # Blank nodes, in place of those that run. Sets `addresses`.
 start_nodes() { # count
     local port
@@ -65,10 +71,8 @@ start_nodes() { # count
     rm -rf data
     addresses=()
     for ((port = 16601; port < 16601 + $1; port++)); do
-        "$program" --data-dir "data/$port" --port $port --cluster-secret-file secret \
-            --bootstrap-token-file token --tls-cert-file node.crt --tls-key-file node.key \
-            2>>$port.log &
-        pids+=($!) addresses+=("127.0.0.1:$port")
+        start_node $port
+        addresses+=("127.0.0.1:$port")
     done
     await_ready
 }
