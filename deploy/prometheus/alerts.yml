@@ -1,6 +1,7 @@
 # Alert rules for Prometheus. Scrape /metrics of every node, with one job for each cluster.
 #
 # `page` asks for somebody at once, `ticket` within days, `notice` only informs.
+# In `runbook_url`, replace deploy/docs with the address at which you serve the manual.
 # Switch off rules for single Redis servers that count primaries: every cluster has several.
 
 groups:
@@ -14,6 +15,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#clusterdown
           summary: "No node of {{ $labels.job }} answers"
           action: "Start the nodes. If they run, check the network and the credentials of Prometheus."
       - alert: NoClusterScraped
@@ -21,6 +23,7 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#noclusterscraped
           summary: "Prometheus has no metrics of any node"
           action: "Start the nodes, or mend the scrape configuration and its discovery."
       - alert: NodeNotScraped
@@ -28,6 +31,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#nodenotscraped
           summary: "{{ $labels.instance }} does not answer Prometheus"
           action: "GET /v1/cluster/problems on another node says whether it is down."
 
@@ -38,6 +42,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#slotsnotserved
           summary: "{{ $value }} slots of {{ $labels.job }} are not served"
           action: >-
             GET /v1/failovers says why no replica took over. PUT /v1/slots/assignments gives an
@@ -47,6 +52,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#twoprimaries
           summary: "{{ $value }} nodes believe that they lead shard {{ $labels.shard_id }}"
           action: >-
             Only one of them has a lease and serves. Look for a node that the others do not reach.
@@ -55,6 +61,7 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#primarywithoutlease
           summary: "{{ $labels.instance }} is a primary and may not serve"
           action: "GET /readyz?verbose on it says what is missing."
       - alert: NoLeader
@@ -62,9 +69,10 @@ groups:
         for: 30s
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#noleader
           summary: >-
             {{ $labels.job }} can decide nothing: most voters are gone, or do not reach each other
-          action: "Bring them back. Data is served as long as leases last."
+          action: "Bring them back. No shard serves without a leader."
       - alert: FailureToleranceLost
         expr: >
           max by (job) (ember_raft_failure_tolerance) < 1
@@ -72,6 +80,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#failuretolerancelost
           summary: "{{ $labels.job }} can decide nothing more if one more voter is lost"
           action: "Bring the dead voters back, or add nodes."
       - alert: LeaderFlapping
@@ -80,6 +89,7 @@ groups:
           and on (job, instance) ember_raft_is_leader == 1) > 3
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#leaderflapping
           summary: "{{ $labels.job }} has elected {{ $value }} leaders within 15 minutes"
           action: "Look for slow disks, busy processors and a network that loses packets."
       - alert: NodeDead
@@ -89,6 +99,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#nodedead
           summary: "{{ $value }} nodes of {{ $labels.job }} are dead"
           action: "Start them again, or DELETE /v1/nodes/ID."
       - alert: NodeCheckFailed
@@ -96,6 +107,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#nodecheckfailed
           summary: "{{ $labels.instance }}: the check {{ $labels.check }} fails"
           action: "GET /readyz?verbose on it says why."
       # The check alone is a ticket. It does not fail for a short-lived certificate that is renewed.
@@ -106,6 +118,7 @@ groups:
         for: 5m
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#certificateexpiring
           summary: "{{ $labels.instance }}: the {{ $labels.certificate }} certificate expires"
           action: "Replace its files. GET /readyz?verbose says if the node cannot use them."
       - alert: TopologyOutdated
@@ -115,6 +128,7 @@ groups:
         for: 1m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#topologyoutdated
           summary: "{{ $labels.instance }} does not know the latest topology"
           action: >-
             The node is cut off or overloaded. It serves nothing that others have taken over.
@@ -127,18 +141,21 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#noredundancy
           summary: "No replica has all data of shard {{ $labels.shard_id }}"
           action: "GET /v1/shards/ID/replication shows what its replicas wait for."
       - alert: FullSyncLoop
         expr: increase(ember_replication_syncs_total{kind="full",result="failed"}[30m]) > 3
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#fullsyncloop
           summary: "{{ $labels.instance }} copies its keys to replicas again and again"
           action: "Look at the network between them and at the log of the replica."
       - alert: FailoverHappened
         expr: max by (job) (increase(ember_failovers_total{cause!="requested"}[5m])) > 0
         labels: { severity: notice }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#failoverhappened
           summary: "A shard of {{ $labels.job }} has another primary"
           action: "GET /v1/failovers has the record."
       - alert: FailoverSkipped
@@ -147,18 +164,21 @@ groups:
           > 0
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#failoverskipped
           summary: "A shard of {{ $labels.job }} got no other primary: {{ $labels.reason }}"
           action: "GET /v1/shards/ID/failover_preview shows the candidates."
       - alert: FailoverBlocked
         expr: max by (job, shard_id) (ember_failover_blocked) == 1
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#failoverblocked
           summary: "Shard {{ $labels.shard_id }} had too many failovers and gets no other by itself"
           action: "Find the cause, then POST /v1/failovers/ID/acknowledge."
       - alert: WritesLost
         expr: max by (job) (increase(ember_failover_lost_bytes_total[10m])) > 0
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#writeslost
           summary: >-
             A new primary of {{ $labels.job }} lacks writes that the old one had acknowledged
           action: "GET /v1/failovers says how many. Durability sync prevents this."
@@ -167,6 +187,7 @@ groups:
         for: 2h
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#automationpausedlong
           summary: "{{ $labels.scope }} has been paused in {{ $labels.job }} for two hours"
           action: "DELETE /v1/cluster/pauses/{{ $labels.scope }} when the work is done."
 
@@ -177,6 +198,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#diskslow
           summary: "{{ $labels.instance }} needs {{ $value }} s to flush its log"
           action: >-
             Changes of the topology wait for most voters. Move the data directory to a faster
@@ -186,6 +208,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#diskalmostfull
           summary: "{{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left"
           action: "Make room before writes are refused."
       - alert: WritesRefused
@@ -194,6 +217,7 @@ groups:
         for: 1m
         labels: { severity: page }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#writesrefused
           summary: "Shard {{ $labels.shard_id }} of {{ $labels.job }} refuses writes"
           action: >-
             The condition writes_accepted of GET /v1/cluster says why. The shard takes writes again
@@ -203,6 +227,7 @@ groups:
         for: 5m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#memoryalmostfull
           summary: "{{ $labels.instance }} has little memory left for keys"
           action: "Raise --max-memory, or POST /v1/rebalances with the strategy memory."
 
@@ -214,6 +239,7 @@ groups:
         for: 10m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#migrationstalled
           summary: "A migration of {{ $labels.job }} has moved no slot for 30 minutes"
           action: "GET /v1/operations?state=running shows whether it is paused or blocked."
       - alert: MigrationPausesLong
@@ -222,6 +248,7 @@ groups:
           / increase(ember_migration_pauses_total[15m]) > 0.5
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#migrationpauseslong
           summary: >-
             Clients of slots that leave {{ $labels.instance }} wait {{ $value }} s on average
           action: >-
@@ -232,17 +259,20 @@ groups:
         expr: increase(ember_resp_connections_rejected_total[5m]) > 0
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#clientsrejected
           summary: "{{ $labels.instance }} has refused {{ $value }} Redis clients"
           action: >-
             Raise --max-clients and the limit of file descriptors, or look for a client that leaks
             connections.
+      # Probes do not count: a replica answers /role/primary with 503.
       - alert: ApiFailing
         expr: >
-          sum by (job) (rate(ember_http_requests_total{code=~"5.."}[10m]))
+          sum by (job) (rate(ember_http_requests_total{code=~"5..",route!~"/readyz|/role/.*"}[10m]))
           > 0.01 * sum by (job) (rate(ember_http_requests_total[10m]))
         for: 10m
         labels: { severity: ticket }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#apifailing
           summary: "More than 1 % of the API requests to {{ $labels.job }} fail"
           action: "The log of the nodes has the reasons."
       - alert: VersionsMixed
@@ -250,5 +280,6 @@ groups:
         for: 6h
         labels: { severity: notice }
         annotations:
+          runbook_url: deploy/docs/runbooks.md#versionsmixed
           summary: "{{ $labels.job }} runs {{ $value }} versions"
           action: "Finish the upgrade."

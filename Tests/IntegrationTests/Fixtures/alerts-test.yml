@@ -85,6 +85,8 @@ tests:
         values: '0x400'
       - series: 'ember_http_requests_total{code="200",job="c",instance="a"}'
         values: '0+600x400'
+      - series: 'ember_http_requests_total{code="503",route="/role/primary",job="c",instance="a"}'
+        values: '0+60x400'
       - series: 'ember_http_requests_total{code="500",job="c",instance="a"}'
         values: '0+1x400'
       - series: 'ember_cluster_revision{job="c",instance="a"}'
