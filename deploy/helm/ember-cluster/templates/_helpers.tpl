@@ -1,0 +1,122 @@
+{{- /* Names. They are part of each node's address, so they are short. */}}
+
+{{- define "ember.name" -}}
+{{ .Values.fullnameOverride | default .Release.Name }}
+{{- end }}
+
+{{- /* The name of the Service for clients. */}}
+{{- define "ember.host" -}}
+{{ include "ember.name" . }}.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- /* The name of the headless Service. A pod is POD.<this>. */}}
+{{- define "ember.domain" -}}
+{{ include "ember.name" . }}-nodes.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}
+{{- end }}
+
+{{- define "ember.authSecret" -}}
+{{ .Values.auth.existingSecret | default (print (include "ember.name" .) "-auth") }}
+{{- end }}
+
+{{- define "ember.tlsSecret" -}}
+{{ .Values.tls.existingSecret | default (print (include "ember.name" .) "-tls") }}
+{{- end }}
+
+{{- define "ember.metricsSecret" -}}
+{{ .Values.metrics.serviceMonitor.tokenSecret | default (print (include "ember.name" .) "-metrics") }}
+{{- end }}
+
+{{- /* What the certificate is for, as a YAML list. `localhost` serves kubectl exec and port-forward. */}}
+{{- define "ember.dnsNames" -}}
+{{- $name := include "ember.name" . }}
+{{- $short := print $name "." .Release.Namespace }}
+{{- list (print "*." (include "ember.domain" .)) (include "ember.host" .) (print $short ".svc") $short $name "localhost" | toYaml }}
+{{- end }}
+
+{{- /* Labels. */}}
+
+{{- define "ember.selector" -}}
+app.kubernetes.io/name: ember-cluster
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/component: node
+{{- end }}
+
+{{- define "ember.labels" -}}
+app.kubernetes.io/name: ember-cluster
+app.kubernetes.io/instance: {{ .Release.Name | quote }}
+app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ print .Chart.Name "-" .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{- /* The metadata of an object. Takes the root, the name, and optionally more labels. */}}
+{{- define "ember.metadata" -}}
+{{- $root := first . -}}
+name: {{ index . 1 }}
+namespace: {{ $root.Release.Namespace | quote }}
+labels:
+  {{- $more := slice . 2 | first | default dict }}
+  {{- mergeOverwrite (include "ember.labels" $root | fromYaml) $more | toYaml | nindent 2 }}
+{{- end }}
+
+{{- /* The size of the cluster. */}}
+
+{{- define "ember.founderCount" -}}
+{{ mul .Values.founding.shards (add1 .Values.founding.replicasPerShard) }}
+{{- end }}
+
+{{- define "ember.nodeCount" -}}
+{{ .Values.nodes | default (include "ember.founderCount" .) | int }}
+{{- end }}
+
+{{- /* The values that the founders' settings follow from. The StatefulSet records them. */}}
+{{- define "ember.founding" -}}
+founding.shards={{ .Values.founding.shards }},founding.replicasPerShard={{ .Values.founding.replicasPerShard }},clusterDomain={{ .Values.clusterDomain }}
+{{- end }}
+
+{{- /* What the nodes and the test pod share. */}}
+
+{{- define "ember.podSpec" -}}
+# A service named `ember` would set variables such as EMBER_PORT, which are settings.
+enableServiceLinks: false
+automountServiceAccountToken: false
+securityContext:
+  {{- $defaults := dict "runAsNonRoot" true "seccompProfile" (dict "type" "RuntimeDefault") "fsGroupChangePolicy" "OnRootMismatch" }}
+  {{- mergeOverwrite $defaults (.Values.podSecurityContext | default dict) | toYaml | nindent 2 }}
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets: {{ toJson . }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector: {{ toJson . }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations: {{ toJson . }}
+{{- end }}
+volumes:
+  # The files belong to root, and the group `fsGroup` may read them.
+  - name: auth
+    secret: {secretName: {{ include "ember.authSecret" . | quote }}, defaultMode: 288} # 0440
+  {{- if .Values.tls.enabled }}
+  - name: tls
+    secret: {secretName: {{ include "ember.tlsSecret" . | quote }}, defaultMode: 288}
+  {{- end }}
+  - name: tmp
+    emptyDir: {}
+{{- end }}
+
+{{- /* It ends with `volumeMounts`, so that a container can add its own. */}}
+{{- define "ember.container" -}}
+image: {{ print .Values.image.repository ":" (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+terminationMessagePolicy: FallbackToLogsOnError
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
+volumeMounts:
+  - {name: auth, mountPath: /etc/ember/auth, readOnly: true}
+  {{- if .Values.tls.enabled }}
+  - {name: tls, mountPath: /etc/ember/tls, readOnly: true}
+  {{- end }}
+  - {name: tmp, mountPath: /tmp}
+{{- end }}

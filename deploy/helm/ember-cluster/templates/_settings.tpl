@@ -1,0 +1,82 @@
+{{- /* A map of settings as EMBER_… variables. */}}
+{{- define "ember.env" -}}
+{{- range $name, $value := . }}
+{{- if kindIs "bool" $value }}{{ $value = ternary "yes" "no" $value }}{{ end }}
+{{- /* Helm reads numbers as floats, and would write 4e+09. */}}
+{{- if kindIs "float64" $value }}{{ $value = int64 $value }}{{ end }}
+- {name: EMBER_{{ $name | upper | replace "-" "_" }}, value: {{ $value | quote }}}
+{{- end }}
+{{- end }}
+
+{{- /* The settings of emberctl. Takes the root and the host to call. */}}
+{{- define "ember.clientEnv" -}}
+{{- $tls := (first .).Values.tls }}
+{{- $settings := dict "token-file" "/etc/ember/auth/bootstrap-token" }}
+{{- $_ := set $settings "endpoints" (printf "%s://%s:7379" (ternary "https" "http" $tls.enabled) (last .)) }}
+{{- if $tls.enabled }}
+{{- $_ := set $settings "ca-file" "/etc/ember/tls/ca.crt" }}
+{{- end }}
+{{- if $tls.requireClientCertificates }}
+{{- $_ := merge $settings (dict "cert-file" "/etc/ember/tls/tls.crt" "key-file" "/etc/ember/tls/tls.key") }}
+{{- end }}
+{{- include "ember.env" $settings }}
+{{- end }}
+
+{{- /* The settings of a node. Nothing here depends on `nodes`, so scaling restarts no pod. */}}
+{{- define "ember.nodeEnv" -}}
+{{- $name := include "ember.name" . }}
+{{- $domain := include "ember.domain" . }}
+{{- $founders := list }}
+{{- range until (include "ember.founderCount" . | int) }}
+{{- $founders = append $founders (printf "%s-%d.%s:6379" $name . $domain) }}
+{{- end }}
+
+{{- $fixed := dict
+  "data-dir" "/var/lib/ember"
+  "port" 6379
+  "announce-host" (print "$(POD_NAME)." $domain)
+  "founders" (join "," $founders)
+  "replicas-per-shard" .Values.founding.replicasPerShard
+  "cluster-secret-file" "/etc/ember/auth/cluster-secret"
+  "bootstrap-token-file" "/etc/ember/auth/bootstrap-token"
+  "public-metrics" .Values.metrics.public
+  "insecure-bind" (not .Values.tls.enabled) }}
+{{- if .Values.tls.enabled }}
+{{- $_ := merge $fixed (dict
+  "tls-cert-file" "/etc/ember/tls/tls.crt"
+  "tls-key-file" "/etc/ember/tls/tls.key"
+  "tls-ca-cert-file" "/etc/ember/tls/ca.crt"
+  "tls-auth-clients" (ternary "yes" "no" .Values.tls.requireClientCertificates)) }}
+{{- end }}
+
+{{- $hosts := without (include "ember.dnsNames" . | fromYamlArray | rest) "localhost" }}
+{{- $settings := dict "bind" "0.0.0.0" "http-hosts" (join "," $hosts) }}
+{{- with dig "limits" "memory" "" (.Values.resources | default dict) }}
+{{- $limit := include "ember.bytes" . | int64 }}
+{{- $buffers := div $limit 8388608 }}
+{{- $_ := merge $settings (dict
+  "max-memory" (div (mul $limit 6) 10)
+  "client-buffers-mb" $buffers
+  "client-buffer-mb" (min $buffers 256)) }}
+{{- end }}
+
+{{- range $key, $value := .Values.settings }}
+{{- if or (hasKey $fixed $key) (hasSuffix "-port" $key) (eq $key "zone") }}
+{{- fail (printf "settings.%s: the chart sets this itself; see values.yaml" $key) }}
+{{- end }}
+{{- $_ := set $settings $key $value }}
+{{- end }}
+{{- include "ember.env" $fixed }}
+{{- include "ember.env" $settings }}
+{{- end }}
+
+{{- /* A limit of memory, such as 1.5Gi, in bytes. */}}
+{{- define "ember.bytes" -}}
+{{- $units := dict "M" 1e6 "G" 1e9 "T" 1e12 "Mi" 1048576 "Gi" 1073741824 "Ti" 1099511627776 }}
+{{- $number := regexFind "^[0-9.]+" (toString .) }}
+{{- $bytes := mulf $number (get $units (trimPrefix $number (toString .)) | default 0) | int64 }}
+{{- if lt $bytes 256000000 }}
+{{- fail (printf "resources.limits.memory is %v; give at least 256Mi, in M, Mi, G, Gi, T or Ti" .) }}
+{{- end }}
+{{- $bytes }}
+{{- end }}

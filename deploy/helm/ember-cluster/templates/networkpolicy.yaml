@@ -1,0 +1,21 @@
+{{- if .Values.networkPolicy.enabled }}
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  {{- include "ember.metadata" (list . (include "ember.name" .)) | nindent 2 }}
+spec:
+  podSelector:
+    matchLabels:
+      {{- include "ember.selector" . | nindent 6 }}
+  policyTypes: [Ingress]
+  ingress:
+    # The nodes and the test pod of this release reach all ports.
+    - from:
+        - podSelector:
+            matchLabels:
+              {{- omit (include "ember.selector" . | fromYaml) "app.kubernetes.io/component" | toYaml | nindent 14 }}
+    - ports: [{port: 6379}, {port: 7379}]
+      {{- with .Values.networkPolicy.clients }}
+      from: {{ toJson . }}
+      {{- end }}
+{{- end }}

@@ -1,0 +1,60 @@
+{{- /*
+The chart makes each secret once. An upgrade writes back what it finds, also what an operator has
+changed. An uninstall keeps them, as it keeps the volumes.
+*/}}
+{{- if not .Values.auth.existingSecret }}
+{{- $name := include "ember.authSecret" . }}
+apiVersion: v1
+kind: Secret
+metadata:
+  {{- include "ember.metadata" (list . $name) | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
+data:
+  {{- with (lookup "v1" "Secret" .Release.Namespace $name).data }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
+  {{- if and .Release.IsUpgrade (lookup "apps/v1" "StatefulSet" .Release.Namespace (include "ember.name" .)) }}
+  {{- fail (printf "the Secret %s is missing, and a new cluster secret would split the cluster; give auth.existingSecret, or make it again from /etc/ember/auth of a pod" $name) }}
+  {{- end }}
+  cluster-secret: {{ randAlphaNum 43 | b64enc }}
+  bootstrap-token: {{ randAlphaNum 43 | b64enc }}
+  {{- end }}
+{{- end }}
+
+{{- if and .Values.tls.enabled (not .Values.tls.existingSecret) }}
+{{- $name := include "ember.tlsSecret" . }}
+---
+{{- if .Values.tls.issuerRef }}
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  {{- include "ember.metadata" (list . $name) | nindent 2 }}
+spec:
+  secretName: {{ $name }}
+  issuerRef: {{ toJson .Values.tls.issuerRef }}
+  privateKey: {algorithm: ECDSA, size: 256}
+  usages: [digital signature, server auth, client auth]
+  ipAddresses: [127.0.0.1]
+  dnsNames:
+    {{- include "ember.dnsNames" . | nindent 4 }}
+{{- else }}
+apiVersion: v1
+kind: Secret
+type: kubernetes.io/tls
+metadata:
+  {{- include "ember.metadata" (list . $name) | nindent 2 }}
+  annotations: {helm.sh/resource-policy: keep}
+data:
+  {{- with (lookup "v1" "Secret" .Release.Namespace $name).data }}
+  {{- toYaml . | nindent 2 }}
+  {{- else }}
+  {{- /* The key of the authority is not kept, so nobody can get another certificate from it. */}}
+  {{- $ca := genCAWithKey (print $name "-ca") 3650 (genPrivateKey "ecdsa") }}
+  {{- $hosts := include "ember.dnsNames" . | fromYamlArray }}
+  {{- $node := genSignedCertWithKey $name (list "127.0.0.1") $hosts 3650 $ca (genPrivateKey "ecdsa") }}
+  ca.crt: {{ b64enc $ca.Cert }}
+  tls.crt: {{ b64enc $node.Cert }}
+  tls.key: {{ b64enc $node.Key }}
+  {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,27 @@
+{{- $name := include "ember.name" . }}
+# Gives each pod its name. Nodes must find each other before any of them is ready.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "ember.metadata" (list . (print $name "-nodes") (dict "app.kubernetes.io/component" "node")) | nindent 2 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector:
+    {{- include "ember.selector" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+    - {name: http, port: 7379, targetPort: http}
+    - {name: bus, port: 16379, targetPort: bus}
+---
+# The first address of clients: any node that is ready. They learn the others from it.
+apiVersion: v1
+kind: Service
+metadata:
+  {{- include "ember.metadata" (list . $name) | nindent 2 }}
+spec:
+  selector:
+    {{- include "ember.selector" . | nindent 4 }}
+  ports:
+    - {name: redis, port: 6379, targetPort: redis}
+    - {name: http, port: 7379, targetPort: http}

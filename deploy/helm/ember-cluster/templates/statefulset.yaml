@@ -1,0 +1,99 @@
+{{- $name := include "ember.name" . }}
+{{- $scheme := ternary "HTTPS" "HTTP" .Values.tls.enabled }}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  {{- include "ember.metadata" (list . $name) | nindent 2 }}
+  annotations:
+    ember-cluster/founding: {{ include "ember.founding" . | quote }}
+spec:
+  serviceName: {{ $name }}-nodes
+  replicas: {{ include "ember.nodeCount" . }}
+  # No node is ready without a majority, so all start at once. Updates still go one by one.
+  podManagementPolicy: Parallel
+  updateStrategy: {type: RollingUpdate}
+  selector:
+    matchLabels:
+      {{- include "ember.selector" . | nindent 6 }}
+  template:
+    metadata:
+      labels:
+        {{- merge (include "ember.selector" . | fromYaml) .Values.podLabels | toYaml | nindent 8 }}
+      {{- with .Values.podAnnotations }}
+      annotations: {{ toJson . }}
+      {{- end }}
+    spec:
+      {{- include "ember.podSpec" . | nindent 6 }}
+      {{- with .Values.priorityClassName }}
+      priorityClassName: {{ quote . }}
+      {{- end }}
+      {{- with .Values.affinity }}
+      affinity: {{ toJson . }}
+      {{- end }}
+      topologySpreadConstraints:
+        {{- range $key, $strictness := dict "topology.kubernetes.io/zone" .Values.spread.zones "kubernetes.io/hostname" .Values.spread.hosts }}
+        - topologyKey: {{ $key }}
+          maxSkew: 1
+          whenUnsatisfiable: {{ $strictness }}
+          labelSelector:
+            matchLabels:
+              {{- include "ember.selector" $ | nindent 14 }}
+        {{- end }}
+      # At SIGTERM a primary hands its shard over, drains its clients and flushes its keys.
+      terminationGracePeriodSeconds: 60
+      containers:
+        - name: ember-node
+          {{- include "ember.container" . | nindent 10 }}
+            - {name: data, mountPath: /var/lib/ember}
+          # A variable of Kubernetes cannot fall back on another one, so a shell chooses the zone.
+          command:
+            - bash
+            - -c
+            - EMBER_ZONE=${POD_ZONE:-${POD_HOST:0:63}} exec ember-init ember-node
+          env:
+            - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
+            - {name: POD_HOST, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
+            {{- if eq .Values.failureDomain "zone" }}
+            - name: POD_ZONE
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- end }}
+            {{- include "ember.nodeEnv" . | trim | nindent 12 }}
+            # For `kubectl exec POD -- emberctl`.
+            {{- include "ember.clientEnv" (list . "localhost") | trim | nindent 12 }}
+          ports:
+            - {name: redis, containerPort: 6379}
+            - {name: http, containerPort: 7379}
+            - {name: bus, containerPort: 16379}
+            - {name: gossip, containerPort: 16379, protocol: UDP}
+          startupProbe:
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 300
+          # It fails only for a stuck thread. A restart mends nothing else, such as a lost leader.
+          livenessProbe:
+            httpGet: {path: /livez, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 3
+          # A replica is ready when it could take over, so an update waits for that.
+          readinessProbe:
+            httpGet: {path: /readyz, port: http, scheme: {{ $scheme }}}
+            periodSeconds: 2
+            timeoutSeconds: 2
+            failureThreshold: 2
+          # The Service stops sending new clients before the node stops taking them.
+          lifecycle:
+            preStop: {sleep: {seconds: 3}}
+          resources: {{ .Values.resources | default dict | toJson }}
+  volumeClaimTemplates:
+    - apiVersion: v1
+      kind: PersistentVolumeClaim
+      metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with .Values.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ .Values.storage.size }}}

@@ -1,0 +1,20 @@
+# `helm test`: the cluster is healthy, as a client of its Service sees it.
+apiVersion: v1
+kind: Pod
+metadata:
+  {{- include "ember.metadata" (list . (print (include "ember.name" .) "-test") (dict "app.kubernetes.io/component" "test")) | nindent 2 }}
+  annotations:
+    helm.sh/hook: test
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+spec:
+  {{- include "ember.podSpec" . | nindent 2 }}
+  restartPolicy: Never
+  containers:
+    - name: emberctl
+      {{- include "ember.container" . | nindent 6 }}
+      command: [emberctl, wait, --healthy, --timeout, 2m]
+      env:
+        {{- include "ember.clientEnv" (list . (include "ember.host" .)) | trim | nindent 8 }}
+      resources:
+        requests: {cpu: 10m, memory: 64Mi}
+        limits: {memory: 64Mi}

@@ -1,0 +1,108 @@
+# The manual of this chart is deploy/docs/kubernetes.md.
+
+image:
+  # Build the image from deploy/container, push it to your registry, and name it here.
+  repository: ember-cluster
+  # Empty: the appVersion of the chart.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# The cluster that the first pods found. It has shards * (1 + replicasPerShard) founders, so these
+# two never change after the install. Use `nodes` to grow and to shrink.
+founding:
+  shards: 3
+  replicasPerShard: 1
+
+# The number of pods. null: as many as there are founders.
+nodes: null
+# To lower `nodes`, first remove the last pods from the cluster, and then name them here.
+removedPods: []
+
+# Node settings by their names in deploy/docs/reference/settings.md, such as `io-threads: 2`.
+settings: {}
+
+# The limit of memory sizes each node: keys get 60 % of it, and the buffers of clients an eighth.
+# Kubernetes also takes it as the request. There is no limit of CPU, because a throttled primary can
+# lose its lease.
+resources:
+  requests:
+    cpu: 500m
+  limits:
+    memory: 2Gi
+
+# One volume for each pod. It needs three times the memory of the keys. Kubernetes lets neither
+# value change after the install.
+storage:
+  size: 8Gi
+  # Empty: the default class.
+  className: ""
+
+auth:
+  # A Secret with the keys `cluster-secret` and `bootstrap-token`. Empty: the chart makes one at the
+  # install and keeps it. Tools that only render the chart, such as Argo CD, need this value.
+  existingSecret: ""
+
+tls:
+  # false: tokens and keys travel in clear between clients and nodes.
+  enabled: true
+  # A Secret with `tls.crt`, `tls.key` and `ca.crt`. Without it and without an issuer, the chart
+  # makes an authority and a certificate for ten years, and keeps them.
+  existingSecret: ""
+  # An issuer of cert-manager, such as {kind: ClusterIssuer, name: internal}.
+  issuerRef: {}
+  # Whether clients must show a certificate of the same authority. That must be your own.
+  requireClientCertificates: false
+
+# What the cluster takes for one failure domain when it places replicas and voters.
+#   zone  the pod's label topology.kubernetes.io/zone (Kubernetes 1.35), or else its machine
+#   host  its machine; use this if all machines are in one zone
+failureDomain: zone
+
+# How strictly the pods are spread evenly: DoNotSchedule or ScheduleAnyway.
+spread:
+  zones: ScheduleAnyway
+  hosts: ScheduleAnyway
+
+networkPolicy:
+  # Only the pods of this release reach the bus.
+  enabled: true
+  # NetworkPolicy peers that reach the Redis port and the API, Prometheus included. Empty: all.
+  clients: []
+
+metrics:
+  # Whether /metrics needs no token.
+  public: false
+  serviceMonitor:
+    enabled: false
+    # A Secret with the key `token`, of a viewer. Empty: FULLNAME-metrics.
+    tokenSecret: ""
+    interval: 15s
+    labels: {}
+  # The rules watch all clusters of a Prometheus, so enable them in one release only.
+  prometheusRule:
+    enabled: false
+    # Where you serve deploy/docs. The alerts link to its runbooks.md.
+    manualUrl: deploy/docs
+    labels: {}
+  # A ConfigMap for the sidecar of Grafana. One release is enough here too.
+  dashboards:
+    enabled: false
+    labels:
+      grafana_dashboard: "1"
+
+# The start of all names. Empty: the name of the release. It cannot change after the install.
+fullnameOverride: ""
+clusterDomain: cluster.local
+
+podLabels: {}
+podAnnotations: {}
+nodeSelector: {}
+tolerations: []
+affinity: {}
+priorityClassName: ""
+# OpenShift assigns these ids itself: set the three to null there.
+podSecurityContext:
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
