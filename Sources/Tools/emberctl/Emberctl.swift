@@ -47,7 +47,7 @@ struct Emberctl: ParsableCommand {
     /// Commands that copy keys in or out.
     private static var data: [any ParsableCommand.Type] {
         [
-            ImportCommand.self
+            ImportCommand.self, Backup.self, Restore.self,
         ]
     }
 

@@ -66,14 +66,13 @@ struct Change {
             hint: "wait for what runs; 'emberctl operation list' shows it")
     }
 
-    private func dryRun(with client: APIClient) throws -> PlanDocument {
+    func dryRun(with client: APIClient) throws -> PlanDocument {
         var dryRun = request
         dryRun.query["dry_run"] = "true"
         return try client.send(dryRun).decode()
     }
 
-    private func lines(of plan: PlanDocument, in topology: TopologyDocument) throws -> [StyledText]
-    {
+    func lines(of plan: PlanDocument, in topology: TopologyDocument) throws -> [StyledText] {
         var lines: [StyledText] = []
         if !isEmpty(plan) {
             lines.append(StyledText("Plan:", .bold))
@@ -89,7 +88,7 @@ struct Change {
     }
 
     /// Shows the plan and asks. Returns whether it is to be applied.
-    private func review(
+    func review(
         _ plan: PlanDocument, as lines: [StyledText], _ options: ChangeOptions,
         _ output: OutputFormat
     ) throws -> Bool {

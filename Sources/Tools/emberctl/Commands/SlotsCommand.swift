@@ -11,7 +11,7 @@ struct SlotsCommand: ParsableCommand {
             abstract: "Moves slots with their keys to another shard, while clients go on.",
             discussion: "  emberctl slots move 0-999,5000 --to 10.0.0.2:6379 --rate 20MB")
 
-        @Argument(help: "Slots and ranges of them, separated by commas.", transform: Move.parse)
+        @Argument(help: "Slots and ranges of them, separated by commas.", transform: SlotSet.parse)
         var ranges: SlotSet
 
         @Option(help: ArgumentHelp("The shard that gets them, or a node of it.", valueName: "node"))
@@ -31,15 +31,6 @@ struct SlotsCommand: ParsableCommand {
             migration.describe = MovePlan(client: client).lines
             migration.whenEmpty = "Nothing to do: that shard has these slots."
             try migration.start(with: client, change, follow, output: options.output)
-        }
-
-        private static func parse(_ text: String) throws -> SlotSet {
-            let parts = text.split(separator: ",", omittingEmptySubsequences: false)
-            let ranges = parts.compactMap { SlotRange($0) }
-            guard ranges.count == parts.count else {
-                throw ValidationError("write slots from 0 to 16383, as in 0-999,5000")
-            }
-            return SlotSet(ranges)
         }
     }
 }
@@ -120,5 +111,17 @@ struct MoveOptions: ParsableArguments {
         MigrationOptionsDocument(
             bytes_per_second: rate.map { UInt64($0.bytes) }, priority: priority,
             cutover: manualCutover ? "manual" : nil)
+    }
+}
+
+extension SlotSet {
+    /// Reads an argument such as `0-999,5000`.
+    static func parse(_ text: String) throws -> SlotSet {
+        let parts = text.split(separator: ",", omittingEmptySubsequences: false)
+        let ranges = parts.compactMap { SlotRange($0) }
+        guard ranges.count == parts.count else {
+            throw ValidationError("write slots from 0 to 16383, as in 0-999,5000")
+        }
+        return SlotSet(ranges)
     }
 }

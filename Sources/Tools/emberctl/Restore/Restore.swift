@@ -1,0 +1,69 @@
+import APIDocuments
+import ArgumentParser
+import EmberCluster
+
+struct Restore: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        abstract: "Loads a backup into an empty cluster of any shape.",
+        discussion: """
+            It verifies the files, takes over the users, tokens and settings of the backup, and \
+            then sends the keys. If it is interrupted, run the same command again. It never \
+            removes a key.
+            """)
+
+    @Argument(help: "What 'emberctl backup' has written.", completion: .directory)
+    var directory: String
+
+    @Option(
+        help: ArgumentHelp(
+            "Restores only the keys of these slots, as in 0-99,200, and no users or settings.",
+            valueName: "ranges"), transform: SlotSet.parse)
+    var slots: SlotSet?
+
+    @Flag(help: "Lets the cluster have keys already. Those of the same name are overwritten.")
+    var merge = false
+
+    @Flag(help: "Leaves the users and tokens of the backup out.")
+    var skipUsers = false
+
+    @Flag(help: "Leaves the settings of the backup out.")
+    var skipSettings = false
+
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func run() throws {
+        let backup = try BackupDirectory(opening: directory)
+        let client = try options.client()
+        // A wrong address or token shows before the files are read.
+        try client.topology()
+        let upload = try BackupUpload(verifying: backup, slots: slots ?? .all)
+        var plan = try RestorePlan(upload, merges: merge, client: client)
+        if slots == nil {
+            if !skipSettings { try plan.addSettings(of: backup.manifest) }
+            try plan.addUsers(of: backup.manifest, areSkipped: skipUsers)
+        }
+        guard try plan.review(change, options.output) else { return }
+        let sender = UploadSender(
+            upload, startedBy: try plan.apply(reason: change.reason), client: client)
+        try report(sender.send())
+    }
+
+    private func report(_ operation: OperationDocument) throws {
+        let keys = operation.import
+        let expired = keys?.keys_expired ?? 0
+        let time = Format.duration(from: operation.created_at, to: operation.ended_at)
+        let result =
+            Format.count(keys?.keys_copied ?? 0, "key")
+            + (expired > 0 ? "; \(Format.count(expired)) more had expired" : "")
+        let hasSucceeded = operation.state == OperationState.succeeded.rawValue
+        try options.output.print(operation) {
+            hasSucceeded ? ["The restore has \("succeeded", .green) in \(time): \(result)."] : []
+        }
+        guard !hasSucceeded else { return }
+        throw CommandError(
+            operation.error.map { "the restore has failed: \($0.detail)" }
+                ?? "the restore was cancelled",
+            hint: "the cluster may lack keys; run the same command again to finish")
+    }
+}

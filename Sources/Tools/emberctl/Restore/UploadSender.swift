@@ -1,0 +1,165 @@
+import APIDocuments
+import Glibc
+
+/// Starts the import of an upload, and sends the pieces that it asks for until it has ended.
+///
+/// The node says which byte it wants next. So this also goes on with the import of an interrupted
+/// run, and begins again when the cluster has lost keys in a failover.
+struct UploadSender {
+    /// How often a new import is started because the node of the last one is gone.
+    private static let startLimit = 3
+    /// The nodes end an import that stalls for a minute, unless they have no leader.
+    private static let stallLimit = Duration.seconds(150)
+    private static let pollInterval = Duration.milliseconds(50)
+
+    private let upload: BackupUpload
+    private let start: APIRequest
+    private let client: APIClient
+
+    init(_ upload: BackupUpload, startedBy start: APIRequest, client: APIClient) {
+        self.upload = upload
+        self.start = start
+        self.client = client
+    }
+
+    /// Returns the last import when it has ended, in whatever state.
+    func send() throws -> OperationDocument {
+        var operation = try attempt()
+        // Only the process that has run an import knows how many bytes it got.
+        for _ in 1..<Self.startLimit
+        where operation.error != nil && operation.import?.bytes_copied == nil {
+            Terminal.note("The node that took the keys is gone. The restore begins again.")
+            operation = try attempt()
+        }
+        return operation
+    }
+
+    private func attempt() throws -> OperationDocument {
+        let response = try client.send(start)
+        let operation: OperationDocument = try response.decode()
+        do {
+            return try Interrupt.catching { try feed(operation, at: response.endpoint) }
+        } catch var error as CommandError {
+            if error.status == .interrupted {
+                Terminal.note("The restore is unfinished. Its import fails in a minute.")
+                Terminal.note("  Finish it:  run the same command again, now or later")
+                Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
+            } else {
+                error.hint = "the restore is unfinished; run the same command again"
+            }
+            throw error
+        }
+    }
+
+    private func feed(_ first: OperationDocument, at endpoint: Endpoint) throws -> OperationDocument
+    {
+        var operation = first
+        var receiver = try Receiver(of: operation, behind: endpoint, client: client)
+        var progress = UploadProgress(of: upload.document.byte_count)
+        while operation.isRunning {
+            progress.show(operation)
+            guard progress.stallTime < Self.stallLimit else {
+                throw CommandError(
+                    "the import makes no progress", details: operation.blockers.map(\.message),
+                    status: .unavailable)
+            }
+            if let offset = operation.import?.next_offset, offset < upload.document.byte_count,
+                let next = try receiver.send(upload.piece(at: offset), at: offset)
+            {
+                operation = next
+            } else {
+                try Interrupt.sleep(Self.pollInterval)
+                operation = try read(operation.id)
+            }
+        }
+        // The import cannot know why its client was silent.
+        if operation.error != nil, operation.import?.bytes_copied != nil,
+            let failure = receiver.failure
+        {
+            Terminal.note("\("warning:", .yellow) the last piece was not sent: \(failure)")
+        }
+        return operation
+    }
+
+    /// A node that has just taken the place of another one may not know the operation yet.
+    private func read(_ id: String) throws -> OperationDocument {
+        do {
+            return try client.get("/v1/imports/\(id)")
+        } catch let error as CommandError where error.code == .notFound {
+            return try client.get("/v1/imports/\(id)", query: ["consistency": "linearizable"])
+        }
+    }
+}
+
+/// The node that runs the import. The operator's endpoint is tried first: it is usually that node,
+/// and the node's own address may be out of reach, as behind a tunnel.
+private struct Receiver {
+    private let path: String
+    private let credentials: Credentials
+    private var endpoints: [Endpoint]
+    private var client: APIClient?
+    /// Why the last piece did not arrive; nil if it did.
+    private(set) var failure: CommandError?
+
+    init(of operation: OperationDocument, behind endpoint: Endpoint, client: APIClient) throws {
+        let node = try client.topology().node(withID: operation.import?.node_id ?? "")
+        path = "/v1/imports/\(operation.id)/data"
+        credentials = client.credentials
+        endpoints = [endpoint] + (node.map { [client.endpoint(of: $0)] } ?? [])
+    }
+
+    /// Returns the operation, or nil if the piece has not arrived.
+    mutating func send(_ piece: APIRequest.Upload, at offset: Int) throws -> OperationDocument? {
+        var request = APIRequest("PUT", path, query: ["offset": "\(offset)"])
+        request.upload = piece
+        let client =
+            client
+            ?? APIClient(endpoints: [endpoints[0]], credentials: credentials, retryTimeout: .zero)
+        (self.client, failure) = (client, nil)
+        do {
+            return try client.send(request).decode()
+        } catch let error as CommandError {
+            if error.code == .operationEnded { return nil }
+            guard error.code == .wrongNode || error.status == .unavailable else { throw error }
+            // Behind a load balancer, a new connection may lead to the right node.
+            (self.client, failure) = (nil, error)
+            endpoints.append(endpoints.removeFirst())
+            return nil
+        }
+    }
+}
+
+/// Shows how far an upload is: as a bar, or as a line now and then for a log.
+private struct UploadProgress {
+    private let total: Int
+    private var bar = ProgressBar()
+    private var offset = 0
+    private var keyCount = 0
+    private var changedAt = ContinuousClock.now
+    private var notedAt = ContinuousClock.now
+
+    init(of total: Int) { self.total = total }
+
+    var stallTime: Duration { changedAt.duration(to: .now) }
+
+    mutating func show(_ operation: OperationDocument) {
+        if let report = operation.import, let next = report.next_offset {
+            if next < offset {
+                Terminal.note("The cluster may have lost keys. All of them are sent again.")
+                bar = ProgressBar()
+            }
+            if (next, report.keys_copied) != (offset, keyCount) { changedAt = .now }
+            (offset, keyCount) = (next, report.keys_copied)
+        }
+        if offset < total, stallTime < .seconds(2) {
+            bar.show("restoring", bytes: offset, of: total)
+        } else {
+            let progress = operation.progress
+            bar.show("restoring", fraction: progress.fraction, details: progress.details)
+        }
+        guard !Terminal.isInteractive(STDERR_FILENO), notedAt.duration(to: .now) >= .seconds(10)
+        else { return }
+        notedAt = .now
+        Terminal.note("\(operation.progress.summary)")
+    }
+}
