@@ -200,7 +200,7 @@ final class GossipRuleChecker: Checker {
 
     private func note(_ action: Fault.Action, at time: Int64) {
         switch action {
-        case .split, .cut, .loss, .lag, .reset: networkTrouble = time
+        case .split, .cut, .loss, .lag, .reset, .misdirect: networkTrouble = time
         case .voting, .transfer, .meet, .gather, .handOver, .takeOver, .migrate,
             .cancel, .steer, .ambush, .stall, .stallData, .interrupt, .fillKeys, .hangKeys:
             break
