@@ -27,7 +27,7 @@ import Testing
 
     @Test func `a replica sends nothing until its primary has said how far it is`() async throws {
         try await RunningAPI.run { primary in
-            try await RunningAPI.run(over: StubCluster(as: 3)) { replica in
+            try await RunningAPI.run(over: StubCluster(as: 3)) { replica async throws in
                 for api in [primary, replica] { Exchanges.replicate(api.cluster) }
                 let request = Request.get(path + "?slots=0")
                 #expect(try await replica.send(request).status == 503)
