@@ -1,87 +1,28 @@
 """Drives /docs in Chromium: docs.py URL PROFILE [SCREENSHOTS]. `Tests/Browser/docs` runs it."""
 
-import base64
 import json
 import os
-import pathlib
 import signal
 import subprocess
 import sys
 import time
 import urllib.request
 
+from browser import Browser
 
-class Browser:
-    """One tab, over the DevTools protocol on a pair of pipes."""
 
-    def __init__(self, profile):
-        # Chromium reads from descriptor 3 and writes to 4.
-        self.process = subprocess.Popen(
-            ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", "chromium",
-             "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server",
-             "--remote-debugging-pipe", f"--user-data-dir={profile}"],
-            stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-        self.buffer, self.number, self.session, self.events = b"", 0, {}, []
-        target = self.call("Target.createTarget", url="about:blank")
-        self.session = self.call("Target.attachToTarget", flatten=True, **target)
-        for domain in ("Runtime", "Log", "Network"):
-            self.call(f"{domain}.enable")
-
-    def call(self, method, **params):
-        self.number += 1
-        request = {"id": self.number, "method": method, "params": params, **self.session}
-        self.process.stdin.write(json.dumps(request).encode() + b"\0")
-        while True:
-            while b"\0" not in self.buffer:
-                chunk = self.process.stdout.read(1 << 20)
-                assert chunk, "Chromium has ended"
-                self.buffer += chunk
-            text, self.buffer = self.buffer.split(b"\0", 1)
-            message = json.loads(text)
-            if message.get("id") == self.number:
-                assert "result" in message, message
-                return message["result"]
-            self.events.append(message)
-
-    def run(self, script):
-        script = f"{{ const $ = (one) => document.querySelector(one); {script} }}"
-        reply = self.call("Runtime.evaluate", expression=script, returnByValue=True)
-        assert "exceptionDetails" not in reply, reply
-        return reply["result"].get("value")
-
-    def wait(self, script):
-        deadline = time.monotonic() + 20
-        while not self.run(script):
-            assert time.monotonic() < deadline, f"{script}\n{self.run('document.body.innerText')}"
-            time.sleep(0.02)
-
-    def type(self, selector, text):
-        self.run(f"const input = $({json.dumps(selector)}); input.value = {json.dumps(text)};"
-                 "input.dispatchEvent(new Event('input', {bubbles: true}))")
-
+class Reference(Browser):
     def open(self, name):
         self.run(f"$('main').replaceChildren(); location.hash = '{name}';"
                  "dispatchEvent(new Event('hashchange'))")
         self.wait(f"$('h1') && location.hash.slice(1) === '{name}'")
         # The browser's own event follows, and draws the page again.
-        self.call("Runtime.evaluate", expression="new Promise(setTimeout)", awaitPromise=True)
+        self.run("new Promise(setTimeout)")
 
     def send(self):
         self.run("$('.primary').click()")
         self.wait("$('.output .status') && $('.primary').textContent !== 'Stop'")
         return self.run("$('.output').innerText")
-
-    def size(self, width, height):
-        self.call("Emulation.setDeviceMetricsOverride", width=width, height=height,
-                  deviceScaleFactor=1, mobile=False)
-
-    def screenshot(self, name):
-        if len(sys.argv) > 3:
-            data = self.call("Page.captureScreenshot")["data"]
-            pathlib.Path(sys.argv[3], f"{name}.png").write_bytes(base64.b64decode(data))
-
-    def seen(self, method):
-        return [event["params"] for event in self.events if event.get("method") == method]
 
 
 def get(path):
@@ -164,17 +105,12 @@ def check_phone(browser):
 
 
 def check_policy(browser):
-    for request in browser.seen("Network.requestWillBeSent"):
-        assert request["request"]["url"].startswith(url + "/"), request
-    assert browser.seen("Runtime.exceptionThrown") == []
-    for entry in (one["entry"] for one in browser.seen("Log.entryAdded")):
-        assert entry["source"] in ("network", "recommendation"), entry
-    assert browser.run("try { $('main').innerHTML = '<b>x</b>'; false } catch { true }")
+    browser.check_policy([url])
 
 
 url = sys.argv[1]
 signal.alarm(600)
-browser = Browser(sys.argv[2])
+browser = Reference(*sys.argv[2:])
 try:
     browser.size(1500, 950)
     browser.call("Page.navigate", url=url + "/docs")
@@ -184,5 +120,4 @@ try:
         check(browser)
         print("ok", check.__name__.removeprefix("check_"))
 finally:
-    browser.process.terminate()
-    browser.process.wait()
+    browser.close()

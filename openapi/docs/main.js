@@ -1,17 +1,14 @@
 // The frame of the reference: navigation, search and theme. The fragment of the URL names the page:
 // `#OPERATION_ID`, `#schema/NAME`, or nothing for the overview.
 
+import { el } from "../console/dom.js";
+import { toggleTheme } from "../console/theme.js";
 import { Contract } from "./contract.js";
-import { el, methodBadge } from "./dom.js";
+import { methodBadge } from "./text.js";
 import { operationPage, overviewPage, schemaLink, schemaPage } from "./reference.js";
 
 const [main, nav, search, menu, theme, token] =
   ["main", "nav", "#search", "#menu", "#theme", "#token"].map((one) => document.querySelector(one));
-
-function showTheme(name) {
-  document.documentElement.dataset.theme = name;
-  theme.textContent = name === "dark" ? "Light" : "Dark";
-}
 
 function showMenu(isOpen) {
   menu.ariaExpanded = isOpen;
@@ -57,14 +54,7 @@ function showPage(contract) {
   scrollTo(0, 0);
 }
 
-showTheme(
-  localStorage.getItem("theme")
-    ?? (matchMedia("(prefers-color-scheme: dark)").matches ? "dark" : "light"));
-theme.addEventListener("click", () => {
-  const name = theme.textContent.toLowerCase();
-  localStorage.setItem("theme", name);
-  showTheme(name);
-});
+theme.addEventListener("click", toggleTheme);
 menu.addEventListener("click", () => showMenu(menu.ariaExpanded !== "true"));
 token.addEventListener("input", () => notifyForm("input"));
 search.addEventListener("keydown", ({ key }) => {

@@ -1,6 +1,7 @@
 // The pages of the reference: the overview, an operation, a schema.
 
-import { el, inline, json, methodBadge, prose, statusBadge } from "./dom.js";
+import { el } from "../console/dom.js";
+import { inline, json, methodBadge, prose, statusBadge } from "./text.js";
 import { requestPanel } from "./request.js";
 
 export const schemaLink = (name) => el("a", { href: `#schema/${name}` }, name);

@@ -1,13 +1,14 @@
 // "Try it": a form for one operation, the same request as a curl command, and the reply.
 
-import { el, json, statusBadge } from "./dom.js";
+import { copyText, el } from "../console/dom.js";
+import { curl } from "../console/shell.js";
+import { json, statusBadge } from "./text.js";
 
 /** In characters. A stream has no end, and the page must stay usable. */
 const REPLY_LIMIT = 500_000;
 const SHOWN_HEADERS = /^(etag|location|retry-after|content-type|www-authenticate|x-(?!content).*)$/;
 
 const token = () => document.getElementById("token").value.trim();
-const quoted = (text) => `'${text.replaceAll("'", "'\\''")}'`;
 
 export function requestPanel(contract, operation) {
   const inputs = operation.parameters.map((parameter) =>
@@ -40,7 +41,7 @@ export function requestPanel(contract, operation) {
 
   function update() {
     const isChange = operation.method !== "GET" && !dryRun?.checked;
-    command.textContent = curl(compose(operation, inputs, body));
+    command.textContent = curl(compose(operation, inputs, body), token());
     submit.textContent = running ? "Stop" : isChange ? "Send for real" : "Send";
     submit.classList.toggle("danger", isChange && !running);
   }
@@ -94,22 +95,6 @@ function compose(operation, inputs, body) {
   const search = query.toString().replaceAll("+", "%20");
   const url = location.origin + path + (search && `?${search}`);
   return { method: operation.method, url, headers, body: body?.value.trim() || undefined };
-}
-
-/** The command names the token by a variable, so that it can be shared. */
-function curl({ method, url, headers, body }) {
-  return [
-    `curl -sN ${method === "GET" ? "" : `-X ${method} `}${quoted(url)}`,
-    token() && '-H "Authorization: Bearer $EMBER_TOKEN"',
-    ...Object.entries(headers).map(([name, value]) => `-H ${quoted(`${name}: ${value}`)}`),
-    body && `--json ${quoted(body.replace(/\s*\n\s*/g, " "))}`,
-  ].filter(Boolean).join(" \\\n  ");
-}
-
-/** The clipboard needs https or localhost. Elsewhere the text is left selected. */
-function copyText(element) {
-  getSelection().selectAllChildren(element);
-  navigator.clipboard?.writeText(element.textContent).catch(() => {});
 }
 
 async function send({ method, url, headers, body }, signal, output) {

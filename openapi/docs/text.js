@@ -1,14 +1,6 @@
-// Builds elements. Text always becomes text nodes, so nothing in a reply can become markup.
+// Markdown, JSON and badges as elements.
 
-/** `el("a.link", {href}, "text", child)`. Arrays are flattened; null and false are left out. */
-export function el(selector, ...children) {
-  const [tag, ...classes] = selector.split(".");
-  const element = document.createElement(tag);
-  element.classList.add(...classes);
-  if (children[0]?.constructor === Object) Object.assign(element, children.shift());
-  element.append(...children.flat(Infinity).filter((child) => child != null && child !== false));
-  return element;
-}
+import { el } from "../console/dom.js";
 
 /** One line of Markdown: code, bold and italics. A link keeps only its text. */
 export function inline(text = "") {

@@ -1,0 +1,363 @@
+"""Drives the console in Chromium: console.py EMBER_NODE EMBERCTL FOLDER [SCREENSHOTS].
+
+`Tests/Browser/console` runs it. The checks share one cluster, and run in the order of this file.
+"""
+
+import json
+import os
+import re
+import signal
+import subprocess
+import sys
+import time
+
+import large_cluster
+from browser import Browser
+from cluster import PORTS, Cluster, slot_of, until
+
+WIDE, NARROW = (1440, 1000), (390, 844)
+ATTACK = "<img/src=x/onerror=document.title='run'>"
+
+
+class Console(Browser):
+    def __init__(self, cluster, emberctl, *arguments):
+        super().__init__(*arguments)
+        self.cluster, self.emberctl, self.origins = cluster, emberctl, []
+
+    def visit(self, origin):
+        self.origins.append(origin)
+        self.call("Page.navigate", url=origin + "/")
+
+    def log_in(self, token):
+        self.wait("!!$('[name=token]')")
+        self.type("[name=token]", token)
+        self.click("Log in")
+
+    def open(self, path, text=""):
+        self.run(f"location.hash = {json.dumps(path)};"
+                 "new Promise((done) => setTimeout(() => requestAnimationFrame(done), 50))")
+        self.see(text)
+
+    def see(self, text, place="main"):
+        self.wait(f"$('{place}')?.innerText.includes({json.dumps(text)})")
+
+    def click(self, label, place="body"):
+        self.wait(f"const button = $$('{place} button:enabled')"
+                  f".find((one) => one.textContent === {json.dumps(label)});"
+                  "button?.click(); !!button")
+
+    def act(self, label, plan, **values):
+        """Makes a change in its dialog. Both commands there must have the plan that it shows."""
+        self.click(label)
+        for name, value in values.items():
+            self.type(f"dialog [name={name}]", value)
+        self.see(plan, ".steps")
+        emberctl, curl = self.run("$$('dialog pre').map((one) => one.textContent)")
+        assert self.cluster.token not in emberctl + curl
+        steps = self.shell(f"{curl} -f --url-query dry_run=true")["plan"]
+        assert len(steps) == self.run("$$('.steps li').length"), curl
+        assert self.shell(f"{emberctl} --dry-run -o json")["plan"] == steps, emberctl
+        self.screenshot("dialog-" + label.lower().replace(" ", "-"))
+        self.click(label, "dialog")
+        self.wait("!$('dialog')")
+
+    def shell(self, command):
+        variables = {"EMBER_TOKEN": self.cluster.token, "no_proxy": "*",
+                     "PATH": f"{os.path.dirname(self.emberctl)}:{os.environ['PATH']}"}
+        return json.loads(subprocess.check_output(["bash", "-c", command], env=variables))
+
+    def painted(self, slot, paths=".fill"):
+        """The classes of the paths of the picture that cover the slot."""
+        return self.run(
+            f"const point = new DOMPoint({slot // 64 + 0.5}, {slot % 64 + 0.5});"
+            f"$$('.slot-map {paths}').filter((path) => path.isPointInFill(point))"
+            ".map((path) => path.classList[1])")
+
+    def portraits(self, name):
+        """The page must fit a telephone. Takes screenshots in light, dark and narrow."""
+        self.screenshot(name)
+        self.prefer("dark")
+        self.screenshot(f"{name}-dark")
+        self.prefer("light")
+        self.size(*NARROW)
+        assert self.run("document.documentElement.scrollWidth <= innerWidth"), name
+        self.screenshot(f"{name}-narrow")
+        self.size(*WIDE)
+        text = self.run("document.body.innerText")
+        assert not re.search(r"undefined|NaN|\bnull\b|\bfalse\b|\[object", text), text
+
+
+def check_login_and_roles(page, cluster):
+    page.visit(cluster.url())
+    page.log_in("wrong")
+    page.wait("!!$('[role=alert]')")
+    page.portraits("login")
+    page.log_in(cluster.make_token("app", "none"))
+    page.see("app has no role")
+
+    page.log_in(cluster.make_token("watcher", "viewer"))
+    page.see("Healthy")
+    assert "Move slots" not in page.run("$('main').innerText")
+    assert "Audit" not in page.run("$('nav').innerText")
+    page.open("/slots/5", "Only an admin")
+    cluster.api("/v1/tokens/watcher", method="DELETE")
+
+    page.log_in(cluster.make_token("ops", "operator"))
+    page.see("Move slots")
+    assert page.run("location.hash") == "#/slots/5"
+    page.click("Log out")
+    assert page.run("sessionStorage.length + localStorage.length + document.cookie.length") == 0
+
+    page.log_in(cluster.make_token("ada", "admin"))
+    page.see("Audit", "nav")
+    page.call("Page.reload")
+    page.see("Live", "header")
+
+
+def check_overview(page, cluster):
+    page.open("/", "Healthy")
+    page.see(cluster.node(cluster.api("/v1/cluster")["leader_id"])["address"], ".verdict")
+    page.wait("$$('.lag').length === 3 && $$('.member .tag').length === 6")
+    page.wait("$$('.reading strong').slice(0, 3).every((one) => parseFloat(one.textContent) > 0)")
+    for shard in cluster.shards():
+        color = page.run(f"$('td [href$=\"{shard['id']}\"] .swatch').classList[1]")
+        for slot in shard["slots"][0].values():
+            assert page.painted(slot) == [color], (slot, shard)
+    page.portraits("overview")
+    for measure in ("keys", "memory", "traffic"):
+        page.click(measure.capitalize())
+        page.wait("!!$('.scale')")
+        hottest = int(page.run("$('.legend a').hash").rpartition("/")[2])
+        assert page.painted(hottest) == ["heat-7"] and measure in page.run("location.hash")
+        assert any(one["url"].endswith(f"measure={measure}") for one in page.requests())
+        page.portraits(measure)
+
+
+def check_pages(page, cluster):
+    shard = cluster.shards()[1]
+    for name, path, text in (
+            ("nodes", "/nodes", "Raft leader"), ("shards", "/shards", "eu-west-a"),
+            ("node", f"/nodes/{shard['primary_id']}", "leader known"),
+            ("shard", f"/shards/{shard['id']}", "takes over"),
+            ("operations", "/operations", "Bootstrap"), ("events", "/events", "has joined"),
+            ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
+        page.open(path, text)
+        page.portraits(name)
+
+
+def check_keyboard(page, cluster):
+    page.press("g", "n")
+    page.see("Nodes", "h1")
+    page.press("j", "j", "Enter")
+    page.see(f"127.0.0.1:{PORTS[1]}", "h1")
+    page.press("/", *"user:7")
+    page.screenshot("search")
+    page.press("Enter")
+    page.see(f"Slot {slot_of('user:7')}", "h1")
+    page.press("g", "o")
+    page.wait("$('.slot-map')?.focus(); document.activeElement.matches('.slot-map')")
+    page.press("ArrowDown", "ArrowDown", "ArrowRight", "Enter")
+    page.see("Slot 65", "h1")
+    background = "getComputedStyle(document.body).backgroundColor"
+    light = page.run(background)
+    page.press("t")
+    assert page.run(background) != light
+    page.run("localStorage.clear(); document.documentElement.dataset.theme = 'system'")
+
+
+def check_updates_disturb_nothing(page, cluster):
+    page.size(1440, 500)
+    page.open("/", "Healthy")
+    page.press("f", *"eu-west")
+    state = "[document.activeElement.className, $('.filter').value, scrollY, `${getSelection()}`]"
+
+    def survives_an_update():
+        before = page.run(state)
+        line = page.run("$('.chart .line').getAttribute('d')")
+        page.wait(f"$('.chart .line').getAttribute('d') !== '{line}'")
+        assert page.run(state) == before
+        return before
+
+    assert survives_an_update()[:2] == ["filter", "eu-west"] and page.run("scrollY") > 0
+    page.run("getSelection().selectAllChildren($('td a'))")
+    assert cluster.shards()[0]["id"][:8] in survives_an_update()[3]
+    page.run("getSelection().empty()")
+    page.size(*WIDE)
+
+
+def check_move(page, cluster):
+    source, _, target = cluster.shards()
+    page.open("/", "Healthy")
+    before, after = page.painted(0), page.painted(16383)
+    page.click("Move slots")
+    page.type("[name=target]", target["id"])
+    page.type("[name=slots]", "0-99999")
+    page.wait("!!$('.plan .bad') && $('dialog .primary').disabled")
+    page.press("Escape")
+    page.wait("!$('dialog')")
+    page.act("Move slots", "Move 3,000 slots", slots="1000-3999", target=target["id"], rate="100kB",
+             reason="größer")
+    page.see("running", ".title")
+    operation = page.run("location.hash")[1:]
+    assert cluster.api("/v1/audit?kind=change")["records"][0]["reason"] == "größer"
+
+    page.open("/", "to move")
+    until(lambda: page.painted(1000) == after)
+    assert page.painted(3999) == before and page.painted(3999, ".moving > .shade")
+    assert page.run("document.getAnimations().some((one) => one.animationName === 'march')")
+    page.open(operation, "Moves")
+    page.act("Pause", "Update operation")
+    page.see("paused", ".title")
+    page.portraits("migration")
+    page.open("/", "paused")
+    page.portraits("moving")
+    page.open(operation, "Moves")
+    page.act("Resume", "Update operation")
+    page.see("succeeded", ".title")
+    page.open("/", "Healthy")
+    until(lambda: page.painted(3999) == after and page.run("!$('.stripes')"))
+    assert cluster.api("/v1/slots/3999")["shard_id"] == target["id"] != source["id"]
+
+
+def check_rebalance_and_cancel(page, cluster):
+    page.act("Rebalance", "Move", rate="100kB")
+    page.act("Cancel operation", "Cancel operation")
+    page.see("cancelled", ".title")
+    page.open("/shards")
+    page.act("Rebalance", "Move")
+    page.see("succeeded", ".title")
+    assert {shard["slot_count"] for shard in cluster.shards()} == {5461, 5462}
+
+
+def check_handovers(page, cluster):
+    shard = cluster.shards()[1]
+    page.open(f"/shards/{shard['id']}")
+    page.act("Fail over", "Fail over")
+    page.see("Nothing was lost")
+    assert cluster.shards()[1]["primary_id"] == shard["replica_ids"][0]
+    cluster.await_health()
+    page.open(f"/nodes/{shard['replica_ids'][0]}")
+    page.act("Drain", "Fail over")
+    page.see("succeeded", ".title")
+    assert cluster.shards()[1]["primary_id"] == shard["primary_id"]
+    cluster.await_health()
+
+
+def check_hostile_text(page, cluster):
+    node = cluster.node("self")
+    cluster.api("/v1/nodes/self", {"zone": ATTACK}, "PATCH")
+    cluster.write([ATTACK])
+    page.open("/", "Healthy")
+    page.act("Pause failover", "Automate", reason=ATTACK)
+    for path in ("/", "/nodes", f"/nodes/{node['id']}", f"/shards/{node['shard_id']}", "/audit",
+                 f"/slots/{slot_of(ATTACK)}", f"/key?name={ATTACK}"):
+        page.open(path, ATTACK)
+        assert page.run("!$('main img') && document.title !== 'run'"), path
+    page.portraits("slot")
+    cluster.api("/v1/nodes/self", {"zone": node["zone"]}, "PATCH")
+
+
+def check_dead_primary(page, cluster):
+    """Failover is still paused, so the outage lasts until the console resumes it."""
+    shard, primary = next((shard, node) for shard in cluster.shards()
+                          if not (node := cluster.node(shard["primary_id"]))["is_self"])
+    page.open("/", "Healthy")
+    cluster.kill(primary["resp_port"])
+    page.see("Failing", "h1")
+    page.see("Node down")
+    until(lambda: page.painted(shard["slots"][0]["start"], ".bad > .shade"))
+    page.portraits("incident")
+    page.open("/?color=keys", "not reported")
+    page.act("Resume failover", "Automate")
+    page.see("Degraded", "h1")
+
+    page.open("/operations?kind=failover", "process ended")
+    page.run("$('td a').click()")
+    successor = cluster.node(shard["replica_ids"][0])["address"]
+    page.see(f"{successor} becomes the primary", ".timeline")
+    page.see("promoted")
+    page.see("lost", ".notice")
+    page.portraits("failover")
+    cluster.start(primary["resp_port"])
+    page.open("/", "Healthy")
+
+
+def check_hidden_tab(page, cluster):
+    def streams():
+        metrics = subprocess.check_output(
+            ["curl", "-s", "--noproxy", "*", "--oauth2-bearer", cluster.token,
+             cluster.url() + "/metrics"], text=True)
+        return int(re.search(r"^ember_http_streams (\d+)", metrics, re.M)[1])
+
+    until(lambda: streams() == 1)
+    other = page.call("Target.createTarget", url="about:blank")
+    page.wait("document.hidden")
+    until(lambda: streams() == 0)
+    count = len(page.requests())
+    time.sleep(6)  # It is longer than every interval of this page.
+    assert len(page.requests()) == count
+    page.call("Target.closeTarget", **other)
+    page.call("Target.activateTarget", **page.target)
+    until(lambda: streams() == 1)
+
+
+def check_lost_node(page, cluster):
+    def is_reported():
+        page.see(f"The node 127.0.0.1:{PORTS[0]} is gone")
+        assert page.run("$$('.verdict button').every((button) => button.disabled)")
+        assert page.run("$('.others a').origin") in map(cluster.url, PORTS[1:])
+
+    # A stopped process closes no connection.
+    cluster.processes[PORTS[0]].send_signal(signal.SIGSTOP)
+    is_reported()
+    page.portraits("gone")
+    cluster.processes[PORTS[0]].send_signal(signal.SIGCONT)
+    page.see("Live", "header")
+    cluster.kill(PORTS[0])
+    is_reported()
+    cluster.start(PORTS[0])
+    page.see("Live", "header")
+    page.see("Healthy", "h1")
+
+
+def check_policy(page, _):
+    page.check_policy(page.origins)
+
+
+def check_500_nodes(page, cluster):
+    cluster.stop()
+    page.visit(large_cluster.serve())
+    page.see("499 of 500")
+    page.see("dead", "tbody tr")
+    count, start = len(page.requests()), time.monotonic()
+    time.sleep(12)
+    rate = (len(page.requests()) - count) / (time.monotonic() - start)
+    print(f"500 nodes, 50 events a second: {rate:.1f} requests a second")
+    assert rate < 5 and page.run("$$('*').length") < 2_000
+    page.portraits("large")
+    page.open("/nodes?sort=-Keys", "1–50 of 500")
+    page.see("10.0.1.249:6379", "tbody tr")
+    page.type(".filter", "dead")
+    page.wait("$$('tbody tr').length === 1")
+    assert page.seen("Runtime.exceptionThrown") == []
+
+
+def main(program, emberctl, folder, screenshots=None):
+    signal.signal(signal.SIGALRM, lambda *_: sys.exit("the checks have taken too long"))
+    signal.alarm(900)
+    cluster = Cluster(program, folder)
+    page = Console(cluster, emberctl, f"{folder}/profile", screenshots)
+    try:
+        cluster.form()
+        page.size(*WIDE)
+        for name, check in list(globals().items()):
+            if name.startswith("check_"):
+                check(page, cluster)
+                print("ok", name.removeprefix("check_"), flush=True)
+    finally:
+        cluster.stop()
+        page.close()
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])

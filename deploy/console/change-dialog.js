@@ -1,0 +1,135 @@
+// The dialog of a change: a form, the plan of a dry run, and the same step as commands. The change
+// can be confirmed only while the plan is that of the form, and has no blocker.
+
+import { request, token, withQuery } from "./api.js";
+import { openDialog } from "./dialog.js";
+import { el, patch } from "./dom.js";
+import { capitalized, plural, slotCount, slotRanges, words } from "./format.js";
+import { invalidate } from "./live.js";
+import { curl, quoted } from "./shell.js";
+import { commandBlock, muted, notice, subjectLink } from "./widgets.js";
+
+/** In milliseconds: the pause in typing after which the plan is asked for. */
+const TYPING_DELAY = 250;
+
+export const field = (label, control) => el("label.field", label, control);
+
+/** `options` has pairs of a value and a label. */
+export const select = (name, options, { chosen = "", required } = {}) =>
+  el("select", { name, required }, options.map(([value, label]) =>
+    el("option", { value, selected: value === chosen }, label)));
+
+/** `action` is described in actions.js. */
+export const openChange = (action) => new ChangeDialog(action).plan();
+
+class ChangeDialog {
+  /** For the present form: `{values, change, key}`, and then `plan` or `error`. */
+  attempt = null;
+  isSending = false;
+
+  constructor(action) {
+    this.action = action;
+    this.output = el("div.output");
+    this.form = el("form", { oninput: () => this.plan(TYPING_DELAY), onsubmit: (event) => this.submit(event) },
+      el("h2", action.title ?? action.label), el("p.muted", action.about),
+      el("div.fields", action.fields?.(), field("Reason", el("input", {
+        name: "reason", maxLength: 200, required: action.needsReason, autocomplete: "off",
+        placeholder: action.needsReason ? "Shown to other operators" : "Optional, for the audit",
+      }))),
+      this.output);
+    this.dialog = openDialog("change", action.title ?? action.label, this.form);
+  }
+
+  /** `remark` says why there is a new plan. */
+  async plan(delay = 0, remark = null) {
+    const values = Object.fromEntries(new FormData(this.form));
+    const attempt = this.attempt = this.form.checkValidity()
+      ? { values, change: this.action.request(values), key: randomKey(), remark } : null;
+    this.draw();
+    await new Promise((resolve) => setTimeout(resolve, delay));
+    if (!attempt || attempt !== this.attempt) return;
+    try {
+      attempt.plan = await request(withQuery(attempt.change.path, { dry_run: true }), attempt.change);
+    } catch (error) {
+      attempt.error = error;
+    }
+    this.draw();
+  }
+
+  get canSubmit() {
+    const plan = this.attempt?.plan;
+    return !this.isSending && plan?.blockers.length === 0 && plan.plan.length > 0;
+  }
+
+  async submit(event) {
+    event.preventDefault();
+    if (!this.canSubmit) return;
+    const { action, attempt, attempt: { values, plan, key } } = this;
+    const change = { headers: {}, ...attempt.change, ...action.pin?.(plan, values) };
+    if (values.reason) change.headers["X-Reason"] = asHeader(values.reason);
+    // If the reply is lost, a second click starts no second operation.
+    if (action.startsOperation) change.headers["Idempotency-Key"] = key;
+    [this.isSending, attempt.error] = [true, null];
+    this.draw();
+    try {
+      const reply = await request(change.path, change);
+      this.dialog.close();
+      if (action.startsOperation) location.hash = `#/operations/${reply.id}`;
+    } catch (error) {
+      attempt.error = error;
+      if (error.status === 412) this.plan(0, "The cluster has changed, so nothing was done. This is the new plan.");
+    }
+    this.isSending = false;
+    invalidate();
+    this.draw();
+  }
+
+  draw() {
+    const { action, attempt } = this;
+    const isDangerous = attempt && action.isDangerous?.(attempt.values);
+    patch(this.output,
+      el("h3", "Plan"),
+      el("div.plan", { ariaLive: "polite" }, attempt ? planView(attempt) : muted("Fill in the form to see the plan.")),
+      attempt && commands(action, attempt),
+      el("div.buttons",
+        el("button", { type: "button", onclick: () => this.dialog.close() }, "Close"),
+        el(`button.primary${isDangerous ? ".danger" : ""}`, { disabled: !this.canSubmit }, action.label)));
+  }
+}
+
+function planView({ plan, error, remark }) {
+  const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
+  return [
+    remark && notice("info", remark),
+    !plan && !error && muted("Asking the cluster…"),
+    plan?.plan.length === 0 && blockers.length === 0 && muted("There is nothing to do."),
+    plan?.plan.length > 0 && el("ol.steps", plan.plan.map(step)),
+    plan?.warnings.map((warning) => notice("warn", `${capitalized(warning)}.`)),
+    blockers.map(({ subject, message }) => notice("bad", subjectLink(subject), `: ${message}`)),
+    error && blockers.length === 0 && notice("bad", error.message),
+  ];
+}
+
+function step({ action, subject, slots = [] }) {
+  return el("li", action === "move_slots"
+    ? [`Move ${plural(slotCount(slots), "slot")} to `, subjectLink(subject), muted(` ${slotRanges(slots)}`)]
+    : [`${capitalized(words(action))} `, subjectLink(subject)]);
+}
+
+function commands(action, { values, change: { method, path, body } }) {
+  const { reason } = values;
+  const emberctl = ["emberctl", ...action.command(values), ...reason ? ["--reason", reason] : [],
+    "--endpoints", location.origin];
+  const headers = reason ? { "X-Reason": reason } : {};
+  return [
+    el("h3", "The same with emberctl"), commandBlock(emberctl.map(quoted).join(" ")),
+    el("h3", "The same with curl"),
+    commandBlock(curl({ method, url: location.origin + path, headers, body: JSON.stringify(body) }, token.get())),
+  ];
+}
+
+/** `crypto.randomUUID` needs https. */
+const randomKey = () => `console-${crypto.getRandomValues(new Uint32Array(3)).join("-")}`;
+
+/** A header field takes one character for each byte. */
+const asHeader = (text) => String.fromCharCode(...new TextEncoder().encode(text));

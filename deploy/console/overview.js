@@ -1,0 +1,42 @@
+// The first page: the verdict, then the reasons, then the details.
+
+import { actionButton, moveSlots, pauseFailover, rebalance, resumeFailover } from "./actions.js";
+import { loadCharts } from "./charts.js";
+import { el } from "./dom.js";
+import { UNKNOWN, capitalized, count, plural } from "./format.js";
+import { icon } from "./icons.js";
+import { SLOT_COUNT, cluster } from "./model.js";
+import { runningCard } from "./operations.js";
+import { problemsCard } from "./problems.js";
+import { shardsCard } from "./shards.js";
+import { slotMap } from "./slot-map.js";
+import { facts, muted, nodeLink, time, toneOf } from "./widgets.js";
+
+/** These conditions do not count for the health. */
+const ADVISORY = ["tolerates_failure", "automation_enabled"];
+
+export const overviewPage = () => [
+  verdict(cluster.summary), problemsCard(), loadCharts([...cluster.nodes.keys()]), slotMap(),
+  runningCard(), shardsCard(),
+];
+
+function verdict(summary) {
+  const { health, nodes, node_count, leader_id } = summary;
+  const reasons = summary.conditions.filter(({ type, is_ok }) => !is_ok && !ADVISORY.includes(type))
+    .map(({ message }) => `${capitalized(message)}.`);
+  if (summary.is_stale) reasons.push("This node has restarted, and shows the last state on its disk.");
+  const [pause] = summary.pauses;
+  return el(`section.verdict.card.${toneOf(health)}`,
+    el("div.page-head",
+      el("div.statement", { role: "status" }, icon(toneOf(health)), el("div",
+        el("h1", capitalized(health)),
+        el("p", reasons.join(" ") || "Every slot is served, and every node is alive."))),
+      el("div.tools", [moveSlots(), rebalance(), pause ? resumeFailover() : pauseFailover()].map(actionButton))),
+    facts(
+      ["Nodes alive", count(nodes.alive), muted(` of ${count(node_count)}`)],
+      ["Shards serving", count(summary.serving_shard_count), muted(` of ${count(summary.shard_count)}`)],
+      ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
+      ["Raft leader", leader_id ? nodeLink(leader_id) : "none", muted(` term ${summary.term}`)],
+      ["Quorum survives", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],
+      pause ? ["Failover paused until", time(pause.expires_at)] : ["Durability", summary.durability]));
+}

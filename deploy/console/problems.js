@@ -1,0 +1,32 @@
+// What is wrong, each with its evidence and its remedy.
+
+import { el } from "./dom.js";
+import { capitalized, count, words } from "./format.js";
+import { icon } from "./icons.js";
+import { cluster } from "./model.js";
+import { route, setQuery } from "./route.js";
+import { card, commandBlock, muted, subjectLink, time, toneOf } from "./widgets.js";
+
+/** The API has the worst first. The loss of a zone can cause hundreds. */
+const SHOWN_AT_FIRST = 4;
+
+/** The card of the problems of the objects with these ids, or of all. Nothing if there is none. */
+export function problemsCard(ids) {
+  const problems = cluster.problems.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
+  const showsAll = route().query.problems === "all";
+  const tools = problems.length > SHOWN_AT_FIRST && el("button",
+    { onclick: () => setQuery({ problems: showsAll ? null : "all" }) },
+    showsAll ? "Show fewer" : `Show all ${count(problems.length)}`);
+  return problems.length > 0
+    && card("Problems", { tools }, (showsAll ? problems : problems.slice(0, SHOWN_AT_FIRST)).map(problem));
+}
+
+function problem({ id, code, severity, subject, began_at, evidence, remedy, commands }) {
+  return el(`details.problem.${toneOf(severity)}`, { key: id },
+    el("summary", { title: severity },
+      icon(toneOf(severity)), el("strong", capitalized(words(code))),
+      el("span.evidence", evidence), muted(time(began_at))),
+    el("div.remedy",
+      !subject.startsWith("cluster:") && el("p", muted("About "), subjectLink(subject)),
+      el("p", remedy), commands.map(commandBlock)));
+}
