@@ -101,14 +101,14 @@ export const pauseFailover = () => ({
     method: "PUT", path: "/v1/cluster/pauses/failover",
     body: { reason, expires_at: new Date(Date.now() + minutes * 60_000).toISOString() },
   }),
-  command: ({ minutes }) => ["pause", "failover", "--for", `${minutes}m`],
+  command: ({ minutes }) => ["pause", "start", "--for", `${minutes}m`],
 });
 
 export const resumeFailover = () => ({
   label: "Resume failover", title: "Resume automatic failover",
   about: "Primaries that have failed are replaced again.",
   request: () => ({ method: "DELETE", path: "/v1/cluster/pauses/failover" }),
-  command: () => ["pause", "end", "failover"],
+  command: () => ["pause", "end"],
 });
 
 /** What can be done to an operation that runs. */

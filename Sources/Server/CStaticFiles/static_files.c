@@ -17,9 +17,6 @@ static const struct ember_static_file files[] = {
     {"docs/docs.css", (text){
 #embed "../../../openapi/docs/docs.css" suffix(, 0)
     }},
-    {"docs/dom.js", (text){
-#embed "../../../openapi/docs/dom.js" suffix(, 0)
-    }},
     {"docs/index.html", (text){
 #embed "../../../openapi/docs/index.html" suffix(, 0)
     }},
@@ -32,11 +29,101 @@ static const struct ember_static_file files[] = {
     {"docs/request.js", (text){
 #embed "../../../openapi/docs/request.js" suffix(, 0)
     }},
+    {"docs/text.js", (text){
+#embed "../../../openapi/docs/text.js" suffix(, 0)
+    }},
+    {"console/actions.js", (text){
+#embed "../../../deploy/console/actions.js" suffix(, 0)
+    }},
+    {"console/api.js", (text){
+#embed "../../../deploy/console/api.js" suffix(, 0)
+    }},
+    {"console/base.css", (text){
+#embed "../../../deploy/console/base.css" suffix(, 0)
+    }},
+    {"console/change-dialog.js", (text){
+#embed "../../../deploy/console/change-dialog.js" suffix(, 0)
+    }},
+    {"console/charts.js", (text){
+#embed "../../../deploy/console/charts.js" suffix(, 0)
+    }},
+    {"console/console.css", (text){
+#embed "../../../deploy/console/console.css" suffix(, 0)
+    }},
+    {"console/dialog.js", (text){
+#embed "../../../deploy/console/dialog.js" suffix(, 0)
+    }},
+    {"console/dom.js", (text){
+#embed "../../../deploy/console/dom.js" suffix(, 0)
+    }},
+    {"console/events.js", (text){
+#embed "../../../deploy/console/events.js" suffix(, 0)
+    }},
+    {"console/failover.js", (text){
+#embed "../../../deploy/console/failover.js" suffix(, 0)
+    }},
+    {"console/format.js", (text){
+#embed "../../../deploy/console/format.js" suffix(, 0)
+    }},
     {"console/icon.svg", (text){
 #embed "../../../deploy/console/icon.svg" suffix(, 0)
     }},
+    {"console/icons.js", (text){
+#embed "../../../deploy/console/icons.js" suffix(, 0)
+    }},
     {"console/index.html", (text){
 #embed "../../../deploy/console/index.html" suffix(, 0)
+    }},
+    {"console/keyboard.js", (text){
+#embed "../../../deploy/console/keyboard.js" suffix(, 0)
+    }},
+    {"console/live.js", (text){
+#embed "../../../deploy/console/live.js" suffix(, 0)
+    }},
+    {"console/main.js", (text){
+#embed "../../../deploy/console/main.js" suffix(, 0)
+    }},
+    {"console/model.js", (text){
+#embed "../../../deploy/console/model.js" suffix(, 0)
+    }},
+    {"console/nodes.js", (text){
+#embed "../../../deploy/console/nodes.js" suffix(, 0)
+    }},
+    {"console/operations.js", (text){
+#embed "../../../deploy/console/operations.js" suffix(, 0)
+    }},
+    {"console/overview.js", (text){
+#embed "../../../deploy/console/overview.js" suffix(, 0)
+    }},
+    {"console/problems.js", (text){
+#embed "../../../deploy/console/problems.js" suffix(, 0)
+    }},
+    {"console/route.js", (text){
+#embed "../../../deploy/console/route.js" suffix(, 0)
+    }},
+    {"console/session.js", (text){
+#embed "../../../deploy/console/session.js" suffix(, 0)
+    }},
+    {"console/shards.js", (text){
+#embed "../../../deploy/console/shards.js" suffix(, 0)
+    }},
+    {"console/shell.js", (text){
+#embed "../../../deploy/console/shell.js" suffix(, 0)
+    }},
+    {"console/slot-map.js", (text){
+#embed "../../../deploy/console/slot-map.js" suffix(, 0)
+    }},
+    {"console/slots.js", (text){
+#embed "../../../deploy/console/slots.js" suffix(, 0)
+    }},
+    {"console/table.js", (text){
+#embed "../../../deploy/console/table.js" suffix(, 0)
+    }},
+    {"console/theme.js", (text){
+#embed "../../../deploy/console/theme.js" suffix(, 0)
+    }},
+    {"console/widgets.js", (text){
+#embed "../../../deploy/console/widgets.js" suffix(, 0)
     }},
 };
 
