@@ -1,5 +1,6 @@
 """Serves the console's files with a made-up API of 500 nodes, whose events never rest."""
 
+import contextlib
 import http.server
 import json
 import pathlib
@@ -79,11 +80,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         for number in range(10_000):
             event = {"id": str(number), "type": "health_changed", "time": NOW, "old": "suspect",
                      "new": "alive", "subject": f"node:{name(number % 500)}"}
-            try:
-                self.wfile.write(json.dumps(event).encode() + b"\n")
-            except OSError:
-                return
+            self.wfile.write(json.dumps(event).encode() + b"\n")
             time.sleep(0.02)
+
+    def handle(self):
+        with contextlib.suppress(ConnectionError):
+            super().handle()
 
     def log_message(self, *_):
         pass

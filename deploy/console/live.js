@@ -121,8 +121,8 @@ async function followEvents() {
         live.events.unshift(event);
         live.events.splice(EVENT_LIMIT);
       }
+      // The reads that follow draw the page, so many events cause few drawings.
       invalidate();
-      redraw();
     }
   } catch {
     // The read of the summary finds out why.

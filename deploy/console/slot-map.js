@@ -14,6 +14,8 @@ const FORMATS = { keys: (number) => plural(number, "key"), memory: bytes, traffi
 /** The number of `.heat-N` in the style sheet. */
 const HEAT_LEVELS = 8;
 const LEGEND_LIMIT = 8;
+/** With more shards the bands are so thin that full colours flicker. */
+const CROWD = 32;
 const ARROWS = { ArrowUp: -1, ArrowDown: 1, ArrowLeft: -ROWS, ArrowRight: ROWS };
 /** Lines around each 4 by 4 slots. */
 const GRID = Array.from({ length: COLUMNS / 4 }, (_, index) =>
@@ -42,7 +44,7 @@ export function slotMap({ only } = {}) {
       onpointermove: (event) => moveCursor(slotAt(event)),
       onpointerleave: () => moveCursor(null), onblur: () => moveCursor(null),
     },
-    layer("base",
+    layer(shards.length > CROWD && !weights ? "base.crowded" : "base",
       weights ? heat?.paths.map((d, level) => el(`path.fill.heat-${level}`, { d }))
         : shards.map(({ id, color, slots }) => el(`path.fill.${color}`, { key: id, d: outline(slots) })),
       el("path.pale", { d: outline(others) })),
