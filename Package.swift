@@ -299,7 +299,7 @@ let tools: [Target] = [
         "emberctl",
         [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
-            "Keyspace", "KeyImport", "KeyBackup",
+            "Keyspace", "KeyImport", "KeyBackup", "CGnuTLS",
         ]),
 
     Layer.tools.tests(

@@ -103,7 +103,7 @@ enum ImportRules {
         "emberctl": [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", "ArgumentParser",
             "FoundationEssentials", "Glibc", "Synchronization", "Keyspace", "KeyImport",
-            "KeyBackup",
+            "KeyBackup", "CGnuTLS",
         ],
 
         "CCurl": [],

@@ -29,6 +29,9 @@ struct Emberctl: ParsableCommand {
             StatusCommand.self,
             ProblemsCommand.self,
             WaitCommand.self,
+            EventsCommand.self,
+            KeyCommand.self,
+            DebugCommand.self,
         ]
     }
 
@@ -41,6 +44,9 @@ struct Emberctl: ParsableCommand {
             RebalanceCommand.self,
             FailoverCommand.self,
             OperationCommand.self,
+            ConfigCommand.self,
+            PauseCommand.self,
+            UpgradeCommand.self,
         ]
     }
 
@@ -53,13 +59,16 @@ struct Emberctl: ParsableCommand {
 
     /// Commands about users and their rights.
     private static var access: [any ParsableCommand.Type] {
-        []
+        [UserCommand.self, TokenCommand.self, WhoamiCommand.self, AuditCommand.self]
     }
 
     /// Commands that concern this machine.
     private static var local: [any ParsableCommand.Type] {
         [
-            ContextCommand.self
+            ContextCommand.self,
+            DevCommand.self,
+            CompletionCommand.self,
+            ManualCommand.self,
         ]
     }
 

@@ -37,8 +37,7 @@ struct ContextFile: Codable, Hashable, Sendable {
                 "there is no place for contexts", hint: "set HOME or EMBER_CONTEXTS_FILE",
                 status: .usage)
         }
-        let slashes = path.indices.dropFirst().filter { path[$0] == "/" }
-        for slash in slashes { mkdir(String(path[..<slash]), 0o700) }
+        Directory.makeParents(of: path, mode: 0o700)
         let lock = open(path + ".lock", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
         guard lock >= 0 else { throw TextFile.error("write", path) }
         defer { close(lock) }

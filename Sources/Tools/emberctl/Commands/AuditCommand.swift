@@ -1,0 +1,64 @@
+import APIDocuments
+import ArgumentParser
+
+struct AuditCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "audit", abstract: "Shows who has changed what, and who was refused.",
+        discussion: "The newest record is the last. This needs the role admin.")
+
+    @Option(help: "change or refusal.", completion: .list(["change", "refusal"]))
+    var kind: String?
+
+    @Option(help: ArgumentHelp("Only the records of this user.", valueName: "name"))
+    var user: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Only the objects that begin with this, such as node: or user:app.", valueName: "text"))
+    var subject: String?
+
+    @Option(help: ArgumentHelp("All records that are newer than this one.", valueName: "id"))
+    var after: UInt64?
+
+    @Option(
+        name: [.customShort("n"), .long],
+        help: ArgumentHelp("Only the newest so many; 50 without --after.", valueName: "count"))
+    var limit: Int?
+
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func validate() throws {
+        if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }
+    }
+
+    func run() throws {
+        let filters = [
+            "kind": kind, "user": user, "subject": subject, "after_id": after.map { "\($0)" },
+        ]
+        let records = Array(
+            try options.client().list(
+                "/v1/audit", \AuditRecordListDocument.records,
+                query: filters.compactMapValues { $0 }, limit: limit ?? (after == nil ? 50 : .max)
+            ).reversed())
+        try options.output.print(records) {
+            var table = Table(["ID", "TIME", "USER", "CLIENT", "ACTION", "RESULT"])
+            for record in records {
+                table.add([
+                    "\(record.id)", "\(record.occurred_at)",
+                    "\(record.user.isEmpty ? "-" : record.user)", "\(record.client_address)",
+                    "\(record.action)", record.result,
+                ])
+            }
+            return records.isEmpty ? ["There are no such records."] : table.lines
+        }
+    }
+}
+
+extension AuditRecordDocument {
+    fileprivate var result: StyledText {
+        guard Kind(rawValue: kind) == .refusal else {
+            return "\(detail)\(reason.isEmpty ? "" : " (\(reason))", .dim)"
+        }
+        return "\(count > 1 ? "refused \(count) times:" : "refused:", .red) \(detail)"
+    }
+}

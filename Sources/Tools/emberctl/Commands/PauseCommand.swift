@@ -1,0 +1,85 @@
+import APIDocuments
+import ArgumentParser
+
+struct PauseCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "pause", abstract: "Pauses automatic failovers, for maintenance.",
+        discussion: "To pause a migration, use 'emberctl operation pause'.",
+        subcommands: [List.self, Start.self, End.self], defaultSubcommand: List.self)
+
+    private static let path = "/v1/cluster/pauses/failover"
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Shows what is paused.")
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let pauses = try options.client().list("/v1/cluster/pauses", \PauseListDocument.pauses)
+            try options.output.print(pauses) {
+                var table = Table(["PAUSED", "SINCE", "UNTIL", "REASON"])
+                for pause in pauses {
+                    table.add([
+                        "\(pause.scope)", "\(pause.created_at)", "\(pause.expires_at)",
+                        "\(pause.reason)",
+                    ])
+                }
+                return pauses.isEmpty ? ["Nothing is paused."] : table.lines
+            }
+        }
+    }
+
+    struct Start: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Pauses automatic failovers for some time.",
+            discussion: """
+                Other operators see the --reason, so it is required. You can still order a \
+                failover. A new pause replaces the one before.
+                """)
+
+        @Option(
+            name: .customLong("for"), help: ArgumentHelp("At most 7d.", valueName: "duration"))
+        var length = TimeSpan(.seconds(3_600))
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            guard let reason = change.reason else {
+                throw ValidationError("Say why with --reason.")
+            }
+            let order = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
+            var start = Change(try APIRequest("PUT", PauseCommand.path, json: order()))
+            start.describe = { _, _ in
+                ["pause automatic failovers for \(Format.duration(length.duration))"]
+            }
+            // The time counts from the answer to the question.
+            start.bind = { request, _ in try request.setBody(order()) }
+            guard
+                let reply = try start.apply(with: options.client(), change, output: options.output)
+            else { return }
+            let pause: PauseDocument = try reply.decode()
+            try options.output.print(pause) {
+                [
+                    "Paused until \(pause.expires_at). 'emberctl pause end' ends it earlier."
+                ]
+            }
+        }
+    }
+
+    struct End: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Ends the pause now.")
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            var end = Change(APIRequest("DELETE", PauseCommand.path))
+            end.describe = { _, _ in ["resume automatic failovers"] }
+            end.whenEmpty = "Nothing is paused."
+            guard try end.apply(with: client, change, output: options.output) != nil else { return }
+            let pauses = try client.list("/v1/cluster/pauses", \PauseListDocument.pauses)
+            try options.output.print(pauses) { ["The pause has ended."] }
+        }
+    }
+}

@@ -1,0 +1,134 @@
+import APIDocuments
+import ArgumentParser
+import HostSystem
+
+struct TokenCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "token", abstract: "Makes, lists and revokes API tokens.",
+        subcommands: [List.self, Create.self, Delete.self], defaultSubcommand: List.self)
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the tokens, without their secrets.")
+
+        @Option(help: ArgumentHelp("Only the tokens of this user.", valueName: "name"))
+        var user: String?
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let tokens = try options.client().list(
+                "/v1/tokens", \TokenListDocument.tokens, query: user.map { ["user": $0] } ?? [:])
+            try options.output.print(tokens) {
+                var table = Table(["NAME", "USER", "ROLE", "CREATED", "BY", "EXPIRES"])
+                for token in tokens {
+                    table.add([
+                        "\(token.name)", "\(token.user)", "\(token.role)", "\(token.created_at)",
+                        "\(token.created_by)",
+                        token.is_expired ? "\("expired", .red)" : "\(token.expires_at ?? "never")",
+                    ])
+                }
+                return tokens.isEmpty ? ["There are no tokens."] : table.lines
+            }
+        }
+    }
+
+    struct Create: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Makes a token for a user.",
+            discussion: "Its secret is shown once. The cluster keeps only a hash.")
+
+        @Argument(help: "The token's name.") var name: String
+
+        @Option(help: ArgumentHelp("The user that it stands for.", valueName: "name"))
+        var user: String
+
+        @Option(
+            help: "A lower role than that of the user.",
+            completion: .list(["viewer", "operator", "admin"]))
+        var role: String?
+
+        @Option(help: ArgumentHelp("For how long it is valid, such as 30d.", valueName: "duration"))
+        var expiresIn: TimeSpan?
+
+        @Option(
+            help: ArgumentHelp(
+                "Writes the secret to this file, with mode 600, and does not show it.",
+                valueName: "file"), completion: .file())
+        var secretFile: String?
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let order = TokenRequestDocument(
+                name: name, user: user, role: role, expires_at: expiresIn?.timeFromNow)
+            var creation = Change(try APIRequest("POST", "/v1/tokens", json: order))
+            let limit = role.map { ", with the role \($0)" } ?? ""
+            let expiry = expiresIn.map { ", valid for \(Format.duration($0.duration))" } ?? ""
+            creation.describe = { _, _ in ["create the token \(name) for \(user)\(limit)\(expiry)"]
+            }
+            guard
+                let reply = try creation.apply(
+                    with: options.client(), change, output: options.output)
+            else { return }
+            let result: TokenResultDocument = try reply.decode()
+            defer { warnOfPendingNodes(result.pending_node_ids) }
+            try deliver(result)
+        }
+
+        private func deliver(_ result: TokenResultDocument) throws {
+            guard let secret = result.secret else {
+                throw CommandError(
+                    "the token was made, but the reply with its secret was lost",
+                    hint: "run 'emberctl token delete \(name)', and create it again")
+            }
+            func show() throws {
+                try options.output.print(result) {
+                    ["Created the token \(name). Its secret is not shown again:", "\(secret)"]
+                }
+            }
+            guard let secretFile else { return try show() }
+            do {
+                try TextFile.replace(secretFile, with: secret + "\n")
+            } catch {
+                // This is the only copy of the secret.
+                try show()
+                throw error
+            }
+            var saved = result
+            saved.secret = nil
+            try options.output.print(saved) {
+                ["Created the token \(name). Its secret is in \(secretFile)."]
+            }
+        }
+    }
+
+    struct Delete: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Revokes a token, and closes the connections that use it.",
+            aliases: ["revoke"])
+
+        @Argument(help: "The token's name.") var name: String
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            var deletion = Change(APIRequest("DELETE", "/v1/tokens/" + APIRequest.escape(name)))
+            deletion.describe = { _, _ in ["revoke the token \(name)"] }
+            guard
+                let reply = try deletion.apply(
+                    with: options.client(), change, output: options.output)
+            else { return }
+            let result: RevocationDocument = try reply.decode()
+            try options.output.print(result) { ["Revoked the token \(name)."] }
+            warnOfPendingNodes(result.pending_node_ids)
+        }
+    }
+}
+
+extension TimeSpan {
+    /// The moment that lies so far ahead, in RFC 3339.
+    var timeFromNow: String {
+        RFC3339.string(milliseconds: NodeClock.wallMilliseconds() + Int64(duration.milliseconds))
+    }
+}

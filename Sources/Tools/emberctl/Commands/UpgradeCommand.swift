@@ -1,0 +1,78 @@
+import APIDocuments
+import ArgumentParser
+
+struct UpgradeCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "upgrade", abstract: "Shows and raises the feature level.",
+        discussion: """
+            Restart the nodes one by one with the new program. Each can go back to the old one \
+            until the feature level rises. That happens with 'emberctl upgrade finalize', or by \
+            itself 24 hours after the last restart.
+            """,
+        subcommands: [Status.self, Finalize.self], defaultSubcommand: Status.self)
+
+    private static let path = "/v1/cluster/feature_level"
+
+    struct Status: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows the feature level, and the nodes that hold it back.")
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let status: FeatureLevelDocument = try client.get(UpgradeCommand.path)
+            try options.output.print(status) { status.lines(in: try client.topology()) }
+        }
+    }
+
+    struct Finalize: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Raises the feature level. No node can go back afterwards.")
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let status: FeatureLevelDocument = try client.get(UpgradeCommand.path)
+            let level = status.next_level ?? status.level
+            let release = status.next_release ?? status.release
+            var raise = Change(
+                try APIRequest(
+                    "PUT", UpgradeCommand.path, json: FeatureLevelRequestDocument(level: level)))
+            raise.describe = { _, _ in
+                [
+                    "raise the feature level from \(status.level) to \(level)",
+                    "no node can go back to a release before \(release)",
+                ]
+            }
+            raise.whenEmpty = "Nothing to do: the feature level is \(level) already."
+            guard let reply = try raise.apply(with: client, change, output: options.output)
+            else { return }
+            let raised: FeatureLevelDocument = try reply.decode()
+            try options.output.print(raised) { ["The feature level is \(raised.level) now."] }
+        }
+    }
+}
+
+extension FeatureLevelDocument {
+    func lines(in topology: TopologyDocument) -> [StyledText] {
+        let present: StyledText = "The feature level is \(level) (release \(release))."
+        guard let next_level, let next_release else {
+            return [present, "The node that answers knows no higher one."]
+        }
+        let next = "level \(next_level) (release \(next_release))"
+        guard !held_back_by.isEmpty else {
+            return [present, "All nodes know \(next). Raise it with 'emberctl upgrade finalize'."]
+        }
+        var table = Table(["NODE", "ADDRESS", "KNOWS"])
+        for member in held_back_by {
+            table.add([
+                "\(Format.id(member.node_id))", "\(topology.name(ofNode: member.node_id))",
+                member.level.map { "level \($0)" } ?? "\("no answer", .red)",
+            ])
+        }
+        return [present, "These nodes hold back \(next):", ""] + table.lines
+    }
+}

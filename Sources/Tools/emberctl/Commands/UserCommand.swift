@@ -1,0 +1,241 @@
+import APIDocuments
+import ArgumentParser
+
+struct UserCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "user", abstract: "Shows and changes the users of both ports.",
+        discussion: """
+            A user's role says what it may do with the cluster. Its rules say which commands and \
+            keys it may use, as in a Redis ACL. Users need a cluster secret.
+            """,
+        subcommands: [List.self, Show.self, Create.self, Update.self, Delete.self],
+        defaultSubcommand: List.self)
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Lists the users.")
+
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let users = try options.client().list("/v1/users", \UserListDocument.users)
+            try options.output.print(users) {
+                var table = Table(["NAME", "ROLE", "STATE", "PASSWORDS", "RULES"])
+                for user in users { table.add(user.fields.map(\.value)) }
+                return table.lines
+            }
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Shows one user.")
+
+        @Argument(help: "The user's name.") var name: String
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let user: UserDocument = try options.client().get(UserCommand.path(name))
+            try options.output.print(user) { Table.fields(user.fields) }
+        }
+    }
+
+    struct Create: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Makes a user.",
+            discussion: "By default it has no role and no rules, and no password lets it in.")
+
+        @Argument(help: "The user's name.") var name: String
+        @OptionGroup var fields: UserOptions
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let (client, document) = (try options.client(), try fields.document())
+            try refuseExistingUser(client)
+            var creation = Change(try APIRequest("PUT", UserCommand.path(name), json: document))
+            creation.describe = { _, _ in ["create the user \(name)"] + document.lines }
+            creation.bind = { request, _ in
+                try refuseExistingUser(client)
+                request.headers["If-Match"] = "\"0\""
+            }
+            guard let reply = try creation.apply(with: client, change, output: options.output)
+            else { return }
+            let result: UserResultDocument = try reply.decode()
+            try options.output.print(result) { ["Created the user \(name)."] }
+            warnOfPendingNodes(result.pending_node_ids)
+        }
+
+        /// `PUT` would replace it.
+        private func refuseExistingUser(_ client: APIClient) throws {
+            do {
+                try client.send(APIRequest("GET", UserCommand.path(name)))
+            } catch let error as CommandError where error.code == .notFound {
+                return
+            }
+            throw CommandError(
+                "there is a user '\(name)' already", hint: "change it with 'emberctl user update'")
+        }
+    }
+
+    struct Update: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Changes a user.",
+            discussion: "What you do not name stays. Connections that lose their right are closed.")
+
+        @Argument(help: "The user's name.") var name: String
+        @OptionGroup var fields: UserOptions
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let document = try fields.document()
+            guard !document.lines.isEmpty else {
+                throw ValidationError("Name a change, such as --role or --disable.")
+            }
+            var update = Change(try APIRequest("PATCH", UserCommand.path(name), json: document))
+            update.describe = { _, _ in ["change the user \(name)"] + document.lines }
+            guard
+                let reply = try update.apply(with: options.client(), change, output: options.output)
+            else { return }
+            let result: UserResultDocument = try reply.decode()
+            try options.output.print(result) { ["Changed the user \(name)."] }
+            warnOfPendingNodes(result.pending_node_ids)
+        }
+    }
+
+    struct Delete: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Deletes a user with its tokens, and closes its connections.")
+
+        @Argument(help: "The user's name.") var name: String
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup(title: "Global options") var options: GlobalOptions
+
+        func run() throws {
+            let client = try options.client()
+            let tokens = try client.list(
+                "/v1/tokens", \TokenListDocument.tokens, query: ["user": name])
+            var deletion = Change(APIRequest("DELETE", UserCommand.path(name)))
+            deletion.describe = { _, _ in
+                ["delete the user \(name)"] + tokens.map { "revoke its token \($0.name)" }
+            }
+            guard let reply = try deletion.apply(with: client, change, output: options.output)
+            else { return }
+            let result: RevocationDocument = try reply.decode()
+            try options.output.print(result) { ["Deleted the user \(name)."] }
+            warnOfPendingNodes(result.pending_node_ids)
+        }
+    }
+
+    private static func path(_ name: String) -> String { "/v1/users/" + APIRequest.escape(name) }
+}
+
+struct WhoamiCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "whoami", abstract: "Shows the user and the role of your credentials.")
+
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    func run() throws {
+        let identity: IdentityDocument = try options.client().get("/v1/whoami")
+        let token = identity.token_name.map { " \($0)" } ?? ""
+        try options.output.print(identity) {
+            Table.fields([
+                ("User", "\(identity.user)"), ("Role", "\(identity.role)"),
+                ("Credential", "\(Format.words(identity.credential))\(token)"),
+                ("Expires", "\(identity.expires_at ?? "never")"),
+            ])
+        }
+    }
+}
+
+/// The fields of a user. No password stands on the command line, where others could read it.
+struct UserOptions: ParsableArguments {
+    @Option(
+        help: "none, viewer, operator or admin.",
+        completion: .list(["none", "viewer", "operator", "admin"]))
+    var role: String?
+
+    @Option(help: "All its rules for keys and commands, such as '~app:* +@read'.")
+    var rules: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Has a password; - is standard input. Repeat it for several. They replace all others.",
+            valueName: "file"), completion: .file())
+    var passwordFile: [String] = []
+
+    @Flag(help: "Accepts any password, like nopass in Redis.")
+    var anyPassword = false
+
+    @Flag(help: "Accepts the user's passwords and tokens.")
+    var enable = false
+
+    @Flag(help: "Refuses the user's passwords and tokens.")
+    var disable = false
+
+    func validate() throws {
+        if enable, disable { throw ValidationError("Give --enable or --disable, not both.") }
+        if anyPassword, !passwordFile.isEmpty {
+            throw ValidationError("Give --any-password or --password-file, not both.")
+        }
+    }
+
+    func document() throws -> UserRequestDocument {
+        var document = UserRequestDocument()
+        document.role = role
+        document.rules = rules.map(Self.split)
+        if enable || disable { document.is_enabled = enable }
+        if anyPassword || !passwordFile.isEmpty {
+            document.needs_password = !anyPassword
+            document.passwords = try passwordFile.map(TextFile.secret)
+        }
+        return document
+    }
+
+    /// Splits at spaces. A selector, such as `(~a:* +get)`, stays one rule.
+    static func split(_ text: String) -> [String] {
+        var rules: [String] = []
+        for word in text.split(whereSeparator: \.isWhitespace) {
+            if let last = rules.last, last.hasPrefix("("), !last.hasSuffix(")") {
+                rules[rules.count - 1] += " " + word
+            } else {
+                rules.append(String(word))
+            }
+        }
+        return rules
+    }
+}
+
+/// A node that is cut off goes by the users and tokens that it knew before.
+func warnOfPendingNodes(_ ids: [String]) {
+    guard !ids.isEmpty else { return }
+    let names = ids.map(Format.id).joined(separator: ", ")
+    Terminal.note(
+        "\("warning:", .yellow) \(Format.count(ids.count, "node")) did not confirm this: \(names)")
+    Terminal.note("  A node accepts the former credentials until it reaches the cluster again.")
+}
+
+extension UserDocument {
+    fileprivate var fields: [(name: String, value: StyledText)] {
+        [
+            ("Name", "\(name)"), ("Role", "\(role)"),
+            ("State", is_enabled ? "enabled" : "\("disabled", .yellow)"),
+            ("Passwords", needs_password ? "\(password_count)" : "\("any", .yellow)"),
+            ("Rules", "\(rules.isEmpty ? "-" : rules.joined(separator: " "))"),
+        ]
+    }
+}
+
+extension UserRequestDocument {
+    /// What the request sets, for a plan. It counts the passwords.
+    fileprivate var lines: [StyledText] {
+        let fields: [(name: String, value: String?)] = [
+            ("role", role), ("state", is_enabled.map { $0 ? "enabled" : "disabled" }),
+            ("passwords", needs_password == false ? "any" : passwords.map { "\($0.count)" }),
+            ("rules", rules.map { $0.isEmpty ? "-" : $0.joined(separator: " ") }),
+        ]
+        return fields.compactMap { name, value in
+            value.map { text -> StyledText in "  \(name): \(text)" }
+        }
+    }
+}

@@ -1,0 +1,271 @@
+import ArgumentParser
+import Glibc
+
+struct DevCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "dev", abstract: "Runs a cluster on this machine, for trying things out.",
+        discussion: """
+            Each node is an ordinary ember-node process on loopback. The program is the one beside \
+            emberctl or in PATH, or the one that EMBER_NODE names. Other EMBER_ variables are \
+            settings of the nodes.
+            """,
+        subcommands: [Up.self, Down.self, Status.self, Kill.self])
+
+    struct Up: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Starts the nodes that do not run, and forms the cluster.",
+            discussion: """
+                It returns when all nodes serve. Run it again to bring back a node that you have \
+                killed, or to add replicas. It makes the context 'dev' the current one, so that \
+                other commands go to this cluster.
+                """)
+
+        @Option(help: ArgumentHelp("All nodes; by default three shards.", valueName: "count"))
+        var nodes: Int?
+
+        @Option(help: ArgumentHelp("Replicas of each primary; by default 0.", valueName: "count"))
+        var replicas: Int?
+
+        @Option(
+            help: ArgumentHelp(
+                "The Redis port of the first node; by default 7001. HTTP is 1000 above it.",
+                valueName: "port"))
+        var basePort: Int?
+
+        @Flag(help: "Turns on TLS and a cluster secret, and makes every client need a token.")
+        var secure = false
+
+        @Flag(help: "Leaves the saved contexts alone.")
+        var noContext = false
+
+        @OptionGroup var place: DevOptions
+
+        func run() throws {
+            let path = try place.path()
+            var cluster =
+                try DevCluster.open(path) ?? DevCluster.create(path, as: shape(after: nil))
+            try cluster.lock()
+            cluster.shape = try shape(after: cluster)
+            try cluster.save()
+            try cluster.makeCredentials()
+            try DevLauncher.bringUp(cluster)
+            if !noContext { try select(cluster) }
+            let status = DevStatus(of: cluster)
+            try place.output.print(status) { status.lines + suggestions(for: cluster) }
+        }
+
+        /// What the options leave out stays. Once nodes have run, only replicas can be added.
+        private func shape(after cluster: DevCluster?) throws -> DevShape {
+            var shape =
+                cluster?.shape
+                ?? DevShape(nodeCount: 3, replicas: 0, basePort: 7001, isSecure: false)
+            let shardCount = shape.shardCount
+            shape.replicas = replicas ?? shape.replicas
+            shape.nodeCount = nodes ?? shardCount * (min(max(shape.replicas, 0), 1_000) + 1)
+            shape.basePort = basePort ?? shape.basePort
+            shape.isSecure = secure || shape.isSecure
+            try shape.check()
+            guard let cluster, cluster.hasData else { return shape }
+            let old = cluster.shape
+            guard shape.shardCount == old.shardCount, shape.replicas >= old.replicas,
+                shape.basePort == old.basePort, shape.isSecure == old.isSecure
+            else {
+                throw CommandError(
+                    "\(cluster.directory) has another cluster: --nodes \(old.nodeCount) --replicas "
+                        + "\(old.replicas) --base-port \(old.basePort)"
+                        + (old.isSecure ? " --secure" : ""),
+                    hint:
+                        "remove it with '\(place.command("down --clean"))', or choose another --dir"
+                )
+            }
+            return shape
+        }
+
+        private func select(_ cluster: DevCluster) throws {
+            let name = place.contextName(for: cluster)
+            try ContextFile.update { file in
+                if let former = file.current, former != name {
+                    Terminal.note("The current context is '\(name)' now; it was '\(former)'.")
+                }
+                file.contexts[name] = cluster.context(for: cluster.nodes)
+                file.current = name
+            }
+            for variable in ["EMBER_ENDPOINTS", "EMBER_CONTEXT"]
+            where Environment.variable(variable) != nil {
+                Terminal.note("\("warning:", .yellow) \(variable) is set, and hides this cluster")
+            }
+        }
+
+        private func suggestions(for cluster: DevCluster) -> [StyledText] {
+            let (first, url) = (cluster.nodes[0], cluster.url(of: cluster.nodes[0]))
+            let (trust, token) = ("--cacert \(cluster.file("node.crt"))", cluster.file("token"))
+            let isSecure = cluster.shape.isSecure
+            let login = isSecure ? " --tls \(trust) --user bootstrap --pass $(cat \(token))" : ""
+            let bearer = isSecure ? " \(trust) --oauth2-bearer $(cat \(token))" : ""
+            let commands = [
+                noContext ? nil : "emberctl status",
+                "redis-cli -c -p \(first.port)\(login) set foo bar",
+                "curl -s\(bearer) \(url)/v1/cluster",
+                place.command("kill \(cluster.shape.shardCount)"),
+                place.command("down"),
+            ]
+            let console: StyledText =
+                "The console is at \(url)/\(isSecure ? " and takes the token in \(token)" : "")"
+            return [console, "", "Try:"] + commands.compactMap { $0 }.map { "  \($0)" }
+        }
+    }
+
+    struct Down: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Stops all nodes or one, and keeps the data.",
+            discussion: "A primary that is stopped alone first hands its shard to a replica.")
+
+        @Argument(help: "Only this one: its number from 1, or its Redis port.")
+        var node: String?
+
+        @Flag(help: "Also removes the data, the logs and the context.")
+        var clean = false
+
+        @OptionGroup var place: DevOptions
+
+        func validate() throws {
+            if clean, node != nil { throw ValidationError("--clean is for the whole cluster.") }
+        }
+
+        func run() throws {
+            guard let cluster = try DevCluster.open(place.path()) else {
+                return Terminal.note("Nothing to do: \(try place.absence().description).")
+            }
+            try cluster.lock()
+            let nodes = try node.map { [try cluster.node(named: $0)] } ?? cluster.nodes
+            let count = try DevCommand.end(nodes, with: SIGTERM)
+            let stopped = "Stopped \(Format.count(count, "node"))"
+            guard clean else {
+                return place.output.say("\(stopped). '\(place.command("up"))' starts them again.")
+            }
+            try forget(cluster)
+            try Directory.remove(cluster.directory)
+            place.output.say("\(stopped), and removed \(cluster.directory).")
+        }
+
+        /// No other context becomes the current one: the next command could be meant for this one.
+        private func forget(_ cluster: DevCluster) throws {
+            let name = place.contextName(for: cluster)
+            guard (try? ContextFile.load())?.contexts[name] == cluster.context(for: cluster.nodes)
+            else { return }
+            try ContextFile.update { file in
+                file.contexts[name] = nil
+                if file.current == name { file.current = nil }
+            }
+        }
+    }
+
+    struct Status: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Shows which nodes run.", discussion: "It exits with 3 if one does not.")
+
+        @OptionGroup var place: DevOptions
+
+        func run() throws {
+            let status = DevStatus(of: try place.cluster())
+            try place.output.print(status) { status.lines }
+            if status.nodes.contains(where: { $0.pid == nil }) { throw CommandError(.unhealthy) }
+        }
+    }
+
+    struct Kill: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Ends a node with SIGKILL, as a crash would.")
+
+        @Argument(help: "Its number from 1, or its Redis port.") var node: String
+        @OptionGroup var place: DevOptions
+
+        func run() throws {
+            let victim = try place.cluster().node(named: node)
+            let again = "'\(place.command("up"))' starts it again"
+            guard try DevCommand.end([victim], with: SIGKILL) > 0 else {
+                throw CommandError("node \(victim.number) does not run", hint: again)
+            }
+            place.output.say("Killed node \(victim.number) on \(victim.address). \(again).")
+        }
+    }
+
+    /// A node that stops hands its shard over and flushes its keys, which takes a second or two.
+    private static let stopTimeout = Duration.seconds(20)
+
+    /// Sends the signal to those that run, waits for their end, and returns their number.
+    private static func end(_ nodes: [DevNode], with signal: Int32) throws -> Int {
+        func running() -> [pid_t] {
+            let processes = DevNode.processes()
+            return nodes.compactMap { processes[$0.dataDirectory] }
+        }
+        let pids = running()
+        for pid in pids where kill(pid, signal) != 0 && errno != ESRCH {
+            throw TextFile.error("stop", "the process \(pid)")
+        }
+        let deadline = ContinuousClock.now + stopTimeout
+        while let pid = running().first {
+            guard ContinuousClock.now < deadline else {
+                throw CommandError(
+                    "the process \(pid) still runs after \(Format.duration(stopTimeout))",
+                    hint: "'emberctl dev kill' ends it; acknowledged changes are on disk",
+                    status: .timedOut)
+            }
+            try Interrupt.sleep(.milliseconds(20))
+        }
+        for node in nodes { unlink(node.pidFile) }
+        return pids.count
+    }
+}
+
+/// Which local cluster a command is about.
+struct DevOptions: ParsableArguments {
+    @Option(
+        help: ArgumentHelp(
+            "Has the data and the logs; by default ~/.local/state/ember/local-cluster.",
+            valueName: "directory"), completion: .directory)
+    var dir: String?
+
+    @OptionGroup(title: "Global options") var options: GlobalOptions
+
+    var output: OutputFormat { options.output }
+
+    func path() throws -> String {
+        let state =
+            Environment.variable("XDG_STATE_HOME")
+            ?? Environment.variable("HOME").map { $0 + "/.local/state" }
+        guard let path = dir ?? state.map({ $0 + "/ember/local-cluster" }) else {
+            throw CommandError(
+                "HOME is not set", hint: "name a directory with --dir", status: .usage)
+        }
+        return path
+    }
+
+    func cluster() throws -> DevCluster {
+        guard let cluster = try DevCluster.open(path()) else { throw try absence() }
+        return cluster
+    }
+
+    /// Says that the directory has no cluster, and where others run.
+    func absence() throws -> CommandError {
+        let parents = DevNode.processes().keys.compactMap { path in
+            path.lastIndex(of: "/").map { String(path[..<$0]) }
+        }
+        return CommandError(
+            "there is no local cluster in \(try path())",
+            details: Set(parents).filter(DevCluster.exists).sorted().map {
+                "one runs in --dir \($0)"
+            },
+            hint: "start one with '\(command("up"))'")
+    }
+
+    /// A command line for the same cluster.
+    func command(_ words: String) -> String {
+        "emberctl dev \(words)" + (dir.map { " --dir \($0)" } ?? "")
+    }
+
+    /// Clusters that run side by side have different ports.
+    func contextName(for cluster: DevCluster) -> String {
+        dir == nil ? "dev" : "dev-\(cluster.shape.basePort)"
+    }
+}

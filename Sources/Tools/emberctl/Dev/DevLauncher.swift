@@ -1,0 +1,161 @@
+import APIDocuments
+import Glibc
+
+/// Brings a local cluster up. Each step first checks whether it has been done, so a second run
+/// repairs what is missing and touches nothing else.
+struct DevLauncher {
+    /// For each step. Forming 64 nodes on a busy machine takes a fraction of it.
+    private static let stepTimeout = Duration.seconds(120)
+
+    private let cluster: DevCluster
+    /// The nodes that this run has started.
+    private var children: [DevNode: pid_t] = [:]
+    private var clients: [DevNode: APIClient] = [:]
+
+    /// Returns when all nodes serve, and find the cluster healthy.
+    static func bringUp(_ cluster: DevCluster) throws {
+        var launcher = DevLauncher(cluster: cluster)
+        try launcher.startMissingNodes()
+        for node in cluster.nodes { launcher.clients[node] = try cluster.client(of: node) }
+        try launcher.form()
+    }
+
+    private init(cluster: DevCluster) {
+        self.cluster = cluster
+    }
+
+    private mutating func startMissingNodes() throws {
+        let running = DevNode.processes()
+        let missing = cluster.nodes.filter { running[$0.dataDirectory] == nil }
+        guard !missing.isEmpty else { return }
+        let program = try DevNode.program()
+        // A node that was just killed keeps its ports for a moment.
+        let deadline = ContinuousClock.now + .seconds(1)
+        while let busy = missing.lazy.compactMap(\.busyPort).first {
+            guard ContinuousClock.now < deadline else {
+                throw CommandError(
+                    busy,
+                    hint: "'ss -lntup' shows by whom; stop that, or choose another --base-port")
+            }
+            try Interrupt.sleep(.milliseconds(20))
+        }
+        for node in missing {
+            children[node] = try node.start(program, options: cluster.nodeOptions)
+            Terminal.note("Started node \(node.number) on \(node.address).")
+        }
+    }
+
+    private func form() throws {
+        // A node that was removed is a cluster of one. The largest cluster is ours.
+        var entry = cluster.nodes[0]
+        var summaries: [DevNode: ClusterDocument] = [:]
+        for node in cluster.nodes {
+            try wait("node \(node.number) has no leader") {
+                summaries[node] = try client(node).get(
+                    "/v1/cluster", query: ["consistency": "linearizable"])
+                return nil
+            }
+            if summaries[node]?.node_count ?? 0 > summaries[entry]?.node_count ?? 0 { entry = node }
+        }
+        if summaries[entry]?.slots_unassigned != 0 { try bootstrap(at: entry) }
+        try wait("the cluster is not complete") { try completeMembership(by: client(entry)) }
+        // One round must find all well: what the first sees can change while the last is asked.
+        try wait("the cluster does not serve") {
+            for node in cluster.nodes {
+                if let lack = try lack(of: node) { return "node \(node.number): \(lack)" }
+            }
+            return nil
+        }
+    }
+
+    /// The same manifest gets the same operation, so the request is simply repeated.
+    private func bootstrap(at node: DevNode) throws {
+        Terminal.note("Forming the cluster.")
+        let manifest = ClusterManifestDocument(
+            nodes: cluster.nodes.map { NodeTargetDocument(address: $0.address) },
+            replicas_per_shard: cluster.shape.replicas > 0 ? cluster.shape.replicas : nil)
+        let request = try APIRequest(
+            "POST", "/v1/cluster/bootstrap", query: ["wait": "5s"], json: manifest)
+        try wait("the cluster is not formed") {
+            let operation: OperationDocument = try client(node).send(request).decode()
+            return operation.state == "succeeded" ? nil : Format.words(operation.phase)
+        }
+    }
+
+    /// Takes the next step for a node that is no member, or should be a replica and has no part
+    /// yet. The replicas follow the primaries, one for each shard in turn.
+    ///
+    /// - Returns: The step; nil if none is left.
+    private func completeMembership(by client: APIClient) throws -> String? {
+        let topology: TopologyDocument = try client.get("/v1/topology")
+        func shard(of node: DevNode) -> ShardDocument? {
+            topology.nodes.first { $0.address == node.address }
+                .flatMap { topology.shard(withID: $0.shard_id) }
+        }
+        let (nodes, shardCount) = (cluster.nodes, cluster.shape.shardCount)
+        for (index, node) in nodes.enumerated() {
+            guard let own = shard(of: node) else {
+                let addition = NodeAdditionDocument(address: node.address)
+                try client.send(
+                    APIRequest("POST", "/v1/nodes", query: ["wait": "5s"], json: addition))
+                return "node \(node.number) joins"
+            }
+            guard index >= shardCount, own.slot_count == 0, own.replica_ids.isEmpty,
+                let wanted = shard(of: nodes[index % shardCount])
+            else { continue }
+            let order = ReplicationDocument(primary_id: wanted.primary_id)
+            try client.send(
+                APIRequest("PUT", "/v1/nodes/\(own.primary_id)/replication", json: order))
+            return "node \(node.number) becomes a replica"
+        }
+        return nil
+    }
+
+    /// Nil when the node serves and finds everybody well. Only then may others redirect to it.
+    private func lack(of node: DevNode) throws -> String? {
+        let report: HealthReportDocument = try client(node).get("/v1/nodes/self/health")
+        if let check = report.checks.first(where: { !$0.is_ok && !$0.is_advisory }) {
+            return check.message
+        }
+        let summary: ClusterDocument = try client(node).get("/v1/cluster")
+        guard summary.health != "healthy" else { return nil }
+        return summary.conditions.first { !$0.is_ok }?.message ?? summary.health
+    }
+
+    private func client(_ node: DevNode) throws -> APIClient {
+        try clients[node] ?? cluster.client(of: node)
+    }
+
+    /// Repeats the step while it returns what is still missing, or fails in a way that can pass.
+    private func wait(_ failure: String, for step: () throws -> String?) throws {
+        let deadline = ContinuousClock.now + Self.stepTimeout
+        while true {
+            let lack: String
+            do {
+                guard let missing = try step() else { return Terminal.clearTransientLine() }
+                lack = missing
+            } catch let error as CommandError
+                where error.status == .unavailable || error.problem?.retryable == true
+            {
+                lack = error.description
+            }
+            try checkChildren()
+            guard ContinuousClock.now < deadline else {
+                throw CommandError(
+                    "\(failure) after \(Format.duration(Self.stepTimeout))", details: [lack],
+                    hint: "the logs are in \(cluster.directory)", status: .timedOut)
+            }
+            Terminal.showTransientLine("Waiting: \(lack)")
+            try Interrupt.sleep(.milliseconds(25))
+        }
+    }
+
+    private func checkChildren() throws {
+        for node in cluster.nodes {
+            guard let pid = children[node], waitpid(pid, nil, WNOHANG) == pid else { continue }
+            throw CommandError(
+                "node \(node.number) has ended while it started", details: node.lastLogLines,
+                hint: "its log is \(node.logFile)")
+        }
+    }
+}

@@ -1,0 +1,46 @@
+import APIDocuments
+
+/// The processes of a local cluster, with their parts as a node that runs sees them.
+struct DevStatus: Encodable {
+    struct Node: Encodable {
+        var number: Int
+        var address: String
+        var api: String
+        /// Null if the node does not run.
+        @Nullable var pid: Int32?
+        /// These three are left out if no node answers.
+        var id: String?
+        var role: String?
+        var slots: [SlotRangeDocument]?
+    }
+
+    var directory: String
+    var nodes: [Node]
+
+    init(of cluster: DevCluster) {
+        let processes = DevNode.processes()
+        let running = cluster.nodes.filter { processes[$0.dataDirectory] != nil }
+        let topology = try? cluster.context(for: running).client(retryTimeout: .seconds(6))
+            .get("/v1/topology", as: TopologyDocument.self)
+        directory = cluster.directory
+        nodes = cluster.nodes.map { node in
+            let member = topology?.nodes.first { $0.address == node.address }
+            return Node(
+                number: node.number, address: node.address, api: cluster.url(of: node),
+                pid: processes[node.dataDirectory], id: member?.id, role: member?.role,
+                slots: member.flatMap { topology?.shard(withID: $0.shard_id)?.slots })
+        }
+    }
+
+    var lines: [StyledText] {
+        var table = Table(["NODE", "ADDRESS", "API", "PROCESS", "ROLE", "SLOTS"])
+        for node in nodes {
+            table.add([
+                "\(node.number)", "\(node.address)", "\(node.api)",
+                node.pid == nil ? "\("stopped", .red)" : "\("running", .green)",
+                "\(node.role ?? "-")", "\(Format.slots(node.slots ?? []))",
+            ])
+        }
+        return table.lines + ["", "Data and logs are in \(directory)."]
+    }
+}

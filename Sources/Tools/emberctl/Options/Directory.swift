@@ -1,0 +1,45 @@
+import Glibc
+
+/// Directories, by the calls of the C library.
+enum Directory {
+    /// Makes it with its parents. It is no error if it is there.
+    static func make(_ path: String, mode: mode_t) throws {
+        makeParents(of: path, mode: mode)
+        guard mkdir(path, mode) == 0 || errno == EEXIST else { throw TextFile.error("make", path) }
+    }
+
+    /// A failure shows when the path is used.
+    static func makeParents(of path: String, mode: mode_t) {
+        for slash in path.indices.dropFirst() where path[slash] == "/" {
+            mkdir(String(path[..<slash]), mode)
+        }
+    }
+
+    /// The names in it, in no order. It is empty if it cannot be read.
+    static func names(in path: String) -> [String] {
+        guard let stream = opendir(path) else { return [] }
+        defer { closedir(stream) }
+        var names: [String] = []
+        while let entry = readdir(stream) {
+            // An entry can be shorter than its type, so its name is read in place.
+            let name = UnsafeRawPointer(entry) + (MemoryLayout<dirent>.offset(of: \.d_name) ?? 0)
+            names.append(String(cString: name.assumingMemoryBound(to: CChar.self)))
+        }
+        return names.filter { $0 != "." && $0 != ".." }
+    }
+
+    /// Removes it with all that is in it. It follows no symbolic link.
+    static func remove(_ path: String) throws {
+        guard unlink(path) != 0, errno != ENOENT else { return }
+        guard errno == EISDIR else { throw TextFile.error("remove", path) }
+        for name in names(in: path) { try remove("\(path)/\(name)") }
+        guard rmdir(path) == 0 else { throw TextFile.error("remove", path) }
+    }
+
+    /// The path from the root, without symbolic links. Nil if nothing is there.
+    static func resolved(_ path: String) -> String? {
+        guard let text = realpath(path, nil) else { return nil }
+        defer { free(text) }
+        return String(cString: text)
+    }
+}
