@@ -10,10 +10,11 @@ mkdir -p deploy .build/release tmp
 ln -s "$1/openapi" openapi
 ln -s "$1/deploy/prometheus" deploy/prometheus
 ln -s "$2" .build/release/ember-node
+ln -s "${2%/*}/emberctl" .build/release/emberctl
 printf '#!/bin/bash\nEMBER_NODE=%q exec %q "$@" --base-port %q\n' \
     "$2" "$1/deploy/local-cluster" "$4" >deploy/local-cluster
 chmod +x deploy/local-cluster
-export PATH=${3%/*}:$PATH TMPDIR=$PWD/tmp
+export PATH=$PWD/.build/release:${3%/*}:$PATH TMPDIR=$PWD/tmp XDG_CONFIG_HOME=$PWD/config
 
 # The process group dies with a script that hangs; this is for one that ends.
 trap 'kill -9 $(jobs -p) 2>/dev/null || true' EXIT

@@ -22,7 +22,7 @@ struct UpgradeCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let status: FeatureLevelDocument = try client.get(UpgradeCommand.path)
-            try options.output.print(status) { status.lines(in: try client.topology()) }
+            try options.output.print(status) { status.lines(naming: try client.topology().name(ofNode:)) }
         }
     }
 
@@ -57,7 +57,8 @@ struct UpgradeCommand: ParsableCommand {
 }
 
 extension FeatureLevelDocument {
-    func lines(in topology: TopologyDocument) -> [StyledText] {
+    /// - Parameter name: Names a node by its id.
+    func lines(naming name: (String) -> String) -> [StyledText] {
         let present: StyledText = "The feature level is \(level) (release \(release))."
         guard let next_level, let next_release else {
             return [present, "The node that answers knows no higher one."]
@@ -69,7 +70,7 @@ extension FeatureLevelDocument {
         var table = Table(["NODE", "ADDRESS", "KNOWS"])
         for member in held_back_by {
             table.add([
-                "\(Format.id(member.node_id))", "\(topology.name(ofNode: member.node_id))",
+                "\(Format.id(member.node_id))", "\(name(member.node_id))",
                 member.level.map { "level \($0)" } ?? "\("no answer", .red)",
             ])
         }
