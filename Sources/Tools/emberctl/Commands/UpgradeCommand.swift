@@ -22,7 +22,9 @@ struct UpgradeCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let status: FeatureLevelDocument = try client.get(UpgradeCommand.path)
-            try options.output.print(status) { status.lines(naming: try client.topology().name(ofNode:)) }
+            try options.output.print(status) {
+                status.lines(naming: try client.topology().name(ofNode:))
+            }
         }
     }
 
