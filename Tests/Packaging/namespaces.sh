@@ -24,8 +24,11 @@ folder=$(mktemp -d) debian_root=${DEBIAN_ROOT:-$repository/.build/debian-root}
 
 finish() {
     local status=$? host
-    for host in $(ip netns list | cut -d' ' -f1); do power_off "$host"; done
-    wait
+    # The shell would report each process that is killed.
+    {
+        for host in $(ip netns list | cut -d' ' -f1); do power_off "$host"; done
+        wait
+    } 2>/dev/null
     ! declare -F clean_up >/dev/null || clean_up
     findmnt --list --noheadings --output TARGET | grep "^$folder/" | tac | xargs -r umount || true
     if ((status == 0)); then rm -rf --one-file-system "$folder"; else note "logs: $folder"; fi

@@ -33,9 +33,10 @@ enum PackagedSettings {
 
     private static func entry(_ setting: Setting) -> String {
         let value = defaultValue(of: setting)
-        var text = "\(sentence(setting.help)) \(values(of: setting))"
-        if value == nil, let remark = setting.defaultText { text += " Default: \(remark)." }
-        let comment = wrap(text, to: 86).map { "# \($0)\n" }.joined()
+        let limits = setting.limits.map { ", \($0)" } ?? ""
+        var texts = [sentence(setting.help), "Value: \(setting.unit)\(limits)"]
+        if value == nil, let remark = setting.defaultText { texts.append("Default: \(remark)") }
+        let comment = texts.flatMap { wrap($0, to: 86) }.map { "# \($0)\n" }.joined()
         return comment + "#\(setting.name) =" + (value.map { " \($0)" } ?? "")
     }
 
@@ -69,10 +70,6 @@ enum PackagedSettings {
     }
 
     // MARK: Text
-
-    private static func values(of setting: Setting) -> String {
-        "(\(setting.unit)\(setting.limits.map { ": \($0)" } ?? ""))"
-    }
 
     private static func sentence(_ help: String) -> String {
         help.prefix(1).uppercased() + String(help.dropFirst()) + "."

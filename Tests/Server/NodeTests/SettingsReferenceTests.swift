@@ -33,7 +33,8 @@ import Testing
         defer { try? FileManager.default.removeItem(atPath: file) }
         func read(_ text: String) throws -> SettingSources {
             try text.write(toFile: file, atomically: true, encoding: .utf8)
-            return SettingSources(arguments: ["--config", file, "--data-dir", "d"], environment: [])
+            return SettingSources(
+                arguments: ["--config", file, "--data-dir", "d"], environment: [])
         }
         let shipped = try read(PackagedSettings.configuration)
         #expect(shipped.problems == [])
@@ -53,7 +54,8 @@ import Testing
             try text.write(to: file, atomically: true, encoding: .utf8)
         }
         let isCurrent = try String(contentsOf: file, encoding: .utf8) == text
-        #expect(isCurrent, "\(path): run EMBER_REWRITE=1 swift test --filter SettingsReferenceTests")
+        #expect(
+            isCurrent, "\(path): run EMBER_REWRITE=1 swift test --filter SettingsReferenceTests")
     }
 
     private static let head = """
