@@ -113,8 +113,13 @@ struct FounderPoll: Sendable {
 
     func failure(at position: Int) -> ReachFailure { failures[position] ?? .unanswered }
 
-    /// The positions at which the list names this node. There should be one at most.
-    func positions(of node: NodeID) -> [Int] {
+    /// The positions at which a peer has answered. There should be one at most.
+    func positions(of peer: NodeID) -> [Int] {
+        answers.indices.filter { answers[$0]?.peer.node == peer }
+    }
+
+    /// The positions at which the list names this node, by its address or by another name.
+    func ownPositions(_ node: NodeID) -> [Int] {
         answers.indices.filter { $0 == listedPosition || answers[$0]?.peer.node == node }
     }
 

@@ -38,7 +38,7 @@ struct FoundingRule {
         if poll.knowsCluster(at: now) {
             return .wait("a cluster of these founders has other members, which do not answer now")
         }
-        let ownPositions = poll.positions(of: identity.node)
+        let ownPositions = poll.ownPositions(identity.node)
         let coordinator = poll.settings.coordinator ?? 0
         if own.isFounder, let answer = poll.answer(at: coordinator, at: now), mayFollow(answer) {
             return .join([answer.peer])
