@@ -34,6 +34,10 @@ extension SlotMover {
             receivers[index].secureRequests.append(
                 SlotReceiver.SecureRequest(number: number, offset: store.offset))
         case .sample(let sample):
+            // A later link may have taken the slot over, and brought newer keys.
+            guard receivers[index].batch.contains(sample.slot) else {
+                throw .malformed("a sample of a slot that has not begun")
+            }
             guard store.keyspace.digest(of: sample.slot).digest == sample.digest else {
                 throw mismatch(
                     "the keys of slot \(sample.slot) are not the same here", in: sample.slot)
