@@ -73,7 +73,7 @@ struct Emberctl: ParsableCommand {
     }
 
     /// They stand here too, so that they may come before the name of a command.
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     static func main() {
         do {
@@ -84,8 +84,17 @@ struct Emberctl: ParsableCommand {
             Glibc.exit(error.status.rawValue)
         } catch {
             guard exitCode(for: error) == .validationFailure else { exit(withError: error) }
-            Terminal.note(StyledText(lines: fullMessage(for: error)))
+            usageError(fullMessage(for: error)).report()
             Glibc.exit(ExitStatus.usage.rawValue)
         }
+    }
+
+    /// The parser's text in the form of our own errors, without its long line of all options.
+    private static func usageError(_ text: String) -> CommandError {
+        let lines = text.split(separator: "\n").map { $0.drop { $0 == " " } }
+        let message = lines.first?.trimmingPrefix("Error: ") ?? ""
+        let help = lines.last { $0.hasPrefix("See '") }?.split(separator: "'").dropFirst().first
+        return CommandError(
+            String(message), hint: "see '\(help ?? "emberctl --help")'", status: .usage)
     }
 }

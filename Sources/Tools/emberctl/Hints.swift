@@ -25,11 +25,11 @@ extension BlockerDocument {
         }
         let id = subject.drop { $0 != ":" }.dropFirst()
         return switch BlockerCode(rawValue: code) {
-        case .hasReplicas?:
-            "fail the shard over with 'emberctl failover \(id.prefix(8))', or remove its replicas"
+        case .servesSlots?, .hasReplicas?: "run 'emberctl node drain \(id.prefix(8))' first"
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
         case .primaryUnreachable?: "'emberctl failover --mode forced' does not ask the primary"
         case .nodeUnreachable?: "check that the node runs, and that its bus port is open"
+        case .sourceUnreadable?: "check the address, and --username, --password-file and --tls"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
         default: nil
         }
@@ -37,21 +37,20 @@ extension BlockerDocument {
 }
 
 extension String {
-    /// The requests that the texts of nodes name, and the commands that send them.
-    private static let commands = [
-        ("POST /v1/cluster/bootstrap", "cluster create"), ("POST /v1/drains", "node drain"),
-        ("POST /v1/failovers,", "failover"), ("PUT /v1/nodes/{id}/replication", "node replicate"),
-        ("PUT /v1/cluster/feature_level", "upgrade"), ("GET /v1/whoami", "whoami"),
-        ("GET /v1/operations", "operation list"), ("GET /v1/nodes", "node list"),
-        ("GET /v1/tokens", "token list"),
+    /// Parts of the API that the texts of nodes name, and their names in `emberctl`.
+    private static let terms: KeyValuePairs<String, String> = [
+        "POST /v1/cluster/bootstrap": "'emberctl cluster create'",
+        "POST /v1/drains": "'emberctl node drain'",
+        "POST /v1/failovers,": "'emberctl failover',",
+        "PUT /v1/nodes/{id}/replication": "'emberctl node replicate'",
+        "PUT /v1/cluster/feature_level": "'emberctl upgrade finalize'",
+        "GET /v1/whoami": "'emberctl whoami'",
+        "GET /v1/operations": "'emberctl operation list'",
+        "GET /v1/nodes": "'emberctl node list'",
+        "GET /v1/tokens": "'emberctl token list'",
+        #""merge": true"#: "--merge",
     ]
 
     /// The text of a node, with commands of `emberctl` in place of requests.
-    var inOurTerms: String {
-        Self.commands.reduce(self) { text, pair in
-            guard let range = text.firstRange(of: pair.0) else { return text }
-            let rest = text[range.upperBound...]
-            return "\(text[..<range.lowerBound])'emberctl \(pair.1)'\(rest)"
-        }
-    }
+    var inOurTerms: String { Self.terms.reduce(self) { $0.replacing($1.key, with: $1.value) } }
 }

@@ -72,6 +72,8 @@ struct Transcript {
         let parts = text.components(separatedBy: "\u{1E}")
         return stride(from: 0, to: parts.count - 1, by: 2).map { index in
             var lines = parts[index].components(separatedBy: "\n")
+            // Only a slow machine gets these lines.
+            lines.removeAll { $0.hasPrefix("progress: ") }
             while lines.last == "" { lines.removeLast() }
             return parts[index + 1] == "0" ? lines : lines + ["[exit \(parts[index + 1])]"]
         }

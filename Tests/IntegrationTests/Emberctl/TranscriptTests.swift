@@ -25,7 +25,12 @@ import Testing
         let names = Self.names(withOwnNodes: false)
         guard !names.isEmpty else { return }
         try await withFolder { folder in
-            let cluster = try TranscriptCluster(count: 6, in: folder)
+            // A busy machine must not cause elections or suspicions: the output would show them.
+            let timing = [
+                "--election-timeout-ms", "1000", "--lease-ms", "5000", "--probe-interval-ms",
+                "1000", "--probe-timeout-ms", "900",
+            ]
+            let cluster = try TranscriptCluster(count: 6, options: timing, in: folder)
             defer { cluster.destroy() }
             try await cluster.start()
             try await cluster.form()

@@ -34,7 +34,7 @@ struct Backup: ParsableCommand {
         @Flag(help: "Makes the backup although some slots have no owner.")
         var allowUnassigned = false
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func validate() throws {
             guard (1...256).contains(parallel) else {
@@ -110,7 +110,7 @@ struct Backup: ParsableCommand {
         @Argument(help: "The directory of the backup.", completion: .directory)
         var directory: String
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let backup = try BackupDirectory(opening: directory)

@@ -100,9 +100,9 @@ struct Change {
         }
         let last = isEmpty(plan) ? whenEmpty : "This was a dry run. Nothing was changed."
         try output.print(plan) { plan.blockers.isEmpty ? lines + [last] : lines }
-        guard let first = plan.blockers.first else { return false }
+        guard !plan.blockers.isEmpty else { return false }
         throw CommandError(
-            first.message, details: plan.blockers.dropFirst().map(\.message),
+            "the plan is blocked", details: plan.blockers.map(\.message),
             hint: plan.blockers.lazy.compactMap(\.hint).first)
     }
 }

@@ -99,7 +99,7 @@ struct OperationFollower {
                 ContinuousClock.now - lastNoteTime >= .seconds(10)
             {
                 (lastNote, lastNoteTime) = (progress.summary, .now)
-                Terminal.note("\(lastNote)")
+                Terminal.note("progress: \(lastNote)")
             }
             operation = try read(operation.id)
         }

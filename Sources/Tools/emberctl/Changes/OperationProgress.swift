@@ -68,6 +68,9 @@ extension OperationDocument {
         let clause = result(in: topology).map { ": " + $0 } ?? ""
         var lines: [StyledText] = ["The \(kind) has \("succeeded", .green) in \(time)\(clause)."]
         for thing in self.import?.left_out ?? [] { lines.append("  Left out: \(thing)") }
+        if kind == OperationKind.join.rawValue {
+            lines.append("'emberctl rebalance' gives the new shard its share of the slots.")
+        }
         if request?.import?.source != nil {
             lines.append(
                 "Send the clients to this cluster within ten minutes, and stop the source.")
@@ -79,7 +82,13 @@ extension OperationDocument {
 extension MigrationDocument {
     fileprivate func describe(in progress: inout OperationProgress) {
         if is_paused { progress.label = "paused" }
-        progress.fraction = percent / 100
+        // Slots change hands in batches, so their number stands still while a batch is copied.
+        let reports = moves.compactMap(\.progress)
+        let copied = reports.reduce(0.0) { $0 + Double($1.bytes_copied) }
+        let left = reports.reduce(0.0) { $0 + Double($1.bytes_left) }
+        let isKnown =
+            left > 0 && moves.allSatisfy { $0.progress != nil || $0.remaining_slots.isEmpty }
+        progress.fraction = max(percent / 100, isKnown ? copied / (copied + left) : 0)
         progress.details = ["\(Format.count(slots_moved))/\(Format.count(slots_total)) slots"]
         let rate = moves.reduce(0) { $0 + ($1.progress?.bytes_per_second ?? 0) }
         if rate > 0 { progress.details.append(Format.bytes(rate) + "/s") }

@@ -135,6 +135,11 @@ final class APIClient: Sendable {
                 do {
                     let response = try attempt(request, at: endpoint, download: watched)
                     if response.isSuccess { return response }
+                    guard response.status != 401 || credentials.token != nil else {
+                        throw CommandError(
+                            "the cluster wants a token", hint: ProblemCode.unauthenticated.hint,
+                            status: .denied)
+                    }
                     try retry.record(response)
                 } catch let error as TransportError {
                     demote(endpoint)

@@ -25,7 +25,7 @@ struct AuditCommand: ParsableCommand {
         help: ArgumentHelp("Only the newest so many; 50 without --after.", valueName: "count"))
     var limit: Int?
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func validate() throws {
         if let limit, limit < 1 { throw ValidationError("--limit must be at least 1.") }

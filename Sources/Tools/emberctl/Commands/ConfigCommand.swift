@@ -14,7 +14,7 @@ struct ConfigCommand: ParsableCommand {
             abstract: "Shows all settings, or the value of one.")
 
         @Argument(help: "The name of a setting.") var name: String?
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let settings: [String: SettingValue] = try options.client().get(ConfigCommand.path)
@@ -35,7 +35,7 @@ struct ConfigCommand: ParsableCommand {
         @Argument(help: ArgumentHelp("Such as durability=sync.", valueName: "name=value"))
         var assignments: [String]
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let (wanted, client) = (try parsedAssignments(), try options.client())

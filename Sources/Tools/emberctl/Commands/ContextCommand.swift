@@ -43,7 +43,7 @@ struct ContextCommand: ParsableCommand {
                 """)
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func validate() throws {
             guard !name.isEmpty else { throw ValidationError("The name must not be empty.") }
@@ -80,7 +80,7 @@ struct ContextCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Chooses the current context.")
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             try ContextFile.update { file in
@@ -99,7 +99,7 @@ struct ContextCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Lists the contexts. It shows no token.")
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let all = try entries()
@@ -124,7 +124,7 @@ struct ContextCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Forgets a context.")
 
         @Argument(help: "The context's name.", completion: ContextCommand.names) var name: String
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             try ContextFile.update { file in

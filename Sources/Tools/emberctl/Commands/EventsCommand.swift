@@ -26,7 +26,7 @@ struct EventsCommand: ParsableCommand {
         completion: .list(EventType.allCases.map(\.rawValue)))
     var types: String?
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     private var chosenTypes: [String]? { types.map(Context.split) }
 

@@ -26,7 +26,7 @@ struct FailoverCommand: ParsableCommand {
 
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let client = try options.client()

@@ -23,7 +23,7 @@ struct FormationCommand: ParsableCommand {
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client(fallback: addresses[0].api)

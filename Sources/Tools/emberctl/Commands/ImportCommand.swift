@@ -31,7 +31,7 @@ struct ImportCommand: ParsableCommand {
 
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func validate() throws {
         guard (source == nil) != (file == nil) else {
@@ -79,8 +79,9 @@ struct ImportCommand: ParsableCommand {
 
     private func asksForCutOver(_ operation: OperationDocument) throws -> Bool {
         guard !change.yes, isatty(STDIN_FILENO) == 1 else { return false }
-        Terminal.note("The keys are copied, and import \(operation.id) follows their changes.")
-        Terminal.note("Next: \(OperationDocument.importCutOverStep).")
+        Terminal.note(
+            "The keys are copied, and import \(operation.id) follows their changes. Next:")
+        Terminal.note("  \(OperationDocument.importCutOverStep)")
         return try Terminal.ask("Cut over now?")
     }
 }

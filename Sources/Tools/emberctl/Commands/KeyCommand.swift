@@ -12,7 +12,7 @@ struct KeyCommand: ParsableCommand {
 
         @Argument(help: "The key's name.") var key: String
         @Flag(help: "The name is in hexadecimal, for a key that is not text.") var hex = false
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let path = "/v1/keyslot?key=" + APIRequest.escape(bytes: try bytes())

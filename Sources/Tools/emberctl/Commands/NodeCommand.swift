@@ -15,7 +15,7 @@ struct NodeCommand: ParsableCommand {
 
         @Option(help: "Only those of this zone.") var zone: String?
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let filters = ["role": role, "zone": zone].compactMapValues { $0 }
@@ -55,7 +55,7 @@ struct NodeCommand: ParsableCommand {
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -112,7 +112,7 @@ struct NodeCommand: ParsableCommand {
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -130,7 +130,7 @@ struct NodeCommand: ParsableCommand {
 
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -158,7 +158,7 @@ struct NodeCommand: ParsableCommand {
         @Argument(help: "Its id or address.") var node: String
 
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()

@@ -27,7 +27,7 @@ struct OperationCommand: ParsableCommand {
         @Option(help: ArgumentHelp("The most that are shown.", valueName: "count"))
         var limit = 20
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func validate() throws {
             guard limit > 0 else { throw ValidationError("--limit must be at least 1.") }
@@ -62,7 +62,7 @@ struct OperationCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Shows one operation.")
 
         @Argument(help: "The operation.") var id: String
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -82,7 +82,7 @@ struct OperationCommand: ParsableCommand {
         @Option(help: ArgumentHelp("Stops following after this time.", valueName: "duration"))
         var timeout: TimeSpan?
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -118,7 +118,7 @@ struct OperationCommand: ParsableCommand {
             abstract: "Pauses an operation that moves slots.")
 
         @OptionGroup var steering: Steering
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let paused = try steering.apply(options.client(), options.output) {
@@ -138,7 +138,7 @@ struct OperationCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Lets a paused operation go on.")
 
         @OptionGroup var steering: Steering
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let resumed = try steering.apply(options.client(), options.output) {
@@ -154,7 +154,7 @@ struct OperationCommand: ParsableCommand {
 
         @OptionGroup var steering: Steering
         @OptionGroup var move: MoveOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func validate() throws {
             guard move.document != MigrationOptionsDocument() else {
@@ -179,7 +179,7 @@ struct OperationCommand: ParsableCommand {
 
         @OptionGroup var steering: Steering
         @OptionGroup var follow: FollowOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -206,7 +206,7 @@ struct OperationCommand: ParsableCommand {
         @Flag(help: "Closes an open slot of which one side is gone, and loses that side's keys.")
         var unsafe = false
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -233,7 +233,7 @@ struct OperationCommand: ParsableCommand {
             abstract: "Acknowledges a failover, so that it blocks no further automatic ones.")
 
         @OptionGroup var steering: Steering
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let failover = try steering.apply(options.client(), options.output) {

@@ -12,7 +12,7 @@ struct PauseCommand: ParsableCommand {
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Shows what is paused.")
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let pauses = try options.client().list("/v1/cluster/pauses", \PauseListDocument.pauses)
@@ -41,7 +41,7 @@ struct PauseCommand: ParsableCommand {
             name: .customLong("for"), help: ArgumentHelp("At most 7d.", valueName: "duration"))
         var length = TimeSpan(.seconds(3_600))
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             guard let reason = change.reason else {
@@ -70,7 +70,7 @@ struct PauseCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Ends the pause now.")
 
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()

@@ -20,7 +20,7 @@ struct SlotsCommand: ParsableCommand {
         @OptionGroup var move: MoveOptions
         @OptionGroup var change: ChangeOptions
         @OptionGroup var follow: FollowOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -59,7 +59,7 @@ struct RebalanceCommand: ParsableCommand {
     @OptionGroup var move: MoveOptions
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func validate() throws {
         guard RebalanceStrategy(rawValue: by) != nil else {

@@ -13,7 +13,7 @@ struct TokenCommand: ParsableCommand {
 
         @Option(help: ArgumentHelp("Only the tokens of this user.", valueName: "name"))
         var user: String?
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let tokens = try options.client().list(
@@ -57,7 +57,7 @@ struct TokenCommand: ParsableCommand {
         var secretFile: String?
 
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let order = TokenRequestDocument(
@@ -110,7 +110,7 @@ struct TokenCommand: ParsableCommand {
 
         @Argument(help: "The token's name.") var name: String
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             var deletion = Change(APIRequest("DELETE", "/v1/tokens/" + APIRequest.escape(name)))

@@ -17,7 +17,7 @@ struct UpgradeCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Shows the feature level, and the nodes that hold it back.")
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -33,7 +33,7 @@ struct UpgradeCommand: ParsableCommand {
             abstract: "Raises the feature level. No node can go back afterwards.")
 
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()

@@ -14,7 +14,7 @@ struct UserCommand: ParsableCommand {
     struct List: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Lists the users.")
 
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let users = try options.client().list("/v1/users", \UserListDocument.users)
@@ -30,7 +30,7 @@ struct UserCommand: ParsableCommand {
         static let configuration = CommandConfiguration(abstract: "Shows one user.")
 
         @Argument(help: "The user's name.") var name: String
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let user: UserDocument = try options.client().get(UserCommand.path(name))
@@ -46,7 +46,7 @@ struct UserCommand: ParsableCommand {
         @Argument(help: "The user's name.") var name: String
         @OptionGroup var fields: UserOptions
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let (client, document) = (try options.client(), try fields.document())
@@ -84,7 +84,7 @@ struct UserCommand: ParsableCommand {
         @Argument(help: "The user's name.") var name: String
         @OptionGroup var fields: UserOptions
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let document = try fields.document()
@@ -108,7 +108,7 @@ struct UserCommand: ParsableCommand {
 
         @Argument(help: "The user's name.") var name: String
         @OptionGroup var change: ChangeOptions
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let client = try options.client()
@@ -133,7 +133,7 @@ struct WhoamiCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "whoami", abstract: "Shows the user and the role of your credentials.")
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let identity: IdentityDocument = try options.client().get("/v1/whoami")

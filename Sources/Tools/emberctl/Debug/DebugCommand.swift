@@ -21,7 +21,7 @@ struct DebugCommand: ParsableCommand {
 
         @Argument(help: "The tar file; by default ember-debug-TIME.tar.", completion: .file())
         var file: String?
-        @OptionGroup(title: "Global options") var options: GlobalOptions
+        @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let time = RFC3339.string(milliseconds: NodeClock.wallMilliseconds()).prefix(19)

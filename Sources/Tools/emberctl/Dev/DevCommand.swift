@@ -226,7 +226,7 @@ struct DevOptions: ParsableArguments {
             valueName: "directory"), completion: .directory)
     var dir: String?
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     var output: OutputFormat { options.output }
 

@@ -43,13 +43,6 @@ struct StyledText: ExpressibleByStringInterpolation, Hashable, Sendable {
         spans = [Span(text: Self.escaped(text), style: style)]
     }
 
-    /// Keeps the line breaks of the text.
-    init(lines text: String) {
-        let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
-        let escaped = lines.map { Self.escaped(String($0)) }
-        spans = [Span(text: escaped.joined(separator: "\n"), style: .plain)]
-    }
-
     init(stringLiteral text: String) {
         spans = [Span(text: text, style: .plain)]
     }

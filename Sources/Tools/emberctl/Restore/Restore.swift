@@ -30,7 +30,7 @@ struct Restore: ParsableCommand {
     var skipSettings = false
 
     @OptionGroup var change: ChangeOptions
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let backup = try BackupDirectory(opening: directory)

@@ -56,10 +56,10 @@ extension ClusterStatus {
     }
 
     private var leadership: StyledText {
-        guard let leader = nodes.first(where: \.is_leader) else { return "There is no leader." }
-        let voters = Format.count(nodes.count { $0.raft_role == "voter" }, "voter")
-        return
-            "The leader is \(leader.address); \(cluster.failure_tolerance) of \(voters) may fail."
+        guard let leader = nodes.first(where: \.is_leader) else { return "No leader is known." }
+        let voters = nodes.count { $0.raft_role == "voter" }
+        let tolerance = cluster.failure_tolerance
+        return "Raft leader: \(leader.address). Voters: \(voters), of which \(tolerance) may fail."
     }
 
     private var activity: [StyledText] {
@@ -144,7 +144,7 @@ extension ClusterDocument {
             (part == whole ? "" : "\(Format.count(part)) of ") + Format.count(whole, noun)
         }
         let facts = [
-            Format.count(serving_shard_count, "shard"),
+            Format.count(shard_count, "shard"),
             share(nodes.alive, of: node_count, "node") + " alive",
             share(slots_served, of: slots_assigned + slots_unassigned, "slot") + " served",
         ]

@@ -12,7 +12,7 @@ struct ProblemsCommand: ParsableCommand {
         completion: .list(["critical", "warning", "info"]))
     var severity: String?
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func run() throws {
         let problems = try options.client().list(

@@ -14,7 +14,7 @@ struct StatusCommand: ParsableCommand {
     @Option(help: ArgumentHelp("The time between two rounds of --watch.", valueName: "duration"))
     var interval = TimeSpan(.seconds(1))
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func validate() throws {
         guard interval.duration >= .milliseconds(100) else {

@@ -16,7 +16,7 @@ struct WaitCommand: ParsableCommand {
     @Option(help: ArgumentHelp("When to give up.", valueName: "duration"))
     var timeout = TimeSpan(.seconds(300))
 
-    @OptionGroup(title: "Global options") var options: GlobalOptions
+    @OptionGroup var options: GlobalOptions
 
     func validate() throws {
         guard healthy else { throw ValidationError("Say what to wait for: --healthy.") }
