@@ -59,10 +59,12 @@ struct ConfigCommand: ParsableCommand {
             for text in assignments {
                 let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
                 guard parts.count == 2 else {
-                    throw ValidationError("Write '\(text)' as NAME=VALUE, such as durability=sync.")
+                    throw CommandError(
+                        "'\(text)' is not NAME=VALUE", hint: "write, for example, durability=sync",
+                        status: .usage)
                 }
                 guard wanted.updateValue(SettingValue(parts[1]), forKey: parts[0]) == nil else {
-                    throw ValidationError("\(parts[0]) is named twice.")
+                    throw CommandError("\(parts[0]) is named twice", status: .usage)
                 }
             }
             return wanted

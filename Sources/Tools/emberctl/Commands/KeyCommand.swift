@@ -25,7 +25,8 @@ struct KeyCommand: ParsableCommand {
             guard hex else { return Array(key.utf8) }
             let digits = key.compactMap(\.hexDigitValue)
             guard digits.count == key.utf8.count, digits.count.isMultiple(of: 2) else {
-                throw ValidationError("With --hex, write two hexadecimal digits for each byte.")
+                throw CommandError(
+                    "--hex needs two hexadecimal digits for each byte", status: .usage)
             }
             return stride(from: 0, to: digits.count, by: 2).map {
                 UInt8(digits[$0] * 16 + digits[$0 + 1])

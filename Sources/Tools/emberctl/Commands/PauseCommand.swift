@@ -45,7 +45,7 @@ struct PauseCommand: ParsableCommand {
 
         func run() throws {
             guard let reason = change.reason else {
-                throw ValidationError("Say why with --reason.")
+                throw CommandError("say why with --reason", status: .usage)
             }
             let order = { PauseRequestDocument(reason: reason, expires_at: length.timeFromNow) }
             var start = Change(try APIRequest("PUT", PauseCommand.path, json: order()))

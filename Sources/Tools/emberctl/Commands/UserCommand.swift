@@ -89,7 +89,7 @@ struct UserCommand: ParsableCommand {
         func run() throws {
             let document = try fields.document()
             guard !document.lines.isEmpty else {
-                throw ValidationError("Name a change, such as --role or --disable.")
+                throw CommandError("name a change, such as --role or --disable", status: .usage)
             }
             var update = Change(try APIRequest("PATCH", UserCommand.path(name), json: document))
             update.describe = { _, _ in ["change the user \(name)"] + document.lines }

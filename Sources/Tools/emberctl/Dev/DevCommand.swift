@@ -141,7 +141,8 @@ struct DevCommand: ParsableCommand {
             let count = try DevCommand.end(nodes, with: SIGTERM)
             let stopped = "Stopped \(Format.count(count, "node"))"
             guard clean else {
-                return place.output.say("\(stopped). '\(place.command("up"))' starts them again.")
+                return place.output.say(
+                    "\(stopped). '\(place.command("up"))' goes on with the same data.")
             }
             try forget(cluster)
             try Directory.remove(cluster.directory)
