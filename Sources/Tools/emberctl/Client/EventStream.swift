@@ -4,6 +4,8 @@ import APIDocuments
 final class EventStream {
     /// The number of events that a node keeps.
     static let historyLimit = 1_000
+    /// Fewer events fit into a node's send buffer, so the reply is whole however slow the link is.
+    private static let shortReplyLimit = 100
     /// A node is asked to end its reply after this time. One that is silent for longer is stuck.
     private static let replyDuration = Duration.seconds(3)
 
@@ -28,7 +30,12 @@ final class EventStream {
     /// The last events that the node has, the oldest first.
     func history(limit: Int) throws -> [EventDocument] {
         var events: [EventDocument] = []
-        try read(for: .milliseconds(200), tail: limit) { event, _ in events.append(event) }
+        // On a slow link the time can end before a long reply does. The next one has the rest.
+        for _ in 0..<Self.historyLimit / Self.shortReplyLimit {
+            let count = events.count
+            try read(for: .milliseconds(200), tail: limit) { event, _ in events.append(event) }
+            if events.count - count < Self.shortReplyLimit { break }
+        }
         return events
     }
 
