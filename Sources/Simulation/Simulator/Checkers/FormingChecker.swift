@@ -13,6 +13,16 @@ final class FormingChecker: Checker {
     /// The nodes of the first layout, and those that have copied a primary's keys.
     private var holders: Set<NodeID> = []
     private var laidOut: Set<ClusterID> = []
+    /// The latest revision of each cluster whose primaries were checked.
+    private var checked: [ClusterID: Revision] = [:]
+
+    func dataStepped(_ node: SimNode, in world: World) {
+        guard world.plan.settings.forming.isOn, let process = node.process,
+            let id = node.identity?.node, !holders.contains(id),
+            process.engine.state.role(of: id) == .replica, process.replicator.store.place != nil
+        else { return }
+        holders.insert(id)
+    }
 
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.settings.forming.isOn, let engine = node.process?.engine else { return }
@@ -32,12 +42,10 @@ final class FormingChecker: Checker {
 
     /// The replacement of a wiped node has no keys but those that it has copied.
     private func checkPrimaries(_ state: ClusterState, in world: World) {
-        for node in world.nodes {
-            guard let process = node.process, let id = node.identity?.node else { continue }
-            if process.replicator.store.place != nil, state.role(of: id) == .replica {
-                holders.insert(id)
-            }
+        guard state.formation.isLaidOut, checked[state.id, default: 0] < state.revision else {
+            return
         }
+        checked[state.id] = state.revision
         for shard in Set(state.slots.runs.map(\.shard)).sorted() {
             guard let primary = state.shards[shard]?.primary, !holders.contains(primary),
                 world.nodes.contains(where: { $0.identity?.node == primary })

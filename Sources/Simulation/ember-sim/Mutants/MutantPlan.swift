@@ -18,7 +18,7 @@ enum MutantPlan {
         case .staleAppendTruncates: ["raft-5", "raft-3", "swarm"]
         case .ownMatchBeforeFlush: ["raft-storage", "raft-3", "raft-5"]
         case .readBeforeOwnTerm, .readBeforeApplied: ["stale-reads", "raft-5", "raft-3"]
-        case .removedStillCampaigns: ["raft-membership", "joining", "swarm"]
+        case .removedStillCampaigns, .tombstoneNotSent: ["raft-membership", "joining", "swarm"]
         case .changeWithoutBarrier: ["raft-membership", "voters", "joining"]
         case .oneHalfDecides: ["voters", "joining", "raft-membership"]
         case .truncatedChangeKept: ["voters", "raft-membership", "joining", "swarm"]
@@ -41,8 +41,7 @@ enum MutantPlan {
         case .unfinishedBaseCounts, .oldKeysRemovedEarly: ["power-cuts", "failovers"]
         case .unwrittenAcknowledged: ["full-key-disks"]
         case .damageTakenForTornEnd, .damagedPrimaryLeads: ["damaged-keys"]
-        case .completeFilesForgotten: ["broken-copies"]
-        case .divergedWritesDropped: ["broken-copies", "failovers"]
+        case .completeFilesForgotten, .divergedWritesDropped: ["broken-copies", "failovers"]
         case .oldHashReported, .pausedStillServes, .attemptsMix: ["slot-moves"]
         // Not slot-moves: the target compares the keys of a slot that moves alone.
         case .moveMissesWrites: ["migrations", "migration-steps"]
@@ -61,11 +60,9 @@ enum MutantPlan {
             .predecessorForgotten, .layoutIgnoresZones:
             ["founders"]
         case .silenceTakenForUpgrade: ["versions"]
-        case .tombstoneNotSent: ["raft-membership", "swarm"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
         case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
-            .newLeaderForgetsLeases,
-            .readUnconfirmed, .olderRoundConfirms:
+            .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
             ["stale-reads", "lease-drift"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
         case .stuckThreadKeepsLease: ["stuck-threads"]

@@ -29,18 +29,10 @@ struct Provocation {
         switch code {
         case .noLeader: cluster.publish { $0.with { $0.leader = nil } }
         case .secondLeader:
-            cluster.publish { view in
-                var view = view
-                view.condition.secondLeader = StubCluster.nodeIDs[1]
-                return view
-            }
+            changeCondition { $0.secondLeader = StubCluster.nodeIDs[1] }
             return (peer, false)
         case .notFormed:
-            cluster.publish { view in
-                var view = view
-                view.condition.notFormed = "founder a.test:6379 is silent"
-                return view
-            }
+            changeCondition { $0.notFormed = "founder a.test:6379 is silent" }
             return ("node:\(nodes[0])", false)
         case .slotsUnassigned:
             let range = StubCluster.range(16_000, 16_383)
@@ -95,6 +87,14 @@ struct Provocation {
         case .reportsMissing: cluster.follow { $0.reports[StubCluster.address(1)] = .some(nil) }
         }
         return (whole, false)
+    }
+
+    private func changeCondition(_ change: @escaping @Sendable (inout OwnCondition) -> Void) {
+        cluster.publish { view in
+            var view = view
+            change(&view.condition)
+            return view
+        }
     }
 
     /// Changes what the member at this position reports.
