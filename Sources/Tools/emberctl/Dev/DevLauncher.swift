@@ -82,8 +82,8 @@ struct DevLauncher {
         }
     }
 
-    /// Takes the next step for a node that is no member, or should be a replica and has no part
-    /// yet. The replicas follow the primaries, one for each shard in turn.
+    /// Takes the next step for a node that is no member, or has no part while a shard lacks a
+    /// replica. New replicas go to the shards in turn.
     ///
     /// - Returns: The step; nil if none is left.
     private func completeMembership(by client: APIClient) throws -> String? {
@@ -91,6 +91,9 @@ struct DevLauncher {
         func shard(of node: DevNode) -> ShardDocument? {
             topology.nodes.first { $0.address == node.address }
                 .flatMap { topology.shard(withID: $0.shard_id) }
+        }
+        func lacksReplica(_ shard: ShardDocument) -> Bool {
+            shard.slot_count > 0 && shard.replica_ids.count < cluster.shape.replicas
         }
         let (nodes, shardCount) = (cluster.nodes, cluster.shape.shardCount)
         for (index, node) in nodes.enumerated() {
@@ -100,8 +103,9 @@ struct DevLauncher {
                     APIRequest("POST", "/v1/nodes", query: ["wait": "5s"], json: addition))
                 return "node \(node.number) joins"
             }
-            guard index >= shardCount, own.slot_count == 0, own.replica_ids.isEmpty,
-                let wanted = shard(of: nodes[index % shardCount])
+            let shards = [shard(of: nodes[index % shardCount])].compactMap { $0 } + topology.shards
+            guard own.slot_count == 0, own.replica_ids.isEmpty,
+                let wanted = shards.first(where: lacksReplica)
             else { continue }
             let order = ReplicationDocument(primary_id: wanted.primary_id)
             try client.send(
