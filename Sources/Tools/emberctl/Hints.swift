@@ -29,7 +29,8 @@ extension BlockerDocument {
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
         case .primaryUnreachable?: "'emberctl failover --mode forced' does not ask the primary"
         case .nodeUnreachable?: "check that the node runs, and that its bus port is open"
-        case .sourceUnreadable?: "check the address, and --username, --password-file and --tls"
+        case .sourceUnreadable? where message.contains("AUTH") || message.contains("WRONGPASS"):
+            "give its credentials with --password-file and --username"
         case .slotUnassigned?: "'emberctl cluster create' gives the slots their first owners"
         default: nil
         }

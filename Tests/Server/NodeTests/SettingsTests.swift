@@ -155,7 +155,8 @@ import Testing
 
     @Test func `an unknown variable is worth a warning and stops nothing`() {
         let sources = SettingSources(
-            arguments: ["--data-dir", "/tmp/d"], environment: ["EMBER_PROT=1", "PATH=/bin"])
+            arguments: ["--data-dir", "/tmp/d"],
+            environment: ["EMBER_PROT=1", "PATH=/bin", "EMBER_ENDPOINTS=a", "EMBER_TOKEN_FILE=b"])
         #expect(sources.problems == [])
         #expect(sources.warnings.count == 1)
         #expect(sources.warnings.first?.contains("EMBER_PROT") == true)

@@ -1,4 +1,5 @@
 import APIDocuments
+import Foundation
 import Testing
 
 @testable import emberctl
@@ -38,6 +39,16 @@ import Testing
             }
             """#
         #expect(JSONText.indented(Array(compact.utf8)) == expected)
+    }
+
+    @Test func `the manual lists every exit code`() throws {
+        var root = URL(fileURLWithPath: #filePath)
+        for _ in 1...4 { root.deleteLastPathComponent() }
+        let page = try String(
+            contentsOf: root.appending(path: "deploy/docs/emberctl.md"), encoding: .utf8)
+        for status in ExitStatus.allCases {
+            #expect(page.contains("| \(status.rawValue) | \(status.meaning) |"))
+        }
     }
 
     @Test func `quantities are short`() {

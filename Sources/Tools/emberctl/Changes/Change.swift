@@ -56,7 +56,10 @@ struct Change {
             bound.headers["X-Reason"] = options.reason
             try bind(&bound, plan)
             do {
-                return try client.send(bound)
+                return try Interrupt.catching { try client.send(bound) }
+            } catch var error as CommandError where error.status == .interrupted {
+                error.hint = ProblemCode.outcomeUnknown.hint
+                throw error
             } catch let error as CommandError where error.code == .preconditionFailed {
                 continue
             }

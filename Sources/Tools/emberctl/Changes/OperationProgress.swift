@@ -61,6 +61,9 @@ extension OperationDocument {
                 "  Finish it:  emberctl operation cutover \(id)",
             ]
         }
+        if isRunning, migration?.is_paused == true {
+            return ["The \(kind) is paused.", "  Resume it:  emberctl operation resume \(id)"]
+        }
         guard !isRunning else {
             return ["The \(kind) runs.", "  Follow it:  emberctl operation wait \(id)"]
         }

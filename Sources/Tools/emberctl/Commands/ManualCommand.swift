@@ -78,7 +78,6 @@ private struct ToolDescription: Decodable {
         /// `positional`, `option` or `flag`.
         var kind: String
         var shouldDisplay: Bool
-        var sectionTitle: String?
         var isOptional: Bool
         var isRepeating: Bool
         var names: [Name]?
@@ -96,11 +95,16 @@ private struct ManualPage {
     let command: ToolDescription.Command
     /// The words of the command, from `emberctl` on.
     let path: [String]
+    /// The options of `emberctl` itself, which all commands share.
+    let globalOptions: [String]
 
     /// The page of the command, and those of all below it.
-    static func pages(of command: ToolDescription.Command, below parent: [String] = []) -> [Self] {
-        let page = Self(command: command, path: parent + [command.commandName])
-        return [page] + page.subcommands.flatMap { pages(of: $0, below: page.path) }
+    static func pages(of command: ToolDescription.Command, below parent: Self? = nil) -> [Self] {
+        let own = (command.arguments ?? []).compactMap(\.names?.last?.name)
+        let page = Self(
+            command: command, path: (parent?.path ?? []) + [command.commandName],
+            globalOptions: parent?.globalOptions ?? own)
+        return [page] + page.subcommands.flatMap { pages(of: $0, below: page) }
     }
 
     var name: String { path.joined(separator: "-") }
@@ -131,9 +135,7 @@ private struct ManualPage {
     /// The options that all commands share stand on the first page only.
     private var arguments: [ToolDescription.Argument] {
         (command.arguments ?? []).filter { argument in
-            let isGlobal =
-                argument.sectionTitle == "Global options"
-                || ["help", "version"].contains(argument.names?.last?.name)
+            let isGlobal = globalOptions.contains(argument.names?.last?.name ?? "")
             return argument.shouldDisplay && (path.count == 1 || !isGlobal)
         }
     }

@@ -164,8 +164,11 @@ struct NodeCommand: ParsableCommand {
             let client = try options.client()
             let member = try client.node(named: node)
             let removal = Change(APIRequest("DELETE", "/v1/nodes/\(member.id)"))
-            guard try removal.apply(with: client, change, output: options.output) != nil else {
-                return
+            do {
+                guard try removal.apply(with: client, change, output: options.output) != nil
+                else { return }
+            } catch let error as CommandError where error.code == .notFound {
+                // An attempt whose reply was lost has removed it.
             }
             try options.output.print(member) {
                 ["\(member.address) is removed. If it runs, it is now a cluster of its own."]

@@ -124,13 +124,7 @@ struct OperationCommand: ParsableCommand {
             let paused = try steering.apply(options.client(), options.output) {
                 ($0.action("pause"), "pause \($0.kind) \($0.id)")
             }
-            guard let paused else { return }
-            try options.output.print(paused) {
-                [
-                    "The \(paused.kind) is paused.",
-                    "  Resume it:  emberctl operation resume \(paused.id)",
-                ]
-            }
+            if let paused { try options.output.print(paused) { paused.outcome() } }
         }
     }
 

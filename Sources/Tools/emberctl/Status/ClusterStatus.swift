@@ -151,7 +151,13 @@ extension ClusterDocument {
         return "Cluster \(Format.id(id)) is \(health, style): \(facts.joined(separator: ", "))"
     }
 
-    var failedConditions: [String] { conditions.filter { !$0.is_ok }.map(\.message) }
+    /// The reasons for the verdict. Two conditions do not count for it.
+    var failedConditions: [String] {
+        conditions.filter {
+            !$0.is_ok && !["tolerates_failure", "automation_enabled"].contains($0.type)
+        }
+        .map(\.message)
+    }
 }
 
 extension NodeDocument {
