@@ -127,8 +127,11 @@ def check_overview(page, cluster):
     for measure in ("keys", "memory", "traffic"):
         page.click(measure.capitalize())
         page.wait("!!$('.scale')")
-        hottest = int(page.run("$('.legend a').hash").rpartition("/")[2])
-        assert page.painted(hottest) == ["heat-7"] and measure in page.run("location.hash")
+        assert page.run(
+            "const slot = $('.legend a').hash.split('/').pop();"
+            "$$('.fill').findLast((path) => path.getAttribute('d'))"
+            ".isPointInFill(new DOMPoint((slot >> 6) + 0.5, slot % 64 + 0.5))")
+        assert measure in page.run("location.hash")
         assert any(one["url"].endswith(f"measure={measure}") for one in page.requests())
         page.portraits(measure)
 
@@ -213,6 +216,7 @@ def check_move(page, cluster):
     page.portraits("moving")
     page.open(operation, "Moves")
     page.act("Resume", "Update operation")
+    cluster.api(f"/v1{operation}", {"bytes_per_second": 0}, "PATCH")
     page.see("succeeded", ".title")
     page.open("/", "Healthy")
     until(lambda: page.painted(3999) == after and page.run("!$('.stripes')"))
@@ -220,6 +224,15 @@ def check_move(page, cluster):
 
 
 def check_rebalance_and_cancel(page, cluster):
+    page.click("Rebalance")
+    page.see("Move", ".steps")
+    cluster.api("/v1/nodes/self", {"promotion_rule": "prefer"}, "PATCH")
+    page.click("Rebalance", "dialog")
+    page.see("This is the new plan", "dialog")
+    assert cluster.api("/v1/rebalances")["operations"] == []
+    page.click("Close")
+    page.wait("!$('dialog')")
+
     page.act("Rebalance", "Move", rate="100kB")
     page.act("Cancel operation", "Cancel operation")
     page.see("cancelled", ".title")
@@ -227,6 +240,14 @@ def check_rebalance_and_cancel(page, cluster):
     page.act("Rebalance", "Move")
     page.see("succeeded", ".title")
     assert {shard["slot_count"] for shard in cluster.shards()} == {5461, 5462}
+
+
+def check_cut_over(page, cluster):
+    order = {"slots": ["16383"], "target_shard_id": cluster.api("/v1/slots/0")["shard_id"],
+             "options": {"cutover": "manual"}}
+    page.open("/operations/" + cluster.api("/v1/migrations", order)["id"], "running")
+    page.act("Cut over", "")
+    page.see("succeeded", ".title")
 
 
 def check_handovers(page, cluster):
@@ -278,6 +299,8 @@ def check_dead_primary(page, cluster):
     page.see("promoted")
     page.see("lost", ".notice")
     page.portraits("failover")
+    page.act("Acknowledge", "Acknowledge failover")
+    page.see("acknowledged", ".title")
     cluster.start(primary["resp_port"])
     page.open("/", "Healthy")
 

@@ -9,7 +9,7 @@
 
 import { field, openChange, select } from "./change-dialog.js";
 import { el } from "./dom.js";
-import { plural, shortID } from "./format.js";
+import { plural, shortID, shortOperationID } from "./format.js";
 import { live } from "./live.js";
 import { cluster, isDown } from "./model.js";
 import { hasRole } from "./session.js";
@@ -114,7 +114,7 @@ export const resumeFailover = () => ({
 /** What can be done to an operation that runs. */
 export function steering({ id, kind, migration, import: keyImport, is_cancellable }) {
   const action = (verb, label, about) => ({
-    label, about, title: `${label}: ${kind} ${shortID(id)}`,
+    label, about, title: `${label.replace(" operation", "")} ${kind} ${shortOperationID(id)}`,
     request: () => post(`/v1/operations/${id}/${verb}`),
     command: () => ["operation", verb, id],
     isDangerous: () => verb === "cancel",
@@ -130,7 +130,7 @@ export function steering({ id, kind, migration, import: keyImport, is_cancellabl
 }
 
 export const acknowledge = ({ id, kind, failover }) => kind === "failover" && failover && !failover.is_acknowledged && {
-  label: "Acknowledge", title: `Acknowledge failover ${shortID(id)}`,
+  label: "Acknowledge", title: `Acknowledge failover ${shortOperationID(id)}`,
   about: "This and earlier failovers of the shard no longer count towards the limit that blocks further ones.",
   request: () => post(`/v1/failovers/${id}/acknowledge`),
   command: () => ["operation", "acknowledge", id],

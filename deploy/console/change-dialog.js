@@ -124,7 +124,7 @@ function commands(action, { values, change: { method, path, body } }) {
   return [
     el("h3", "The same with emberctl"), commandBlock(emberctl.map(quoted).join(" ")),
     el("h3", "The same with curl"),
-    commandBlock(curl({ method, url: location.origin + path, headers, body: JSON.stringify(body) }, token.get())),
+    commandBlock(curl({ method, url: location.origin + path, headers, body: JSON.stringify(body, null, 1) }, token.get())),
   ];
 }
 

@@ -6,8 +6,6 @@ import { redraw } from "./live.js";
 import { cluster } from "./model.js";
 
 const [WIDTH, HEIGHT] = [300, 60];
-/** In milliseconds. The time axis grows from this to all the history. */
-const SHORTEST_SPAN = 30_000;
 
 /** Where the pointer is on the time axis of all charts, from 0 to 1; or null. */
 let pointer = null;
@@ -30,19 +28,20 @@ export function loadCharts(ids) {
 
 function chart(title, format, points) {
   const end = points.at(-1)?.time ?? 0;
-  const span = Math.max(SHORTEST_SPAN, end - (points[0]?.time ?? 0));
+  const span = end - points.find((point) => point.value !== null)?.time || 1;
   const peak = Math.max(0, ...points.map((point) => point.value));
   const x = ({ time }) => WIDTH * (1 - (end - time) / span);
   const y = ({ value }) => HEIGHT * (1 - 0.85 * value / (peak || 1)) - 1;
   const shown = pointer === null ? points.at(-1)
     : points.find((point) => x(point) >= pointer * WIDTH);
+  const caption = span > 1 && `peak ${format(peak)} in ${duration(span)}`;
   const lines = unbrokenRuns(points);
   const trace = (line) => line.map((point) => `${x(point).toFixed(1)} ${y(point).toFixed(1)}`).join("L");
   const area = (line) => `M${trace(line)}V${HEIGHT}H${x(line[0])}z`;
   return el("section.chart.card", { key: title, onpointermove, onpointerleave },
     el("h2", title),
     el("div.reading", el("strong", format(shown?.value)),
-      el("span", pointer === null ? `peak ${format(peak)} in ${duration(span)}` : clock(shown?.time))),
+      el("span", pointer === null ? caption : clock(shown?.time))),
     el("svg", { viewBox: `0 0 ${WIDTH} ${HEIGHT}`, preserveAspectRatio: "none", "aria-hidden": true },
       el("path.area", { d: lines.map(area).join("") }),
       el("path.line", { d: lines.map((line) => `M${trace(line)}`).join("") }),

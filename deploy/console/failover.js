@@ -60,11 +60,12 @@ function timelineCard(failover) {
     el("time", preciseClock(began + offset)), el("div", el("strong", title), el("p.muted", detail)));
   const end = fencing_ms + failover.collecting_ms;
   return card("Timeline", { tools: muted(`${duration(sum(phases.map(({ ms }) => ms)))} in all`) },
-    el("div.phases", phases.map(({ name, ms, color }) =>
-      el(`div.phase.${color}`, { style: `flex-grow: ${ms + 1}` }, name, " ", muted(duration(ms))))),
+    el("div.phases", phases.map(({ ms, color }) => el(`div.${color}`, { style: `flex-grow: ${ms}` }))),
+    el("div.legend", phases.map(({ name, ms, color }) =>
+      el("span.item", el(`span.swatch.${color}`), name, muted(duration(ms))))),
     el("ol.timeline",
-      detection_ms != null && step(-detection_ms, "bad", ["The leader last hears of ", nodeLink(former)],
-        "It is the primary of the shard."),
+      detection_ms != null && step(-detection_ms, "bad", ["The primary ", nodeLink(former), " fails"],
+        "The leader learns of its end, or hears from it for the last time."),
       step(0, "info", `The leader begins a failover (${failover.mode})`, CAUSES[failover.cause]),
       failover.fence && step(fencing_ms, "info", [nodeLink(former), " is fenced"], FENCES[failover.fence]),
       successor

@@ -49,6 +49,9 @@ export const capitalized = (text) => text.charAt(0).toUpperCase() + text.slice(1
 
 export const shortID = (id) => id.slice(0, 8);
 
+/** The id of an operation begins with the time, so only its end tells it from others. */
+export const shortOperationID = (id) => id.slice(-8);
+
 export const sum = (numbers) => numbers.reduce((total, number) => total + number, 0);
 
 export const slotCount = (ranges) => sum(ranges.map(({ start, end }) => end - start + 1));

@@ -52,7 +52,8 @@ export function openSearch() {
     oninput: () => patch(results, search(input.value)),
   });
   const dialog = openDialog("search", "Search", input, results);
-  dialog.onclick = ({ target }) => target === dialog && dialog.close();
+  // The target of a click on the backdrop is the dialog itself.
+  dialog.addEventListener("click", ({ target }) => target === dialog && dialog.close());
   dialog.onkeydown = (event) => {
     const stops = [input, ...results.children];
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];

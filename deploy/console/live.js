@@ -6,8 +6,6 @@
 
 import { request, requestAll, stream } from "./api.js";
 
-/** In milliseconds: the least time between two reads of one path, whatever the events are. */
-const GAP = 250;
 /** Above so many nodes all times grow with the cluster, so the load on the node stays the same. */
 const NODES_AT_FULL_PACE = 100;
 const EVENT_LIMIT = 1_000;
@@ -30,12 +28,13 @@ export const pace = () =>
  * stays, unless the object is gone.
  *
  * - `every`: the interval in milliseconds.
+ * - `gap`: the least time between two reads while events come, in milliseconds.
  * - `isCostly`: other nodes must answer, or the reply is long. Events then cause no read.
  * - `isList`: the value has the items of all pages.
  */
-export function read(path, { every = 5_000, isCostly = false, isList = false } = {}) {
+export function read(path, { every = 5_000, gap = 250, isCostly = false, isList = false } = {}) {
   if (!resources.has(path)) resources.set(path, { readAt: -Infinity });
-  return Object.assign(resources.get(path), { every, isCostly, isList, isUsed: true });
+  return Object.assign(resources.get(path), { every, gap, isCostly, isList, isUsed: true });
 }
 
 export const readSummary = () => read(SUMMARY, { every: 2_000 / pace() });
@@ -80,7 +79,7 @@ function poll() {
   let wait = Infinity;
   for (const [path, resource] of resources) {
     if (resource.isLoading || (live.lostAt && path !== SUMMARY)) continue;
-    const interval = (resource.isOutdated ? GAP : resource.every) * pace();
+    const interval = (resource.isOutdated ? resource.gap : resource.every) * pace();
     const left = resource.readAt + interval - performance.now();
     if (left <= 0) load(path, resource); else wait = Math.min(wait, left);
   }

@@ -11,13 +11,15 @@ const COLOR_COUNT = 8;
 
 /** A shard keeps its colour while the page is open. */
 const colors = new Map();
+/** The reply that the last sample was made of. */
 let statistics;
 
 /**
  * - `summary`: the reply of `/v1/cluster`.
  * - `nodes`, `shards`: maps by id, in the order for people. A node also has `usage`, and as a
  *   replica `link`. A shard also has `members`, with the primary first, and `color`.
- * - `problems`; `operations`: those that run.
+ * - `problems`: the result of `read`.
+ * - `operations`: those that run.
  * - `samples`: `{time, isAfterGap, usages}`, oldest first. `usages` is a map by node id.
  */
 export const cluster = { samples: [] };
@@ -26,13 +28,15 @@ export const cluster = { samples: [] };
 export function readCluster() {
   const list = (path, options) => read(path, { isList: true, ...options }).value;
   const [summary, nodes, shards] = [readSummary().value, list("/v1/nodes"), list("/v1/shards")];
-  const latest = list("/v1/nodes/stats", { every: USAGE_INTERVAL, isCostly: true });
-  cluster.problems = list("/v1/cluster/problems") ?? [];
+  // For these two the node asks all others.
+  const load = read("/v1/nodes/stats", { isList: true, every: USAGE_INTERVAL, isCostly: true });
+  cluster.problems = read("/v1/cluster/problems", { isList: true, gap: 1_500 });
   cluster.operations = list("/v1/operations?state=running") ?? [];
   if (!summary || !nodes || !shards) return false;
-  if (latest && latest !== statistics) addSample(statistics = latest, nodes);
+  if (load.value && load.value !== statistics) addSample(load.value, nodes);
+  statistics = load.value;
   cluster.summary = summary;
-  cluster.nodes = joinNodes(nodes, cluster.samples.at(-1)?.usages ?? new Map());
+  cluster.nodes = joinNodes(nodes, (!load.error && cluster.samples.at(-1)?.usages) || new Map());
   cluster.shards = joinShards(shards);
   return true;
 }

@@ -6,7 +6,7 @@ import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { failoverCards } from "./failover.js";
 import {
-  byteRate, bytes, capitalized, compact, count, duration, plural, shortID, slotCount, slotRanges, words,
+  byteRate, bytes, capitalized, compact, count, duration, plural, shortOperationID, slotCount, slotRanges, words,
 } from "./format.js";
 import { read } from "./live.js";
 import { cluster } from "./model.js";
@@ -97,7 +97,7 @@ export function operationPage(id) {
   const { migration, failover, error } = operation;
   return [
     pageHead({
-      title: `${capitalized(words(operation.kind))} ${shortID(id)}`, parent: "operations",
+      title: `${capitalized(words(operation.kind))} ${shortOperationID(id)}`, parent: "operations",
       badges: [stateBadge(operation), failover?.is_acknowledged && badge("acknowledged")],
       actions: (isRunning(operation) ? steering(operation) : [acknowledge(operation)]).map(actionButton),
     }),

@@ -22,8 +22,9 @@ export const overviewPage = () => [
 
 function verdict(summary) {
   const { health, nodes, node_count, leader_id } = summary;
+  // A message goes on with details and a remedy, which the problems show.
   const reasons = summary.conditions.filter(({ type, is_ok }) => !is_ok && !ADVISORY.includes(type))
-    .map(({ message }) => `${capitalized(message)}.`);
+    .map(({ message }) => `${capitalized(message.split(/[;:] /)[0])}.`);
   if (summary.is_stale) reasons.push("This node has restarted, and shows the last state on its disk.");
   const [pause] = summary.pauses;
   return el(`section.verdict.card.${toneOf(health)}`,
@@ -36,7 +37,7 @@ function verdict(summary) {
       ["Nodes alive", count(nodes.alive), muted(` of ${count(node_count)}`)],
       ["Shards serving", count(summary.serving_shard_count), muted(` of ${count(summary.shard_count)}`)],
       ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
-      ["Raft leader", leader_id ? nodeLink(leader_id) : "none", muted(` term ${summary.term}`)],
+      [`Raft leader in term ${summary.term}`, leader_id ? nodeLink(leader_id) : "none"],
       ["Quorum survives", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],
       pause ? ["Failover paused until", time(pause.expires_at)] : ["Durability", summary.durability]));
 }

@@ -3,16 +3,19 @@
 import { el } from "./dom.js";
 import { capitalized, count, words } from "./format.js";
 import { icon } from "./icons.js";
+import { live } from "./live.js";
 import { cluster } from "./model.js";
 import { route, setQuery } from "./route.js";
-import { card, commandBlock, muted, subjectLink, time, toneOf } from "./widgets.js";
+import { card, commandBlock, muted, notice, subjectLink, time, toneOf } from "./widgets.js";
 
 /** The API has the worst first. The loss of a zone can cause hundreds. */
 const SHOWN_AT_FIRST = 4;
 
 /** The card of the problems of the objects with these ids, or of all. Nothing if there is none. */
 export function problemsCard(ids) {
-  const problems = cluster.problems.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
+  const { value = [], error } = cluster.problems;
+  if (error && !live.lostAt) return notice("warn", `The problems are not known. ${error.message}`);
+  const problems = value.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
   const showsAll = route().query.problems === "all";
   const tools = problems.length > SHOWN_AT_FIRST && el("button",
     { onclick: () => setQuery({ problems: showsAll ? null : "all" }) },

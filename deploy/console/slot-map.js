@@ -2,7 +2,7 @@
 // right, so a range of slots is a band. All slots of one colour are one path.
 
 import { el } from "./dom.js";
-import { byteRate, bytes, count, plural, shortID, slotCount } from "./format.js";
+import { byteRate, bytes, count, plural, shortID, slotCount, sum } from "./format.js";
 import { read, redraw } from "./live.js";
 import { SLOT_COUNT, cluster, isDown } from "./model.js";
 import { card, choice, chosenValue, muted, nodeName, shardLink, slotLink } from "./widgets.js";
@@ -93,12 +93,15 @@ function movingStripes(moves) {
     stripes(classes.replace(".", "-"), classes, group.flatMap((move) => move.remaining_slots)));
 }
 
-/** The scale is the square root, so that one hot slot does not make all others look empty. */
+/**
+ * The scale is the square root, so that one hot slot does not make all others look empty. It reaches
+ * at least four times the mean, so that an even load does not look hot.
+ */
 function heatOf(reply) {
   if (heats.has(reply)) return heats.get(reply);
   const { weights } = reply;
   const heaviest = [...weights.keys()].sort((a, b) => weights[b] - weights[a]).slice(0, 3);
-  const peak = weights[heaviest[0]];
+  const peak = Math.max(weights[heaviest[0]], Math.ceil(4 * sum(weights) / SLOT_COUNT));
   const levels = Array.from({ length: HEAT_LEVELS }, () => []);
   weights.forEach((weight, slot) => {
     if (weight === 0) return;
@@ -123,6 +126,7 @@ function heatLegend({ value, error }, heat) {
   return [
     el("span.item", muted("0"),
       el("span.scale", heat.paths.map((_, level) => el(`span.heat-${level}`))), muted(format(heat.peak))),
+    heat.heaviest.length > 0 && muted("Heaviest:"),
     heat.heaviest.map((slot) => el("span.item", slotLink(slot), muted(format(value.weights[slot])))),
     legendItem("unassigned", slotCount(value.unreported_slots), "not reported"),
   ];

@@ -1,7 +1,7 @@
 // The small parts that pages share.
 
 import { copyText, el } from "./dom.js";
-import { UNKNOWN, bytes, capitalized, clock, duration, shortID, words } from "./format.js";
+import { UNKNOWN, bytes, capitalized, clock, duration, shortID, shortOperationID, words } from "./format.js";
 import { icon } from "./icons.js";
 import { cluster, isDown } from "./model.js";
 import { route, setQuery } from "./route.js";
@@ -47,7 +47,7 @@ export function pageHead({ title, parent, badges, actions }) {
 
 /** Pairs of a name and a value. A false pair is left out. */
 export const facts = (...pairs) => el("dl.facts", pairs.filter(Boolean).map(([name, ...value]) =>
-  el("div", { key: name }, el("dt", name), el("dd", value))));
+  el("div", el("dt", name), el("dd", value))));
 
 export const progressBar = (percent, color = "") =>
   el(`div.progress.${color}`, { role: "progressbar", ariaValueNow: Math.round(percent) },
@@ -92,7 +92,7 @@ export function shardLink(id) {
 
 export const slotLink = (slot) => el("a.ref", { href: `#/slots/${slot}` }, `slot ${slot}`);
 
-export const operationLink = (id, text = shortID(id)) =>
+export const operationLink = (id, text = shortOperationID(id)) =>
   el("a.ref", { href: `#/operations/${id}` }, text);
 
 /** A subject of the API is a kind, a colon and an id. */
