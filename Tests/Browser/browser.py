@@ -15,8 +15,8 @@ class Browser:
         # Chromium reads from descriptor 3 and writes to 4.
         self.process = subprocess.Popen(
             ["sh", "-c", 'exec "$@" 3<&0 4>&1 </dev/null >/dev/null 2>&1', "sh", "chromium",
-             "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server", "--hide-scrollbars",
-             "--remote-debugging-pipe", f"--user-data-dir={profile}"],
+             "--headless", "--no-sandbox", "--disable-gpu", "--no-proxy-server",
+             "--hide-scrollbars", "--remote-debugging-pipe", f"--user-data-dir={profile}"],
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         self.buffer, self.number, self.session, self.events = b"", 0, {}, []
         self.screenshots = screenshots

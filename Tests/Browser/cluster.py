@@ -81,7 +81,8 @@ class Cluster:
 
     def shards(self):
         """In the order of their slots."""
-        return sorted(self.api("/v1/shards")["shards"], key=lambda shard: shard["slots"][0]["start"])
+        shards = self.api("/v1/shards")["shards"]
+        return sorted(shards, key=lambda shard: shard["slots"][0]["start"])
 
     def node(self, reference):
         return self.api(f"/v1/nodes/{reference}")

@@ -16,49 +16,101 @@ import { hasRole } from "./session.js";
 import { nodeName } from "./widgets.js";
 
 /** Nothing for a viewer, or without an action. */
-export const actionButton = (action) => action && hasRole("operator") && el("button",
-  { key: action.label, disabled: live.lostAt !== null, onclick: () => openChange(action) }, action.label);
+export const actionButton = (action) =>
+  action &&
+  hasRole("operator") &&
+  el(
+    "button",
+    { key: action.label, disabled: live.lostAt !== null, onclick: () => openChange(action) },
+    action.label,
+  );
 
 const post = (path, body) => ({ method: "POST", path, body });
 const ifUnchanged = (plan) => ({ headers: { "If-Match": `"${plan.based_on_revision}"` } });
-const option = (name, value) => value ? [name, value] : [];
+const option = (name, value) => (value ? [name, value] : []);
 
 /** In bytes per second, by the words of `emberctl`. Without one the node takes 100 MB/s. */
 const RATES = { "": undefined, "10MB": 1e7, "1MB": 1e6, "100kB": 1e5 };
-const rateField = () => field("Copy at most", select("rate", Object.keys(RATES).map((rate) => [rate, `${rate || "100MB"}/s`])));
-const rateOptions = (rate) => rate ? { bytes_per_second: RATES[rate] } : undefined;
+const rateField = () =>
+  field(
+    "Copy at most",
+    select(
+      "rate",
+      Object.keys(RATES).map((rate) => [rate, `${rate || "100MB"}/s`]),
+    ),
+  );
+const rateOptions = (rate) => (rate ? { bytes_per_second: RATES[rate] } : undefined);
+
+const describe = ({ id, primary_id, slot_count }) =>
+  `${shortID(id)} · ${nodeName(primary_id)} · ${plural(slot_count, "slot")}`;
 
 export function moveSlots(ranges = []) {
-  const list = (text) => text.replaceAll("–", "-").split(/[\s,]+/).filter(Boolean);
-  const value = ranges.map(({ start, end }) => start === end ? start : `${start}-${end}`).join(", ");
+  const list = (text) =>
+    text
+      .replaceAll("–", "-")
+      .split(/[\s,]+/)
+      .filter(Boolean);
+  const value = ranges
+    .map(({ start, end }) => (start === end ? start : `${start}-${end}`))
+    .join(", ");
   return {
-    label: "Move slots", startsOperation: true,
+    label: "Move slots",
+    startsOperation: true,
     about: "The keys are copied while clients go on. Then the slots change hands.",
     fields: () => [
-      field("Slots", el("input", { name: "slots", value, required: true, placeholder: "0-999, 5000" })),
-      field("To shard", select("target", [["", "Choose a shard"], ...[...cluster.shards.values()].map((shard) =>
-        [shard.id, `${shortID(shard.id)} · ${nodeName(shard.primary_id)} · ${plural(shard.slot_count, "slot")}`])],
-      { required: true })),
+      field(
+        "Slots",
+        el("input", { name: "slots", value, required: true, placeholder: "0-999, 5000" }),
+      ),
+      field(
+        "To shard",
+        select(
+          "target",
+          [
+            ["", "Choose a shard"],
+            ...[...cluster.shards.values()].map((shard) => [shard.id, describe(shard)]),
+          ],
+          { required: true },
+        ),
+      ),
       rateField(),
     ],
     request: ({ slots, target, rate }) =>
-      post("/v1/migrations", { slots: list(slots), target_shard_id: target, options: rateOptions(rate) }),
-    command: ({ slots, target, rate }) =>
-      ["slots", "move", list(slots).join(), "--to", nodeName(cluster.shards.get(target)?.primary_id ?? target),
-        ...option("--rate", rate)],
+      post("/v1/migrations", {
+        slots: list(slots),
+        target_shard_id: target,
+        options: rateOptions(rate),
+      }),
+    command: ({ slots, target, rate }) => [
+      "slots",
+      "move",
+      list(slots).join(),
+      "--to",
+      nodeName(cluster.shards.get(target)?.primary_id ?? target),
+      ...option("--rate", rate),
+    ],
   };
 }
 
 export const rebalance = () => ({
-  label: "Rebalance", startsOperation: true,
+  label: "Rebalance",
+  startsOperation: true,
   about: "Moves as few slots as it takes to give every shard the same share.",
   fields: () => [
-    field("Even out", select("strategy", ["slots", "keys", "memory", "traffic"].map((name) => [name, name]))),
+    field(
+      "Even out",
+      select(
+        "strategy",
+        ["slots", "keys", "memory", "traffic"].map((name) => [name, name]),
+      ),
+    ),
     rateField(),
   ],
   request: ({ strategy, rate }) => post("/v1/rebalances", { strategy, options: rateOptions(rate) }),
   command: ({ strategy, rate }) => ["rebalance", "--by", strategy, ...option("--rate", rate)],
-  pin: ({ plan, based_on_revision }, { rate }) => ({ body: { plan, based_on_revision, options: rateOptions(rate) } }),
+  pin: ({ plan, based_on_revision }, { rate }) => ({
+    body: { plan, based_on_revision, options: rateOptions(rate) },
+  }),
 });
 
 /** If `node` is a replica, the form proposes it as the next primary. */
@@ -69,24 +121,38 @@ export function failOver(shard, node) {
     ["unsafe", "unsafe: any replica, even if it lacks writes"],
   ];
   return {
-    label: "Fail over", title: `Fail over shard ${shortID(shard.id)}`, startsOperation: true,
+    label: "Fail over",
+    title: `Fail over shard ${shortID(shard.id)}`,
+    startsOperation: true,
     about: `A replica takes the place of the primary ${nodeName(shard.primary_id)}.`,
     fields: () => [
-      field("Next primary", select("target",
-        [["", "The best replica"], ...shard.replica_ids.map((id) => [id, nodeName(id)])], { chosen: node?.id })),
+      field(
+        "Next primary",
+        select(
+          "target",
+          [["", "The best replica"], ...shard.replica_ids.map((id) => [id, nodeName(id)])],
+          { chosen: node?.id },
+        ),
+      ),
       field("Mode", select("mode", modes, { chosen: isDown(shard) ? "forced" : "graceful" })),
     ],
     request: ({ target, mode }) =>
       post("/v1/failovers", { shard_id: shard.id, mode, target_node_id: target || undefined }),
-    command: ({ target, mode }) => ["failover", shortID(shard.id), ...option("--to", target && nodeName(target)),
-      ...option("--mode", mode !== "graceful" && mode)],
+    command: ({ target, mode }) => [
+      "failover",
+      shortID(shard.id),
+      ...option("--to", target && nodeName(target)),
+      ...option("--mode", mode !== "graceful" && mode),
+    ],
     pin: ifUnchanged,
     isDangerous: ({ mode }) => mode !== "graceful",
   };
 }
 
 export const drain = (node) => ({
-  label: "Drain", title: `Drain ${node.address}`, startsOperation: true,
+  label: "Drain",
+  title: `Drain ${node.address}`,
+  startsOperation: true,
   about: "Other nodes take over what it serves, so that it can be stopped or removed.",
   request: () => post("/v1/drains", { node_id: node.id }),
   command: () => ["node", "drain", node.address],
@@ -94,18 +160,30 @@ export const drain = (node) => ({
 });
 
 export const pauseFailover = () => ({
-  label: "Pause failover", title: "Pause automatic failover", needsReason: true,
+  label: "Pause failover",
+  title: "Pause automatic failover",
+  needsReason: true,
   about: "A primary that fails meanwhile is not replaced. The pause ends by itself.",
-  fields: () => field("For", select("minutes", [["15", "15 minutes"], ["60", "1 hour"], ["480", "8 hours"]])),
+  fields: () =>
+    field(
+      "For",
+      select("minutes", [
+        ["15", "15 minutes"],
+        ["60", "1 hour"],
+        ["480", "8 hours"],
+      ]),
+    ),
   request: ({ minutes, reason }) => ({
-    method: "PUT", path: "/v1/cluster/pauses/failover",
+    method: "PUT",
+    path: "/v1/cluster/pauses/failover",
     body: { reason, expires_at: new Date(Date.now() + minutes * 60_000).toISOString() },
   }),
   command: ({ minutes }) => ["pause", "start", "--for", `${minutes}m`],
 });
 
 export const resumeFailover = () => ({
-  label: "Resume failover", title: "Resume automatic failover",
+  label: "Resume failover",
+  title: "Resume automatic failover",
   about: "Primaries that have failed are replaced again.",
   request: () => ({ method: "DELETE", path: "/v1/cluster/pauses/failover" }),
   command: () => ["pause", "end"],
@@ -114,24 +192,36 @@ export const resumeFailover = () => ({
 /** What can be done to an operation that runs. */
 export function steering({ id, kind, migration, import: keyImport, is_cancellable }) {
   const action = (verb, label, about) => ({
-    label, about, title: `${label.replace(" operation", "")} ${kind} ${shortOperationID(id)}`,
+    label,
+    about,
+    title: `${label.replace(" operation", "")} ${kind} ${shortOperationID(id)}`,
     request: () => post(`/v1/operations/${id}/${verb}`),
     command: () => ["operation", verb, id],
     isDangerous: () => verb === "cancel",
   });
   return [
-    (keyImport || (migration && migration.options.cutover !== "automatic"))
-      && action("cutover", "Cut over", "What was copied changes hands as soon as it is complete."),
-    migration && (migration.is_paused
-      ? action("resume", "Resume", "The slots that are left go on moving.")
-      : action("pause", "Pause", "No more slots move until you resume it.")),
-    is_cancellable && action("cancel", "Cancel operation", "It starts no further step. Finished steps are not undone."),
+    (keyImport || (migration && migration.options.cutover !== "automatic")) &&
+      action("cutover", "Cut over", "What was copied changes hands as soon as it is complete."),
+    migration &&
+      (migration.is_paused
+        ? action("resume", "Resume", "The slots that are left go on moving.")
+        : action("pause", "Pause", "No more slots move until you resume it.")),
+    is_cancellable &&
+      action(
+        "cancel",
+        "Cancel operation",
+        "It starts no further step. Finished steps are not undone.",
+      ),
   ];
 }
 
-export const acknowledge = ({ id, kind, failover }) => kind === "failover" && failover && !failover.is_acknowledged && {
-  label: "Acknowledge", title: `Acknowledge failover ${shortOperationID(id)}`,
-  about: "This and earlier failovers of the shard no longer count towards the limit that blocks further ones.",
-  request: () => post(`/v1/failovers/${id}/acknowledge`),
-  command: () => ["operation", "acknowledge", id],
-};
+export const acknowledge = ({ id, kind, failover }) =>
+  kind === "failover" &&
+  failover &&
+  !failover.is_acknowledged && {
+    label: "Acknowledge",
+    title: `Acknowledge failover ${shortOperationID(id)}`,
+    about: "This and earlier failovers of the shard no longer count towards its limit.",
+    request: () => post(`/v1/failovers/${id}/acknowledge`),
+    command: () => ["operation", "acknowledge", id],
+  };

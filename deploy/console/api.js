@@ -16,15 +16,19 @@ export const token = {
 /** A refusal with its problem document, or a missing reply with the status 0. */
 export class APIError extends Error {
   constructor(status, problem) {
-    super(problem?.detail ?? (status ? `The reply has status ${status}.` : "The node does not answer."));
+    super(
+      problem?.detail ?? (status ? `The reply has status ${status}.` : "The node does not answer."),
+    );
     Object.assign(this, { status, problem });
   }
 }
 
 /** `path` with those parameters that have a value. */
 export function withQuery(path, parameters) {
-  const query = Object.entries(parameters).filter(([, value]) => value != null && value !== "")
-    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`).join("&");
+  const query = Object.entries(parameters)
+    .filter(([, value]) => value != null && value !== "")
+    .map(([name, value]) => `${name}=${encodeURIComponent(value)}`)
+    .join("&");
   return query ? `${path}${path.includes("?") ? "&" : "?"}${query}` : path;
 }
 
@@ -66,10 +70,12 @@ export async function* stream(path, controller) {
   let timer = watch();
   try {
     // `EventSource` cannot send a token.
-    const { body } = await send(
-      path, { headers: { Accept: "application/x-ndjson" }, signal: controller.signal });
+    const { body } = await send(path, {
+      headers: { Accept: "application/x-ndjson" },
+      signal: controller.signal,
+    });
     const reader = body.pipeThrough(new TextDecoderStream()).getReader();
-    for (let rest = "", chunk; !(chunk = await reader.read()).done;) {
+    for (let rest = "", chunk; !(chunk = await reader.read()).done; ) {
       clearTimeout(timer);
       timer = watch();
       const lines = (rest + chunk.value).split("\n");

@@ -16,8 +16,11 @@ export const field = (label, control) => el("label.field", label, control);
 
 /** `options` has pairs of a value and a label. */
 export const select = (name, options, { chosen = "", required } = {}) =>
-  el("select", { name, required }, options.map(([value, label]) =>
-    el("option", { value, selected: value === chosen }, label)));
+  el(
+    "select",
+    { name, required },
+    options.map(([value, label]) => el("option", { value, selected: value === chosen }, label)),
+  );
 
 /** `action` is described in actions.js. */
 export const openChange = (action) => new ChangeDialog(action).plan();
@@ -30,26 +33,46 @@ class ChangeDialog {
   constructor(action) {
     this.action = action;
     this.output = el("div.output");
-    this.form = el("form", { oninput: () => this.plan(TYPING_DELAY), onsubmit: (event) => this.submit(event) },
-      el("h2", action.title ?? action.label), el("p.muted", action.about),
-      el("div.fields", action.fields?.(), field("Reason", el("input", {
-        name: "reason", maxLength: 200, required: action.needsReason, autocomplete: "off",
-        placeholder: action.needsReason ? "Shown to other operators" : "Optional, for the audit",
-      }))),
-      this.output);
+    this.form = el(
+      "form",
+      { oninput: () => this.plan(TYPING_DELAY), onsubmit: (event) => this.submit(event) },
+      el("h2", action.title ?? action.label),
+      el("p.muted", action.about),
+      el(
+        "div.fields",
+        action.fields?.(),
+        field(
+          "Reason",
+          el("input", {
+            name: "reason",
+            maxLength: 200,
+            required: action.needsReason,
+            autocomplete: "off",
+            placeholder: action.needsReason
+              ? "Shown to other operators"
+              : "Optional, for the audit",
+          }),
+        ),
+      ),
+      this.output,
+    );
     this.dialog = openDialog("change", action.title ?? action.label, this.form);
   }
 
   /** `remark` says why there is a new plan. */
   async plan(delay = 0, remark = null) {
     const values = Object.fromEntries(new FormData(this.form));
-    const attempt = this.attempt = this.form.checkValidity()
-      ? { values, change: this.action.request(values), key: randomKey(), remark } : null;
+    const attempt = (this.attempt = this.form.checkValidity()
+      ? { values, change: this.action.request(values), key: randomKey(), remark }
+      : null);
     this.draw();
     await new Promise((resolve) => setTimeout(resolve, delay));
     if (!attempt || attempt !== this.attempt) return;
     try {
-      attempt.plan = await request(withQuery(attempt.change.path, { dry_run: true }), attempt.change);
+      attempt.plan = await request(
+        withQuery(attempt.change.path, { dry_run: true }),
+        attempt.change,
+      );
     } catch (error) {
       attempt.error = error;
     }
@@ -64,7 +87,11 @@ class ChangeDialog {
   async submit(event) {
     event.preventDefault();
     if (!this.canSubmit) return;
-    const { action, attempt, attempt: { values, plan, key } } = this;
+    const {
+      action,
+      attempt,
+      attempt: { values, plan, key },
+    } = this;
     const change = { headers: {}, ...attempt.change, ...action.pin?.(plan, values) };
     if (values.reason) change.headers["X-Reason"] = asHeader(values.reason);
     // If the reply is lost, a second click starts no second operation.
@@ -77,7 +104,8 @@ class ChangeDialog {
       if (action.startsOperation) location.hash = `#/operations/${reply.id}`;
     } catch (error) {
       attempt.error = error;
-      if (error.status === 412) this.plan(0, "The cluster has changed, so nothing was done. This is the new plan.");
+      if (error.status === 412)
+        this.plan(0, "The cluster has changed, so nothing was done. This is the new plan.");
     }
     this.isSending = false;
     invalidate();
@@ -87,13 +115,25 @@ class ChangeDialog {
   draw() {
     const { action, attempt } = this;
     const isDangerous = attempt && action.isDangerous?.(attempt.values);
-    patch(this.output,
+    patch(
+      this.output,
       el("h3", "Plan"),
-      el("div.plan", { ariaLive: "polite" }, attempt ? planView(attempt) : muted("Fill in the form to see the plan.")),
+      el(
+        "div.plan",
+        { ariaLive: "polite" },
+        attempt ? planView(attempt) : muted("Fill in the form to see the plan."),
+      ),
       attempt && commands(action, attempt),
-      el("div.buttons",
+      el(
+        "div.buttons",
         el("button", { type: "button", onclick: () => this.dialog.close() }, "Close"),
-        el(`button.primary${isDangerous ? ".danger" : ""}`, { disabled: !this.canSubmit }, action.label)));
+        el(
+          `button.primary${isDangerous ? ".danger" : ""}`,
+          { disabled: !this.canSubmit },
+          action.label,
+        ),
+      ),
+    );
   }
 }
 
@@ -111,20 +151,38 @@ function planView({ plan, error, remark }) {
 }
 
 function step({ action, subject, slots = [] }) {
-  return el("li", action === "move_slots"
-    ? [`Move ${plural(slotCount(slots), "slot")} to `, subjectLink(subject), muted(` ${slotRanges(slots)}`)]
-    : [`${capitalized(words(action))} `, subjectLink(subject)]);
+  return el(
+    "li",
+    action === "move_slots"
+      ? [
+          `Move ${plural(slotCount(slots), "slot")} to `,
+          subjectLink(subject),
+          muted(` ${slotRanges(slots)}`),
+        ]
+      : [`${capitalized(words(action))} `, subjectLink(subject)],
+  );
 }
 
 function commands(action, { values, change: { method, path, body } }) {
   const { reason } = values;
-  const emberctl = ["emberctl", ...action.command(values), ...reason ? ["--reason", reason] : [],
-    "--endpoints", location.origin];
+  const emberctl = [
+    "emberctl",
+    ...action.command(values),
+    ...(reason ? ["--reason", reason] : []),
+    "--endpoints",
+    location.origin,
+  ];
   const headers = reason ? { "X-Reason": reason } : {};
   return [
-    el("h3", "The same with emberctl"), commandBlock(emberctl.map(quoted).join(" ")),
+    el("h3", "The same with emberctl"),
+    commandBlock(emberctl.map(quoted).join(" ")),
     el("h3", "The same with curl"),
-    commandBlock(curl({ method, url: location.origin + path, headers, body: JSON.stringify(body, null, 1) }, token.get())),
+    commandBlock(
+      curl(
+        { method, url: location.origin + path, headers, body: JSON.stringify(body, null, 1) },
+        token.get(),
+      ),
+    ),
   ];
 }
 

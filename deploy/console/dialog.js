@@ -4,7 +4,11 @@
 import { el } from "./dom.js";
 
 export function openDialog(kind, label, ...content) {
-  const dialog = el(`dialog.${kind}`, { ariaLabel: label, onclose: () => dialog.remove() }, content);
+  const dialog = el(
+    `dialog.${kind}`,
+    { ariaLabel: label, onclose: () => dialog.remove() },
+    content,
+  );
   dialog.addEventListener("click", ({ target }) => target.closest("a") && dialog.close());
   document.body.append(dialog);
   dialog.showModal();

@@ -12,13 +12,15 @@ export function el(selector, ...children) {
   const [tag, ...classes] = selector.split(".");
   const isSVG = SVG_TAGS.has(tag);
   const element = isSVG
-    ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
+    ? document.createElementNS("http://www.w3.org/2000/svg", tag)
+    : document.createElement(tag);
   const { key = "", ...fields } = children[0]?.constructor === Object ? children.shift() : {};
   element.identity = [tag, classes[0], key].join();
   element.handlers = Object.keys(fields).filter((name) => name.startsWith("on"));
   for (const [name, value] of Object.entries(fields)) {
     if (value == null) continue;
-    if (isSVG) element.setAttribute(name, value); else element[name] = value;
+    if (isSVG) element.setAttribute(name, value);
+    else element[name] = value;
   }
   // A class can come from a reply, and may then have spaces.
   if (classes.length > 0) element.setAttribute("class", classes.join(" "));
@@ -48,7 +50,8 @@ function patchChildren(parent, model) {
   for (const child of [...unused.values()].flat()) child.remove();
   let place = parent.firstChild;
   for (const child of children) {
-    if (child === place) place = place.nextSibling; else parent.insertBefore(child, place);
+    if (child === place) place = place.nextSibling;
+    else parent.insertBefore(child, place);
   }
 }
 
@@ -64,7 +67,8 @@ function patchNode(node, model) {
   for (const { name, value } of model.attributes) {
     if (node.getAttribute(name) === value) continue;
     // The Content-Security-Policy allows styles as a property only.
-    if (name === "style") node.style = value; else node.setAttribute(name, value);
+    if (name === "style") node.style = value;
+    else node.setAttribute(name, value);
   }
   for (const name of [...node.handlers, ...model.handlers]) node[name] = model[name];
   node.handlers = model.handlers;

@@ -37,54 +37,120 @@ const VERDICTS = {
 
 export const verdictBadge = ({ verdict }) => badge(verdict, verdict === "fit" ? "good" : "warn");
 
-export const failoverCards = (failover) =>
-  [failover.primary_id && loss(failover), timelineCard(failover), candidatesCard(failover)];
+export const failoverCards = (failover) => [
+  failover.primary_id && loss(failover),
+  timelineCard(failover),
+  candidatesCard(failover),
+];
 
 function loss({ lost_bytes, lost_bytes_accuracy: accuracy, writes_kept_until: keptUntil }) {
   if (lost_bytes === 0 && accuracy === "exact") {
-    return notice("good", el("strong", "Nothing was lost. "), "The new primary has every write of the former one.");
+    return notice(
+      "good",
+      el("strong", "Nothing was lost. "),
+      "The new primary has every write of the former one.",
+    );
   }
   const amount = { exact: "Exactly", estimate: "About" }[accuracy] ?? "At least";
-  return notice(lost_bytes > 0 ? "bad" : "warn",
-    el("strong", lost_bytes > 0 ? `${amount} ${bytes(lost_bytes)} of writes were lost. ` : "Writes may be lost. "),
+  return notice(
+    lost_bytes > 0 ? "bad" : "warn",
+    el(
+      "strong",
+      lost_bytes > 0
+        ? `${amount} ${bytes(lost_bytes)} of writes were lost. `
+        : "Writes may be lost. ",
+    ),
     accuracy !== "exact" && "The former primary has not reported the end of its data. ",
-    keptUntil && `All writes until ${preciseClock(keptUntil)} are kept.`);
+    keptUntil && `All writes until ${preciseClock(keptUntil)} are kept.`,
+  );
 }
 
 function timelineCard(failover) {
   const { former_primary_id: former, primary_id: successor, detection_ms, fencing_ms } = failover;
-  const phases = [["Detection", detection_ms], ["Fencing", fencing_ms], ["Choosing", failover.collecting_ms]]
-    .map(([name, ms], index) => ({ name, ms, color: `color-${index}` })).filter(({ ms }) => ms != null);
+  const phases = [
+    ["Detection", detection_ms],
+    ["Fencing", fencing_ms],
+    ["Choosing", failover.collecting_ms],
+  ]
+    .map(([name, ms], index) => ({ name, ms, color: `color-${index}` }))
+    .filter(({ ms }) => ms != null);
   const began = Date.parse(failover.began_at);
-  const step = (offset, tone, title, detail) => el(`li.step.${tone}`,
-    el("time", preciseClock(began + offset)), el("div", el("strong", title), el("p.muted", detail)));
+  const step = (offset, tone, title, detail) =>
+    el(
+      `li.step.${tone}`,
+      el("time", preciseClock(began + offset)),
+      el("div", el("strong", title), el("p.muted", detail)),
+    );
   const end = fencing_ms + failover.collecting_ms;
-  return card("Timeline", { tools: muted(`${duration(sum(phases.map(({ ms }) => ms)))} in all`) },
-    el("div.phases", phases.map(({ ms, color }) => el(`div.${color}`, { style: `flex-grow: ${ms}` }))),
-    el("div.legend", phases.map(({ name, ms, color }) =>
-      el("span.item", el(`span.swatch.${color}`), name, muted(duration(ms))))),
-    el("ol.timeline",
-      detection_ms != null && step(-detection_ms, "bad", ["The primary ", nodeLink(former), " fails"],
-        "The leader learns of its end, or hears from it for the last time."),
+  return card(
+    "Timeline",
+    { tools: muted(`${duration(sum(phases.map(({ ms }) => ms)))} in all`) },
+    el(
+      "div.phases",
+      phases.map(({ ms, color }) => el(`div.${color}`, { style: `flex-grow: ${ms}` })),
+    ),
+    el(
+      "div.legend",
+      phases.map(({ name, ms, color }) =>
+        el("span.item", el(`span.swatch.${color}`), name, muted(duration(ms))),
+      ),
+    ),
+    el(
+      "ol.timeline",
+      detection_ms != null &&
+        step(
+          -detection_ms,
+          "bad",
+          ["The primary ", nodeLink(former), " fails"],
+          "The leader learns of its end, or hears from it for the last time.",
+        ),
       step(0, "info", `The leader begins a failover (${failover.mode})`, CAUSES[failover.cause]),
-      failover.fence && step(fencing_ms, "info", [nodeLink(former), " is fenced"], FENCES[failover.fence]),
+      failover.fence &&
+        step(fencing_ms, "info", [nodeLink(former), " is fenced"], FENCES[failover.fence]),
       successor
-        ? step(end, "good", [nodeLink(successor), " becomes the primary"], "It is the best of the candidates below.")
-        : step(end, "bad", "The failover is skipped",
-          `The reason: ${SKIP_REASONS[failover.skip_reason] ?? words(failover.skip_reason)}`)));
+        ? step(
+            end,
+            "good",
+            [nodeLink(successor), " becomes the primary"],
+            "It is the best of the candidates below.",
+          )
+        : step(
+            end,
+            "bad",
+            "The failover is skipped",
+            `The reason: ${SKIP_REASONS[failover.skip_reason] ?? words(failover.skip_reason)}`,
+          ),
+    ),
+  );
 }
 
 function candidatesCard({ candidates, primary_id, former_primary_id }) {
   const outcome = ({ node_id }) =>
-    node_id === primary_id ? badge("promoted", "good") : node_id === former_primary_id && badge("former primary");
-  return card("Candidates", {}, table([
-    {
-      title: "Node",
-      cell: (one) => el("div.member", nodeLink(one.node_id), zoneTag(cluster.nodes.get(one.node_id)), outcome(one)),
-    },
-    { title: "Verdict", cell: verdictBadge },
-    { title: "Why", kind: "minor", cell: ({ verdict }) => muted(VERDICTS[verdict]) },
-    { title: "History", kind: "number.minor", cell: ({ history }) => count(history) },
-    { title: "Offset in bytes", kind: "number", cell: ({ offset }) => count(offset) },
-  ], candidates, { key: (one) => one.node_id, none: "The shard had no replica." }));
+    node_id === primary_id
+      ? badge("promoted", "good")
+      : node_id === former_primary_id && badge("former primary");
+  return card(
+    "Candidates",
+    {},
+    table(
+      [
+        {
+          title: "Node",
+          cell: (one) =>
+            el(
+              "div.member",
+              nodeLink(one.node_id),
+              zoneTag(cluster.nodes.get(one.node_id)),
+              outcome(one),
+            ),
+        },
+        { title: "Verdict", cell: verdictBadge },
+        { title: "Why", kind: "minor", cell: ({ verdict }) => muted(VERDICTS[verdict]) },
+        { title: "History", kind: "number.minor", cell: ({ history }) => count(history) },
+        { title: "Offset in bytes", kind: "number", cell: ({ offset }) => count(offset) },
+      ],
+      candidates,
+      { key: (one) => one.node_id, none: "The shard had no replica." },
+    ),
+  );
 }

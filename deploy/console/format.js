@@ -2,7 +2,7 @@
 
 export const UNKNOWN = "–";
 
-const known = (format) => (value) => value == null ? UNKNOWN : format(value);
+const known = (format) => (value) => (value == null ? UNKNOWN : format(value));
 const threeDigits = new Intl.NumberFormat("en", { maximumSignificantDigits: 3 }).format;
 const timeOfDay = new Intl.DateTimeFormat("en-GB", { timeStyle: "medium" }).format;
 const day = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" }).format;
@@ -10,8 +10,11 @@ const day = new Intl.DateTimeFormat("en-GB", { day: "numeric", month: "short" })
 export const count = known(new Intl.NumberFormat("en", { maximumFractionDigits: 0 }).format);
 
 /** `12.3K`. */
-export const compact = known((value) => value < 10_000 ? count(value)
-  : value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 }));
+export const compact = known((value) =>
+  value < 10_000
+    ? count(value)
+    : value.toLocaleString("en", { notation: "compact", maximumSignificantDigits: 3 }),
+);
 
 export const plural = (number, noun) => `${count(number)} ${noun}${number === 1 ? "" : "s"}`;
 
@@ -29,7 +32,9 @@ export const duration = known((ms) => {
   if (ms < 10_000) return `${(ms / 1_000).toFixed(1)} s`;
   if (ms < 120_000) return `${Math.round(ms / 1_000)} s`;
   if (ms < 7_200_000) return `${Math.round(ms / 60_000)} min`;
-  return ms < 172_800_000 ? `${Math.round(ms / 3_600_000)} h` : `${Math.round(ms / 86_400_000)} days`;
+  return ms < 172_800_000
+    ? `${Math.round(ms / 3_600_000)} h`
+    : `${Math.round(ms / 86_400_000)} days`;
 });
 
 /** The local time, with the day unless it is today. */
@@ -58,7 +63,9 @@ export const slotCount = (ranges) => sum(ranges.map(({ start, end }) => end - st
 
 /** `0–99, 512 and 3 more`. */
 export function slotRanges(ranges, limit = 3) {
-  const shown = ranges.slice(0, limit)
-    .map(({ start, end }) => start === end ? start : `${start}–${end}`).join(", ");
+  const shown = ranges
+    .slice(0, limit)
+    .map(({ start, end }) => (start === end ? start : `${start}–${end}`))
+    .join(", ");
   return ranges.length > limit ? `${shown} and ${ranges.length - limit} more` : shown;
 }

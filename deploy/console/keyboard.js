@@ -12,16 +12,19 @@ const RESULT_LIMIT = 6;
 
 /** `sections` have a `title`, an `href`, and the `letter` that follows `g`. */
 export function onShortcut(event, sections, previousKey) {
-  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input, select")) return;
+  if (event.ctrlKey || event.metaKey || event.altKey || event.target.matches("input, select"))
+    return;
   const section = previousKey === "g" && sections.find(({ letter }) => letter === event.key);
-  const run = section ? () => location.assign(section.href) : {
-    "/": openSearch,
-    "?": () => openHelp(sections),
-    f: () => document.querySelector(".filter")?.focus(),
-    j: () => focusRow(1),
-    k: () => focusRow(-1),
-    t: toggleTheme,
-  }[event.key];
+  const run = section
+    ? () => location.assign(section.href)
+    : {
+        "/": openSearch,
+        "?": () => openHelp(sections),
+        f: () => document.querySelector(".filter")?.focus(),
+        j: () => focusRow(1),
+        k: () => focusRow(-1),
+        t: toggleTheme,
+      }[event.key];
   if (!run) return;
   event.preventDefault();
   run();
@@ -35,20 +38,37 @@ function focusRow(step) {
 
 export function openHelp(sections) {
   const rows = [
-    [["/"], "Find a node, a shard, a slot or a key"], [["f"], "Filter the table"],
-    [["j", "k"], "Next and previous row"], [["t"], "Light or dark"],
+    [["/"], "Find a node, a shard, a slot or a key"],
+    [["f"], "Filter the table"],
+    [["j", "k"], "Next and previous row"],
+    [["t"], "Light or dark"],
     ...sections.map(({ letter, title }) => [["g", letter], title]),
   ];
-  const dialog = openDialog("help", "Keyboard", el("h2", "Keyboard"),
-    el("dl", rows.map(([keys, text]) => [el("dt", keys.map((key) => el("kbd", key))), el("dd", text)])),
-    el("div.buttons", el("button", { onclick: () => dialog.close() }, "Close")));
+  const dialog = openDialog(
+    "help",
+    "Keyboard",
+    el("h2", "Keyboard"),
+    el(
+      "dl",
+      rows.map(([keys, text]) => [
+        el(
+          "dt",
+          keys.map((key) => el("kbd", key)),
+        ),
+        el("dd", text),
+      ]),
+    ),
+    el("div.buttons", el("button", { onclick: () => dialog.close() }, "Close")),
+  );
 }
 
 export function openSearch() {
   const results = el("div.results");
   const placeholder = "Address, id, zone, slot or key";
   const input = el("input", {
-    placeholder, ariaLabel: placeholder, spellcheck: false,
+    placeholder,
+    ariaLabel: placeholder,
+    spellcheck: false,
     oninput: () => patch(results, search(input.value)),
   });
   const dialog = openDialog("search", "Search", input, results);
@@ -68,15 +88,27 @@ export function openSearch() {
 function search(text) {
   const term = text.trim().toLowerCase();
   const result = (href, title, detail) => el("a", { href }, el("span", title), muted(detail));
-  const nodes = [...cluster.nodes.values()].filter(({ id, address, zone }) =>
-    id.startsWith(term) || `${address} ${zone}`.toLowerCase().includes(term));
+  const nodes = [...cluster.nodes.values()].filter(
+    ({ id, address, zone }) =>
+      id.startsWith(term) || `${address} ${zone}`.toLowerCase().includes(term),
+  );
   const shards = [...cluster.shards.values()].filter(({ id }) => id.startsWith(term));
   return [
-    nodes.slice(0, RESULT_LIMIT).map((node) =>
-      result(`#/nodes/${node.id}`, node.address, `${node.role} ${node.zone}`)),
-    /^\d+$/.test(term) && term < SLOT_COUNT && result(`#/slots/${Number(term)}`, `Slot ${Number(term)}`, "slot"),
-    shards.slice(0, RESULT_LIMIT).map((shard) => result(`#/shards/${shard.id}`, `Shard ${shortID(shard.id)}`,
-      `${plural(shard.slot_count, "slot")} on ${nodeName(shard.primary_id)}`)),
+    nodes
+      .slice(0, RESULT_LIMIT)
+      .map((node) => result(`#/nodes/${node.id}`, node.address, `${node.role} ${node.zone}`)),
+    /^\d+$/.test(term) &&
+      term < SLOT_COUNT &&
+      result(`#/slots/${Number(term)}`, `Slot ${Number(term)}`, "slot"),
+    shards
+      .slice(0, RESULT_LIMIT)
+      .map((shard) =>
+        result(
+          `#/shards/${shard.id}`,
+          `Shard ${shortID(shard.id)}`,
+          `${plural(shard.slot_count, "slot")} on ${nodeName(shard.primary_id)}`,
+        ),
+      ),
     term !== "" && result(`#${withQuery("/key", { name: text })}`, text, "where is this key?"),
   ];
 }

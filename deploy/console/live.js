@@ -14,7 +14,12 @@ const SUMMARY = "/v1/cluster";
 
 /** By path: `{value, error, readAt, isLoading, isOutdated, isUsed}` and the options of `read`. */
 const resources = new Map();
-let [view, onRefusal, frame, timer, streaming] = [];
+/** The arguments of `start`. */
+let view, onRefusal;
+let isDrawingDue = false;
+let timer;
+/** The `AbortController` of the stream, while there is one. */
+let streaming = null;
 
 /** `events` has the newest first. `lostAt` is the time of the first read that has failed. */
 export const live = { events: [], isStreaming: false, lostAt: null };
@@ -41,8 +46,10 @@ export const readSummary = () => read(SUMMARY, { every: 2_000 / pace() });
 
 /** Draws the page before the next frame. */
 export function redraw() {
-  frame ??= requestAnimationFrame(() => {
-    frame = null;
+  if (isDrawingDue) return;
+  isDrawingDue = true;
+  requestAnimationFrame(() => {
+    isDrawingDue = false;
     for (const resource of resources.values()) resource.isUsed = false;
     view();
     for (const [path, { isUsed }] of resources) if (!isUsed) resources.delete(path);
@@ -81,7 +88,8 @@ function poll() {
     if (resource.isLoading || (live.lostAt && path !== SUMMARY)) continue;
     const interval = (resource.isOutdated ? resource.gap : resource.every) * pace();
     const left = resource.readAt + interval - performance.now();
-    if (left <= 0) load(path, resource); else wait = Math.min(wait, left);
+    if (left <= 0) load(path, resource);
+    else wait = Math.min(wait, left);
   }
   if (wait < Infinity) timer = setTimeout(poll, wait);
 }
@@ -105,7 +113,7 @@ async function load(path, resource) {
 
 function noteContact(error) {
   if (error?.status === 403) return onRefusal(error);
-  live.lostAt = error ? live.lostAt ?? Date.now() : null;
+  live.lostAt = error ? (live.lostAt ?? Date.now()) : null;
   if (!error && !streaming && !document.hidden) followEvents();
 }
 

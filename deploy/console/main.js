@@ -17,7 +17,7 @@ import { keyPage, slotPage } from "./slots.js";
 import { toggleTheme } from "./theme.js";
 import { badge, empty, muted, nodeName, notice, pageHead, pending, toneOf } from "./widgets.js";
 
-/** `page` draws `#/NAME`, and `item` draws `#/NAME/ID`. Those with a `letter` are in the navigation. */
+/** `page` draws `#/NAME`, and `item` draws `#/NAME/ID`. The navigation has those with a letter. */
 const SECTIONS = [
   { name: "overview", letter: "o", page: overviewPage },
   { name: "nodes", letter: "n", page: nodesPage, item: nodePage },
@@ -43,11 +43,24 @@ function draw() {
   const { path, section: name, id } = route();
   const section = SECTIONS.find((one) => one.name === (name || "overview"));
   const page = (id ? section?.item : section?.page) ?? unknownPage;
-  patch(app, header(), navigation(section),
-    el(`main.page${live.lostAt ? ".outdated" : ""}`, { key: path, tabIndex: -1 },
-      isReady && live.lostAt && lostNotice(), isReady ? page(id) : pending(readSummary())));
-  document.title = [live.lostAt && "Disconnected", app.querySelector("h1")?.textContent, "ember-cluster"]
-    .filter(Boolean).join(" · ");
+  patch(
+    app,
+    header(),
+    navigation(section),
+    el(
+      `main.page${live.lostAt ? ".outdated" : ""}`,
+      { key: path, tabIndex: -1 },
+      isReady && live.lostAt && lostNotice(),
+      isReady ? page(id) : pending(readSummary()),
+    ),
+  );
+  document.title = [
+    live.lostAt && "Disconnected",
+    app.querySelector("h1")?.textContent,
+    "ember-cluster",
+  ]
+    .filter(Boolean)
+    .join(" · ");
   if (path !== shownPath) {
     scrollTo(0, 0);
     app.querySelector("main").focus({ preventScroll: true });
@@ -59,45 +72,109 @@ const unknownPage = () => [pageHead({ title: "No such page" }), empty("Press / t
 
 function header() {
   const { user, role, credential } = session.identity;
-  const [tone, state] = live.lostAt ? ["bad", "Disconnected"]
-    : live.isStreaming ? ["good", "Live"] : ["warn", "Connecting"];
-  return el("header",
-    el("a.brand", { href: "#/" }, el("img", { src: "/console/icon.svg", alt: "" }), "ember-cluster ", el("span", "Console")),
-    el("button.find", { onclick: openSearch, disabled: !isReady, ariaLabel: "Search" },
-      icon("search"), el("span", "Find a node, slot or key"), el("kbd", "/")),
-    el("span.connection", { role: "status" }, el(`span.dot.${tone}`), state,
-      isReady && muted(`via ${nodeName(cluster.summary.node_id)}`)),
+  const [tone, state] = live.lostAt
+    ? ["bad", "Disconnected"]
+    : live.isStreaming
+      ? ["good", "Live"]
+      : ["warn", "Connecting"];
+  return el(
+    "header",
+    el(
+      "a.brand",
+      { href: "#/" },
+      el("img", { src: "/console/icon.svg", alt: "" }),
+      "ember-cluster ",
+      el("span", "Console"),
+    ),
+    el(
+      "button.find",
+      { onclick: openSearch, disabled: !isReady, ariaLabel: "Search" },
+      icon("search"),
+      el("span", "Find a node, slot or key"),
+      el("kbd", "/"),
+    ),
+    el(
+      "span.connection",
+      { role: "status" },
+      el(`span.dot.${tone}`),
+      state,
+      isReady && muted(`via ${nodeName(cluster.summary.node_id)}`),
+    ),
     el("span.user", el("span", user), badge(role)),
     credential.endsWith("token") && el("button", { onclick: () => logOut() }, "Log out"),
-    el("button.theme", { onclick: toggleTheme, ariaLabel: "Light or dark", title: "Light or dark" }));
+    el("button.theme", {
+      onclick: toggleTheme,
+      ariaLabel: "Light or dark",
+      title: "Light or dark",
+    }),
+  );
 }
 
 function navigation(current) {
-  const marks = !isReady ? {} : {
-    overview: el(`span.dot.${toneOf(cluster.summary.health)}`, { title: cluster.summary.health }),
-    nodes: muted(count(cluster.nodes.size)),
-    shards: muted(count(cluster.shards.size)),
-    operations: cluster.operations.length > 0 && badge(count(cluster.operations.length), "info"),
-  };
-  return el("aside", el("nav", { ariaLabel: "Sections" },
-    navigable().map((section) => el("a", { href: section.href, ariaCurrent: section === current ? "page" : null },
-      icon(section.name), el("span.name", section.title), marks[section.name])),
-    el("a.reference", { href: "/docs" }, icon("api"), el("span.name", "API reference")),
-    el("button", { onclick: () => openHelp(navigable()) }, icon("keyboard"), el("span.name", "Keyboard"), el("kbd", "?")),
-    isReady && el("p.hint", { title: cluster.summary.id }, `Cluster ${shortID(cluster.summary.id)}`)));
+  const marks = !isReady
+    ? {}
+    : {
+        overview: el(`span.dot.${toneOf(cluster.summary.health)}`, {
+          title: cluster.summary.health,
+        }),
+        nodes: muted(count(cluster.nodes.size)),
+        shards: muted(count(cluster.shards.size)),
+        operations:
+          cluster.operations.length > 0 && badge(count(cluster.operations.length), "info"),
+      };
+  return el(
+    "aside",
+    el(
+      "nav",
+      { ariaLabel: "Sections" },
+      navigable().map((section) =>
+        el(
+          "a",
+          { href: section.href, ariaCurrent: section === current ? "page" : null },
+          icon(section.name),
+          el("span.name", section.title),
+          marks[section.name],
+        ),
+      ),
+      el("a.reference", { href: "/docs" }, icon("api"), el("span.name", "API reference")),
+      el(
+        "button",
+        { onclick: () => openHelp(navigable()) },
+        icon("keyboard"),
+        el("span.name", "Keyboard"),
+        el("kbd", "?"),
+      ),
+      isReady &&
+        el("p.hint", { title: cluster.summary.id }, `Cluster ${shortID(cluster.summary.id)}`),
+    ),
+  );
 }
 
 /** The page may talk only to its own node, so the user must go to another one. */
 function lostNotice() {
   const { node_id } = cluster.summary;
-  const others = [...cluster.nodes.values()].filter(({ id, health }) => id !== node_id && health === "alive");
-  const consoleURL = ({ host, http_port, http_tls_port }) => `${http_tls_port ? "https" : "http"}://`
-    + `${host.includes(":") ? `[${host}]` : host}:${http_tls_port ?? http_port}/${location.hash}`;
-  return el("div.lost", { role: "alert" }, notice("bad",
-    el("strong", `The node ${nodeName(node_id)} is gone. `),
-    `It has not answered since ${clock(live.lostAt)}, so this page is out of date. The console keeps trying.`,
-    others.length > 0 && el("div.others", "Go on at",
-      others.slice(0, 4).map((node) => el("a", { href: consoleURL(node) }, node.address)))));
+  const others = [...cluster.nodes.values()].filter(
+    ({ id, health }) => id !== node_id && health === "alive",
+  );
+  const consoleURL = ({ host, http_port, http_tls_port }) =>
+    `${http_tls_port ? "https" : "http"}://` +
+    `${host.includes(":") ? `[${host}]` : host}:${http_tls_port ?? http_port}/${location.hash}`;
+  return el(
+    "div.lost",
+    { role: "alert" },
+    notice(
+      "bad",
+      el("strong", `The node ${nodeName(node_id)} is gone. `),
+      `It has not answered since ${clock(live.lostAt)}, so this page is out of date. `,
+      "The console keeps trying.",
+      others.length > 0 &&
+        el(
+          "div.others",
+          "Go on at",
+          others.slice(0, 4).map((node) => el("a", { href: consoleURL(node) }, node.address)),
+        ),
+    ),
+  );
 }
 
 let previousKey = null;

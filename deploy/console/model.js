@@ -1,4 +1,4 @@
-// The cluster as all pages see it: the replies of the API, joined, and the load of the last minutes.
+// The cluster as all pages see it: the replies of the API, joined, and the recent load.
 
 import { pace, read, readSummary } from "./live.js";
 
@@ -46,22 +46,31 @@ export const isDown = (nodeOrShard) => ["dead", "left"].includes(nodeOrShard.hea
 export const compareText = new Intl.Collator("en", { numeric: true }).compare;
 
 function joinNodes(nodes, usages) {
-  const links = new Map([...usages.values()].flatMap((usage) => usage.replicas)
-    .map((link) => [link.node_id, link]));
-  return new Map(nodes.toSorted((a, b) => compareText(a.address, b.address)).map((node) =>
-    [node.id, { ...node, usage: usages.get(node.id), link: links.get(node.id) }]));
+  const links = new Map(
+    [...usages.values()].flatMap((usage) => usage.replicas).map((link) => [link.node_id, link]),
+  );
+  return new Map(
+    nodes
+      .toSorted((a, b) => compareText(a.address, b.address))
+      .map((node) => [node.id, { ...node, usage: usages.get(node.id), link: links.get(node.id) }]),
+  );
 }
 
 function joinShards(shards) {
   const firstSlot = (shard) => shard.slots[0]?.start ?? SLOT_COUNT;
-  return new Map(shards.toSorted((a, b) => firstSlot(a) - firstSlot(b)).map((shard) => {
-    if (!colors.has(shard.id)) colors.set(shard.id, `color-${colors.size % COLOR_COUNT}`);
-    const [primary, ...replicas] =
-      [shard.primary_id, ...shard.replica_ids].map((id) => cluster.nodes.get(id));
-    // The two lists can be of different moments.
-    const members = [primary, ...replicas].filter(Boolean);
-    return [shard.id, { ...shard, primary, members, color: colors.get(shard.id) }];
-  }));
+  return new Map(
+    shards
+      .toSorted((a, b) => firstSlot(a) - firstSlot(b))
+      .map((shard) => {
+        if (!colors.has(shard.id)) colors.set(shard.id, `color-${colors.size % COLOR_COUNT}`);
+        const [primary, ...replicas] = [shard.primary_id, ...shard.replica_ids].map((id) =>
+          cluster.nodes.get(id),
+        );
+        // The two lists can be of different moments.
+        const members = [primary, ...replicas].filter(Boolean);
+        return [shard.id, { ...shard, primary, members, color: colors.get(shard.id) }];
+      }),
+  );
 }
 
 function addSample(reports, nodes) {
@@ -69,12 +78,16 @@ function addSample(reports, nodes) {
   const last = cluster.samples.at(-1);
   const isAfterGap = !last || time - last.time > 4 * USAGE_INTERVAL * pace();
   const primaries = new Set(nodes.filter((node) => node.role === "primary").map((node) => node.id));
-  const usages = new Map(reports.filter((report) => report.usage).map(({ node_id, usage }) => {
-    const commands = usage.commands_total - last?.usages.get(node_id)?.commands_total;
-    // The counter begins again when the node restarts.
-    const rate = !isAfterGap && commands >= 0 ? commands * 1_000 / (time - last.time) : null;
-    return [node_id, { ...usage, rate, isPrimary: primaries.has(node_id) }];
-  }));
+  const usages = new Map(
+    reports
+      .filter((report) => report.usage)
+      .map(({ node_id, usage }) => {
+        const commands = usage.commands_total - last?.usages.get(node_id)?.commands_total;
+        // The counter begins again when the node restarts.
+        const rate = !isAfterGap && commands >= 0 ? (commands * 1_000) / (time - last.time) : null;
+        return [node_id, { ...usage, rate, isPrimary: primaries.has(node_id) }];
+      }),
+  );
   cluster.samples = cluster.samples.filter((sample) => sample.time > time - HISTORY_LIMIT);
   cluster.samples.push({ time, isAfterGap, usages });
 }

@@ -6,7 +6,17 @@ import { el } from "./dom.js";
 import { eventsCard } from "./events.js";
 import { failoverCards } from "./failover.js";
 import {
-  byteRate, bytes, capitalized, compact, count, duration, plural, shortOperationID, slotCount, slotRanges, words,
+  byteRate,
+  bytes,
+  capitalized,
+  compact,
+  count,
+  duration,
+  plural,
+  shortOperationID,
+  slotCount,
+  slotRanges,
+  words,
 } from "./format.js";
 import { read } from "./live.js";
 import { cluster } from "./model.js";
@@ -14,12 +24,28 @@ import { route } from "./route.js";
 import { slotMap } from "./slot-map.js";
 import { pageLinks, table } from "./table.js";
 import {
-  badge, card, choice, chosenValue, facts, muted, notice, operationLink, pageHead, pending,
-  progressBar, shardLink, subjectLink, time,
+  badge,
+  card,
+  choice,
+  chosenValue,
+  facts,
+  muted,
+  notice,
+  operationLink,
+  pageHead,
+  pending,
+  progressBar,
+  shardLink,
+  subjectLink,
+  time,
 } from "./widgets.js";
 
 const KINDS = {
-  all: "All", failover: "Failovers", migration: "Migrations", rebalance: "Rebalances", drain: "Drains",
+  all: "All",
+  failover: "Failovers",
+  migration: "Migrations",
+  rebalance: "Rebalances",
+  drain: "Drains",
 };
 const RUNNING_LIMIT = 5;
 const MOVES_LIMIT = 50;
@@ -42,12 +68,20 @@ function progress(operation) {
   const work = workOf(operation);
   if (!work) return muted(words(phase));
   const isActive = isRunning(operation) && !migration?.is_paused;
-  return el("div.work", progressBar(work.percent, isActive ? "info" : "plain"), muted([
-    `${Math.floor(work.percent)}%`,
-    migration && `${count(migration.slots_moved)} of ${plural(migration.slots_total, "slot")}`,
-    isActive && work.keys_per_second != null && `${compact(work.keys_per_second)} keys/s`,
-    isActive && work.eta_ms != null && `${duration(work.eta_ms)} left`,
-  ].filter(Boolean).join(" · ")));
+  return el(
+    "div.work",
+    progressBar(work.percent, isActive ? "info" : "plain"),
+    muted(
+      [
+        `${Math.floor(work.percent)}%`,
+        migration && `${count(migration.slots_moved)} of ${plural(migration.slots_total, "slot")}`,
+        isActive && work.keys_per_second != null && `${compact(work.keys_per_second)} keys/s`,
+        isActive && work.eta_ms != null && `${duration(work.eta_ms)} left`,
+      ]
+        .filter(Boolean)
+        .join(" · "),
+    ),
+  );
 }
 
 function outcome(operation) {
@@ -55,8 +89,13 @@ function outcome(operation) {
   if (isRunning(operation) || operation.state === "cancelled") return progress(operation);
   if (error) return muted(error.detail);
   if (operation.migration) return muted(`${plural(operation.migration.slots_moved, "slot")} moved`);
-  return failover && muted(`${words(failover.cause)}; ${bytes(failover.lost_bytes)} lost`,
-    failover.lost_bytes_accuracy !== "exact" && ` (${words(failover.lost_bytes_accuracy)})`);
+  return (
+    failover &&
+    muted(
+      `${words(failover.cause)}; ${bytes(failover.lost_bytes)} lost`,
+      failover.lost_bytes_accuracy !== "exact" && ` (${words(failover.lost_bytes_accuracy)})`,
+    )
+  );
 }
 
 const COLUMNS = [
@@ -68,24 +107,35 @@ const COLUMNS = [
   { title: "Duration", kind: "number.minor", cell: (operation) => duration(elapsed(operation)) },
 ];
 
-export const operationsTable = (operations) => table(COLUMNS, operations, { none: "No operations." });
+export const operationsTable = (operations) =>
+  table(COLUMNS, operations, { none: "No operations." });
 
 export function runningCard() {
   const { operations } = cluster;
-  const tools = operations.length > RUNNING_LIMIT
-    && el("a", { href: "#/operations" }, `${count(operations.length)} in all`);
-  return operations.length > 0
-    && card("Running", { tools }, operationsTable(operations.slice(0, RUNNING_LIMIT)));
+  const tools =
+    operations.length > RUNNING_LIMIT &&
+    el("a", { href: "#/operations" }, `${count(operations.length)} in all`);
+  return (
+    operations.length > 0 &&
+    card("Running", { tools }, operationsTable(operations.slice(0, RUNNING_LIMIT)))
+  );
 }
 
 export function operationsPage() {
   const kind = chosenValue("kind", KINDS);
-  const list = read(withQuery("/v1/operations",
-    { kind: kind === "all" ? null : kind, page_size: 50, page_token: route().query.page }));
+  const list = read(
+    withQuery("/v1/operations", {
+      kind: kind === "all" ? null : kind,
+      page_size: 50,
+      page_token: route().query.page,
+    }),
+  );
   return [
     pageHead({ title: "Operations", actions: choice("kind", KINDS) }),
-    el("section.card",
-      list.value ? [operationsTable(list.value.operations), pageLinks(list.value)] : pending(list)),
+    el(
+      "section.card",
+      list.value ? [operationsTable(list.value.operations), pageLinks(list.value)] : pending(list),
+    ),
   ];
 }
 
@@ -93,25 +143,35 @@ export function operationPage(id) {
   const runs = cluster.operations.some((operation) => operation.id === id);
   const resource = read(`/v1/operations/${id}`, { every: runs ? 1_000 : 5_000 });
   const operation = resource.value;
-  if (!operation) return [pageHead({ title: "Operation", parent: "operations" }), pending(resource)];
+  if (!operation)
+    return [pageHead({ title: "Operation", parent: "operations" }), pending(resource)];
   const { migration, failover, error } = operation;
   return [
     pageHead({
-      title: `${capitalized(words(operation.kind))} ${shortOperationID(id)}`, parent: "operations",
+      title: `${capitalized(words(operation.kind))} ${shortOperationID(id)}`,
+      parent: "operations",
       badges: [stateBadge(operation), failover?.is_acknowledged && badge("acknowledged")],
-      actions: (isRunning(operation) ? steering(operation) : [acknowledge(operation)]).map(actionButton),
+      actions: (isRunning(operation) ? steering(operation) : [acknowledge(operation)]).map(
+        actionButton,
+      ),
     }),
     error && notice("bad", el("strong", `${error.title}. `), error.detail),
     operation.blockers.map(({ subject, message }) =>
-      notice("warn", "It waits for ", subjectLink(subject), `: ${message}`)),
-    el("section.card", workOf(operation) && el("div.headline", progress(operation)), facts(
-      ["Subject", subjectLink(operation.subject)],
-      ["Phase", words(operation.phase)],
-      ["Started", time(operation.created_at)],
-      ["Duration", duration(elapsed(operation))],
-      ["Asked by", operation.created_by],
-      migration && ["Keys moved", count(migration.keys_moved)],
-      operation.import && ["Keys copied", count(operation.import.keys_copied)])),
+      notice("warn", "It waits for ", subjectLink(subject), `: ${message}`),
+    ),
+    el(
+      "section.card",
+      workOf(operation) && el("div.headline", progress(operation)),
+      facts(
+        ["Subject", subjectLink(operation.subject)],
+        ["Phase", words(operation.phase)],
+        ["Started", time(operation.created_at)],
+        ["Duration", duration(elapsed(operation))],
+        ["Asked by", operation.created_by],
+        migration && ["Keys moved", count(migration.keys_moved)],
+        operation.import && ["Keys copied", count(operation.import.keys_copied)],
+      ),
+    ),
     failover && failoverCards(failover),
     migration && isRunning(operation) && [slotMap(), movesCard(migration)],
     eventsCard([id]),
@@ -121,16 +181,26 @@ export function operationPage(id) {
 const MOVE_COLUMNS = [
   { title: "From", cell: (move) => shardLink(move.source_shard_id) },
   { title: "To", cell: (move) => shardLink(move.target_shard_id) },
-  { title: "State", cell: (move) => move.remaining_slots.length > 0 ? words(move.progress?.state) : "done" },
+  {
+    title: "State",
+    cell: (move) => (move.remaining_slots.length > 0 ? words(move.progress?.state) : "done"),
+  },
   { title: "Ranges left", kind: "minor", cell: (move) => slotRanges(move.remaining_slots) },
   { title: "Slots left", kind: "number", cell: (move) => count(slotCount(move.remaining_slots)) },
   { title: "Bytes left", kind: "number.minor", cell: (move) => bytes(move.progress?.bytes_left) },
-  { title: "Rate", kind: "number.minor", cell: (move) => byteRate(move.progress?.bytes_per_second) },
+  {
+    title: "Rate",
+    kind: "number.minor",
+    cell: (move) => byteRate(move.progress?.bytes_per_second),
+  },
 ];
 
 function movesCard({ moves }) {
   const isDone = (move) => move.remaining_slots.length === 0;
   const shown = moves.toSorted((a, b) => isDone(a) - isDone(b)).slice(0, MOVES_LIMIT);
-  return card("Moves", { tools: shown.length < moves.length && muted(`${shown.length} of ${moves.length}`) },
-    table(MOVE_COLUMNS, shown, { key: (move) => move.source_shard_id + move.target_shard_id }));
+  return card(
+    "Moves",
+    { tools: shown.length < moves.length && muted(`${shown.length} of ${moves.length}`) },
+    table(MOVE_COLUMNS, shown, { key: (move) => move.source_shard_id + move.target_shard_id }),
+  );
 }

@@ -16,28 +16,55 @@ import { facts, muted, nodeLink, time, toneOf } from "./widgets.js";
 const ADVISORY = ["tolerates_failure", "automation_enabled"];
 
 export const overviewPage = () => [
-  verdict(cluster.summary), problemsCard(), loadCharts([...cluster.nodes.keys()]), slotMap(),
-  runningCard(), shardsCard(),
+  verdict(cluster.summary),
+  problemsCard(),
+  loadCharts([...cluster.nodes.keys()]),
+  slotMap(),
+  runningCard(),
+  shardsCard(),
 ];
 
 function verdict(summary) {
   const { health, nodes, node_count, leader_id } = summary;
   // A message goes on with details and a remedy, which the problems show.
-  const reasons = summary.conditions.filter(({ type, is_ok }) => !is_ok && !ADVISORY.includes(type))
+  const reasons = summary.conditions
+    .filter(({ type, is_ok }) => !is_ok && !ADVISORY.includes(type))
     .map(({ message }) => `${capitalized(message.split(/[;:] /)[0])}.`);
-  if (summary.is_stale) reasons.push("This node has restarted, and shows the last state on its disk.");
+  if (summary.is_stale)
+    reasons.push("This node has restarted, and shows the last state on its disk.");
   const [pause] = summary.pauses;
-  return el(`section.verdict.card.${toneOf(health)}`,
-    el("div.page-head",
-      el("div.statement", { role: "status" }, icon(toneOf(health)), el("div",
-        el("h1", capitalized(health)),
-        el("p", reasons.join(" ") || "Every slot is served, and every node is alive."))),
-      el("div.tools", [moveSlots(), rebalance(), pause ? resumeFailover() : pauseFailover()].map(actionButton))),
+  return el(
+    `section.verdict.card.${toneOf(health)}`,
+    el(
+      "div.page-head",
+      el(
+        "div.statement",
+        { role: "status" },
+        icon(toneOf(health)),
+        el(
+          "div",
+          el("h1", capitalized(health)),
+          el("p", reasons.join(" ") || "Every slot is served, and every node is alive."),
+        ),
+      ),
+      el(
+        "div.tools",
+        [moveSlots(), rebalance(), pause ? resumeFailover() : pauseFailover()].map(actionButton),
+      ),
+    ),
     facts(
       ["Nodes alive", count(nodes.alive), muted(` of ${count(node_count)}`)],
-      ["Shards serving", count(summary.serving_shard_count), muted(` of ${count(summary.shard_count)}`)],
+      [
+        "Shards serving",
+        count(summary.serving_shard_count),
+        muted(` of ${count(summary.shard_count)}`),
+      ],
       ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
       [`Raft leader in term ${summary.term}`, leader_id ? nodeLink(leader_id) : "none"],
       ["Quorum survives", leader_id ? plural(summary.failure_tolerance, "failure") : UNKNOWN],
-      pause ? ["Failover paused until", time(pause.expires_at)] : ["Durability", summary.durability]));
+      pause
+        ? ["Failover paused until", time(pause.expires_at)]
+        : ["Durability", summary.durability],
+    ),
+  );
 }

@@ -17,19 +17,40 @@ export function problemsCard(ids) {
   if (error && !live.lostAt) return notice("warn", `The problems are not known. ${error.message}`);
   const problems = value.filter(({ subject }) => ids?.some((id) => subject.endsWith(id)) ?? true);
   const showsAll = route().query.problems === "all";
-  const tools = problems.length > SHOWN_AT_FIRST && el("button",
-    { onclick: () => setQuery({ problems: showsAll ? null : "all" }) },
-    showsAll ? "Show fewer" : `Show all ${count(problems.length)}`);
-  return problems.length > 0
-    && card("Problems", { tools }, (showsAll ? problems : problems.slice(0, SHOWN_AT_FIRST)).map(problem));
+  const tools =
+    problems.length > SHOWN_AT_FIRST &&
+    el(
+      "button",
+      { onclick: () => setQuery({ problems: showsAll ? null : "all" }) },
+      showsAll ? "Show fewer" : `Show all ${count(problems.length)}`,
+    );
+  return (
+    problems.length > 0 &&
+    card(
+      "Problems",
+      { tools },
+      (showsAll ? problems : problems.slice(0, SHOWN_AT_FIRST)).map(problem),
+    )
+  );
 }
 
 function problem({ id, code, severity, subject, began_at, evidence, remedy, commands }) {
-  return el(`details.problem.${toneOf(severity)}`, { key: id },
-    el("summary", { title: severity },
-      icon(toneOf(severity)), el("strong", capitalized(words(code))),
-      el("span.evidence", evidence), muted(time(began_at))),
-    el("div.remedy",
+  return el(
+    `details.problem.${toneOf(severity)}`,
+    { key: id },
+    el(
+      "summary",
+      { title: severity },
+      icon(toneOf(severity)),
+      el("strong", capitalized(words(code))),
+      el("span.evidence", evidence),
+      muted(time(began_at)),
+    ),
+    el(
+      "div.remedy",
       !subject.startsWith("cluster:") && el("p", muted("About "), subjectLink(subject)),
-      el("p", remedy), commands.map(commandBlock)));
+      el("p", remedy),
+      commands.map(commandBlock),
+    ),
+  );
 }

@@ -43,16 +43,35 @@ export function loginPage() {
     token.set(event.target.elements.token.value.trim());
     logIn();
   }
-  return el("main.login", el("form.card", { onsubmit },
-    el("img", { src: "/console/icon.svg", alt: "" }),
-    el("h1", "ember-cluster"),
-    el("p.muted", location.host),
-    el("label.field", "Token", el("input", {
-      name: "token", type: "password", required: true, autofocus: true, autocomplete: "off",
-      pattern: "\\s*[!-~]+\\s*", title: "A token has no spaces, and only ASCII characters.",
-    })),
-    session.refusal && el("p.notice.bad", { role: "alert" }, session.refusal),
-    el("button.primary", "Log in"),
-    el("p.hint", "Use the bootstrap token, or one from ", el("code", "emberctl token create"),
-      ". Only this tab keeps it.")));
+  return el(
+    "main.login",
+    el(
+      "form.card",
+      { onsubmit },
+      el("img", { src: "/console/icon.svg", alt: "" }),
+      el("h1", "ember-cluster"),
+      el("p.muted", location.host),
+      el(
+        "label.field",
+        "Token",
+        el("input", {
+          name: "token",
+          type: "password",
+          required: true,
+          autofocus: true,
+          autocomplete: "off",
+          pattern: "\\s*[!-~]+\\s*",
+          title: "A token has no spaces, and only ASCII characters.",
+        }),
+      ),
+      session.refusal && el("p.notice.bad", { role: "alert" }, session.refusal),
+      el("button.primary", "Log in"),
+      el(
+        "p.hint",
+        "Use the bootstrap token, or one from ",
+        el("code", "emberctl token create"),
+        ". Only this tab keeps it.",
+      ),
+    ),
+  );
 }

@@ -14,7 +14,18 @@ import { problemsCard } from "./problems.js";
 import { slotMap } from "./slot-map.js";
 import { filterField, longTable, table } from "./table.js";
 import {
-  badge, card, empty, facts, lag, muted, nodeLink, nodeName, pageHead, pending, shardLink, zoneTag,
+  badge,
+  card,
+  empty,
+  facts,
+  lag,
+  muted,
+  nodeLink,
+  nodeName,
+  pageHead,
+  pending,
+  shardLink,
+  zoneTag,
 } from "./widgets.js";
 
 const replicasOf = (shard) => shard.members.filter(({ id }) => id !== shard.primary_id);
@@ -24,21 +35,35 @@ function rateOf(shard) {
   return rates.length > 0 ? sum(rates) : null;
 }
 
-const numberColumn = (title, order, format) =>
-  ({ title, kind: "number.minor", order, cell: (shard) => format(order(shard)) });
+const numberColumn = (title, order, format) => ({
+  title,
+  kind: "number.minor",
+  order,
+  cell: (shard) => format(order(shard)),
+});
 
 const COLUMNS = [
   { title: "Shard", cell: (shard) => shardLink(shard.id), order: (shard) => shard.id },
   {
-    title: "Primary", order: (shard) => nodeName(shard.primary_id),
-    cell: (shard) => el("div.member", nodeLink(shard.primary_id), zoneTag(shard.primary),
-      shard.health !== "alive" && badge(shard.health)),
+    title: "Primary",
+    order: (shard) => nodeName(shard.primary_id),
+    cell: (shard) =>
+      el(
+        "div.member",
+        nodeLink(shard.primary_id),
+        zoneTag(shard.primary),
+        shard.health !== "alive" && badge(shard.health),
+      ),
   },
   {
     title: "Replicas and lag",
     order: (shard) => Math.max(-1, ...replicasOf(shard).map((node) => node.link?.lag_ms ?? 1e12)),
-    cell: (shard) => shard.replica_ids.length === 0 ? muted("none")
-      : replicasOf(shard).map((node) => el("div.member", nodeLink(node.id), zoneTag(node), lag(node))),
+    cell: (shard) =>
+      shard.replica_ids.length === 0
+        ? muted("none")
+        : replicasOf(shard).map((node) =>
+            el("div.member", nodeLink(node.id), zoneTag(node), lag(node)),
+          ),
   },
   numberColumn("Slots", (shard) => shard.slot_count, count),
   numberColumn("Keys", (shard) => shard.primary?.usage?.key_count, compact),
@@ -50,7 +75,9 @@ const COLUMNS = [
 function shardsTable() {
   const isWell = (shard) => shard.members.every((node) => node.health === "alive");
   const text = (shard) =>
-    [shard.id, ...shard.members.flatMap((node) => [node.address, node.zone, node.health])].join(" ");
+    [shard.id, ...shard.members.flatMap((node) => [node.address, node.zone, node.health])].join(
+      " ",
+    );
   const shards = [...cluster.shards.values()].sort((a, b) => isWell(a) - isWell(b));
   return longTable(COLUMNS, shards, { text });
 }
@@ -61,7 +88,8 @@ export const shardsCard = () => card("Shards", { tools: shardFilter() }, shardsT
 
 export const shardsPage = () => [
   pageHead({
-    title: "Shards", badges: badge(count(cluster.shards.size)),
+    title: "Shards",
+    badges: badge(count(cluster.shards.size)),
     actions: [shardFilter(), [moveSlots(), rebalance()].map(actionButton)],
   }),
   el("section.card", shardsTable()),
@@ -69,36 +97,69 @@ export const shardsPage = () => [
 
 export function shardPage(id) {
   const shard = cluster.shards.get(id);
-  if (!shard) return [pageHead({ title: "No such shard", parent: "shards" }), empty("It may have been removed.")];
+  if (!shard)
+    return [
+      pageHead({ title: "No such shard", parent: "shards" }),
+      empty("It may have been removed."),
+    ];
   const members = shard.members.map((node) => node.id);
   const operations = read(`/v1/operations?shard_id=${id}&page_size=8`);
   return [
     pageHead({
-      title: `Shard ${shortID(id)}`, parent: "shards", badges: badge(shard.health),
-      actions: [shard.replica_ids.length > 0 && failOver(shard), moveSlots(shard.slots)].map(actionButton),
+      title: `Shard ${shortID(id)}`,
+      parent: "shards",
+      badges: badge(shard.health),
+      actions: [shard.replica_ids.length > 0 && failOver(shard), moveSlots(shard.slots)].map(
+        actionButton,
+      ),
     }),
-    el("section.card", facts(
-      ["Primary", nodeLink(shard.primary_id)],
-      ["Replicas in sync", count(shard.in_sync_replica_ids.length), muted(` of ${shard.replica_ids.length}`)],
-      ["Slots", count(shard.slot_count)],
-      ["Ranges", slotRanges(shard.slots) || "none"],
-      ["Epoch", count(shard.epoch)])),
+    el(
+      "section.card",
+      facts(
+        ["Primary", nodeLink(shard.primary_id)],
+        [
+          "Replicas in sync",
+          count(shard.in_sync_replica_ids.length),
+          muted(` of ${shard.replica_ids.length}`),
+        ],
+        ["Slots", count(shard.slot_count)],
+        ["Ranges", slotRanges(shard.slots) || "none"],
+        ["Epoch", count(shard.epoch)],
+      ),
+    ),
     problemsCard([id, ...members]),
     loadCharts(members),
     membersCard(shard),
     slotMap({ only: id }),
-    card("Operations", {}, operations.value ? operationsTable(operations.value.operations) : pending(operations)),
+    card(
+      "Operations",
+      {},
+      operations.value ? operationsTable(operations.value.operations) : pending(operations),
+    ),
     eventsCard([id, ...members]),
   ];
 }
 
 function membersCard(shard) {
-  const preview = shard.replica_ids.length > 0 && read(`/v1/shards/${shard.id}/failover_preview`).value;
+  const preview =
+    shard.replica_ids.length > 0 && read(`/v1/shards/${shard.id}/failover_preview`).value;
   const candidate = (node) => preview?.candidates?.find(({ node_id }) => node_id === node.id);
-  const columns = NODE_COLUMNS.map((column) => column.title !== "Shard" ? column
-    : { title: "As successor", kind: "minor", cell: (node) => candidate(node) && verdictBadge(candidate(node)) });
-  const tools = preview && muted(preview.skip_reason
-    ? `No automatic failover: ${SKIP_REASONS[preview.skip_reason] ?? preview.skip_reason}`
-    : preview.target_node_id && `If the primary fails, ${nodeName(preview.target_node_id)} takes over.`);
+  const columns = NODE_COLUMNS.map((column) =>
+    column.title !== "Shard"
+      ? column
+      : {
+          title: "As successor",
+          kind: "minor",
+          cell: (node) => candidate(node) && verdictBadge(candidate(node)),
+        },
+  );
+  const tools =
+    preview &&
+    muted(
+      preview.skip_reason
+        ? `No automatic failover: ${SKIP_REASONS[preview.skip_reason] ?? preview.skip_reason}`
+        : preview.target_node_id &&
+            `If the primary fails, ${nodeName(preview.target_node_id)} takes over.`,
+    );
   return card("Members", { tools }, table(columns, shard.members));
 }

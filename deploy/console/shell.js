@@ -11,5 +11,7 @@ export function curl({ method, url, headers, body }, hasToken) {
     hasToken && '-H "Authorization: Bearer $EMBER_TOKEN"',
     ...Object.entries(headers).map(([name, value]) => `-H ${quoted(`${name}: ${value}`)}`),
     body && `--json ${quoted(body.replace(/\s*\n\s*/g, " "))}`,
-  ].filter(Boolean).join(" \\\n  ");
+  ]
+    .filter(Boolean)
+    .join(" \\\n  ");
 }

@@ -8,7 +8,17 @@ import { read } from "./live.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
 import { pageLinks, table } from "./table.js";
-import { badge, card, empty, facts, muted, nodeLink, pageHead, pending, shardLink } from "./widgets.js";
+import {
+  badge,
+  card,
+  empty,
+  facts,
+  muted,
+  nodeLink,
+  pageHead,
+  pending,
+  shardLink,
+} from "./widgets.js";
 
 export function keyPage() {
   const { name = "" } = route().query;
@@ -24,12 +34,19 @@ export function slotPage(number) {
 function details({ slot, shard_id, primary_id }, key) {
   return [
     pageHead({
-      title: `Slot ${slot}`, parent: "shards", badges: !shard_id && badge("unassigned", "warn"),
+      title: `Slot ${slot}`,
+      parent: "shards",
+      badges: !shard_id && badge("unassigned", "warn"),
       actions: shard_id && actionButton(moveSlots([{ start: slot, end: slot }])),
     }),
-    el("section.card", facts(
-      key != null && ["Slot of the key", el("code", key)],
-      ["Shard", shardLink(shard_id)], ["Primary", nodeLink(primary_id)])),
+    el(
+      "section.card",
+      facts(
+        key != null && ["Slot of the key", el("code", key)],
+        ["Shard", shardLink(shard_id)],
+        ["Primary", nodeLink(primary_id)],
+      ),
+    ),
     shard_id && keysCard(slot),
   ];
 }
@@ -39,9 +56,18 @@ function keysCard(slot) {
   const path = withQuery(`/v1/slots/${slot}/keys`, { page_token: route().query.page });
   const list = read(path, { every: 10_000, isCostly: true });
   if (!list.value) return card("Keys", {}, pending(list));
-  const cell = ({ key, encoding }) => [el("code", key), " ", encoding !== "text" && badge(encoding)];
-  return card("Keys", { tools: muted(plural(list.value.key_count, "key")) },
-    table([{ title: "Name", kind: "text", cell }], list.value.keys,
-      { key: (row) => row.key, none: "The slot has no keys." }),
-    pageLinks(list.value, ["First", "Next"]));
+  const cell = ({ key, encoding }) => [
+    el("code", key),
+    " ",
+    encoding !== "text" && badge(encoding),
+  ];
+  return card(
+    "Keys",
+    { tools: muted(plural(list.value.key_count, "key")) },
+    table([{ title: "Name", kind: "text", cell }], list.value.keys, {
+      key: (row) => row.key,
+      none: "The slot has no keys.",
+    }),
+    pageLinks(list.value, ["First", "Next"]),
+  );
 }

@@ -16,10 +16,26 @@ const PAGE_SIZE = 50;
  */
 export function table(columns, rows, { none = "None.", key = (row) => row.id, head } = {}) {
   if (rows.length === 0) return empty(none);
-  return el("div.table", el("table",
-    el("thead", el("tr", columns.map(head ?? (({ title, kind = "" }) => el(`th.${kind}`, title))))),
-    el("tbody", rows.map((row) => el("tr", { key: key(row) },
-      columns.map(({ cell, kind = "" }) => el(`td.${kind}`, cell(row))))))));
+  return el(
+    "div.table",
+    el(
+      "table",
+      el(
+        "thead",
+        el("tr", columns.map(head ?? (({ title, kind = "" }) => el(`th.${kind}`, title)))),
+      ),
+      el(
+        "tbody",
+        rows.map((row) =>
+          el(
+            "tr",
+            { key: key(row) },
+            columns.map(({ cell, kind = "" }) => el(`td.${kind}`, cell(row))),
+          ),
+        ),
+      ),
+    ),
+  );
 }
 
 /** A table of many rows. The `filterField` searches the `text` of each. */
@@ -31,37 +47,66 @@ export function longTable(columns, rows, { text, ...options }) {
   if (order) found.sort((a, b) => compare(order(a), order(b)) * (sort[0] === "-" ? -1 : 1));
   const last = Math.max(0, Math.ceil(found.length / PAGE_SIZE) - 1);
   const number = Math.min(Math.max(parseInt(page) || 0, 0), last);
-  const shown = found.slice(number * PAGE_SIZE, (number + 1) * PAGE_SIZE);
+  const start = number * PAGE_SIZE;
+  const shown = found.slice(start, start + PAGE_SIZE);
   if (rows.length > 0) options.none = "Nothing matches the filter.";
   return [
     table(columns, shown, { ...options, head: (column) => sortingHead(column, sort) }),
-    last > 0 && el("div.pager",
-      muted(`${number * PAGE_SIZE + 1}–${number * PAGE_SIZE + shown.length} of ${count(found.length)}`),
-      el("button", { disabled: number === 0, onclick: () => setQuery({ page: number - 1 }) }, "Previous"),
-      el("button", { disabled: number === last, onclick: () => setQuery({ page: number + 1 }) }, "Next")),
+    last > 0 &&
+      el(
+        "div.pager",
+        muted(`${start + 1}–${start + shown.length} of ${count(found.length)}`),
+        el(
+          "button",
+          { disabled: number === 0, onclick: () => setQuery({ page: number - 1 }) },
+          "Previous",
+        ),
+        el(
+          "button",
+          { disabled: number === last, onclick: () => setQuery({ page: number + 1 }) },
+          "Next",
+        ),
+      ),
   ];
 }
 
-export const filterField = (placeholder) => el("input.filter", {
-  type: "search", placeholder, ariaLabel: placeholder, value: route().query.filter ?? "",
-  oninput: ({ target }) => setQuery({ filter: target.value, page: null }),
-});
+export const filterField = (placeholder) =>
+  el("input.filter", {
+    type: "search",
+    placeholder,
+    ariaLabel: placeholder,
+    value: route().query.filter ?? "",
+    oninput: ({ target }) => setQuery({ filter: target.value, page: null }),
+  });
 
 /** For a list whose pages the API makes. The parameter `page` is then its `page_token`. */
 export function pageLinks({ next_page_token: next }, labels = ["Newest", "Older"]) {
   const { page } = route().query;
-  return Boolean(page || next) && el("div.pager",
-    page && el("a", { href: hrefWith({ page: null }) }, labels[0]),
-    next && el("a", { href: hrefWith({ page: next }) }, labels[1]));
+  return (
+    Boolean(page || next) &&
+    el(
+      "div.pager",
+      page && el("a", { href: hrefWith({ page: null }) }, labels[0]),
+      next && el("a", { href: hrefWith({ page: next }) }, labels[1]),
+    )
+  );
 }
 
-const compare = (a, b) => typeof a === "string" ? compareText(a, b) : (a ?? -1) - (b ?? -1);
+const compare = (a, b) => (typeof a === "string" ? compareText(a, b) : (a ?? -1) - (b ?? -1));
 
 function sortingHead({ title, kind = "", order }, sort) {
   if (!order) return el(`th.${kind}`, title);
   const [first, second] = kind.includes("number") ? [`-${title}`, title] : [title, `-${title}`];
   const ariaSort = sort === title ? "ascending" : sort === `-${title}` ? "descending" : null;
-  return el(`th.${kind}`, { ariaSort }, el("button", {
-    onclick: () => setQuery({ sort: sort === first ? second : first, page: null }),
-  }, title));
+  return el(
+    `th.${kind}`,
+    { ariaSort },
+    el(
+      "button",
+      {
+        onclick: () => setQuery({ sort: sort === first ? second : first, page: null }),
+      },
+      title,
+    ),
+  );
 }

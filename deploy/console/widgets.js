@@ -1,7 +1,16 @@
 // The small parts that pages share.
 
 import { copyText, el } from "./dom.js";
-import { UNKNOWN, bytes, capitalized, clock, duration, shortID, shortOperationID, words } from "./format.js";
+import {
+  UNKNOWN,
+  bytes,
+  capitalized,
+  clock,
+  duration,
+  shortID,
+  shortOperationID,
+  words,
+} from "./format.js";
 import { icon } from "./icons.js";
 import { cluster, isDown } from "./model.js";
 import { route, setQuery } from "./route.js";
@@ -23,49 +32,83 @@ export const muted = (...content) => el("span.muted", content);
 
 export const empty = (text) => el("p.empty", text);
 
-export const notice = (tone, ...content) => el(`div.notice.${tone}`, icon(tone), el("div", content));
+export const notice = (tone, ...content) =>
+  el(`div.notice.${tone}`, icon(tone), el("div", content));
 
-export const time = (value) =>
-  el("time", { dateTime: value, title: value }, clock(value));
+export const time = (value) => el("time", { dateTime: value, title: value }, clock(value));
 
 /** What stands in for a document of `read` that is not there. */
 export const pending = ({ error }) => empty(error?.message ?? "Loading…");
 
 export function card(title, { tools, key = title }, ...content) {
-  return el("section.card", { key },
-    el("div.card-head", el("h2", title), tools && el("div.tools", tools)), content);
+  return el(
+    "section.card",
+    { key },
+    el("div.card-head", el("h2", title), tools && el("div.tools", tools)),
+    content,
+  );
 }
 
 /** `parent` is the section above the page, if there is one. */
 export function pageHead({ title, parent, badges, actions }) {
-  return el("div.page-head",
-    el("div",
+  return el(
+    "div.page-head",
+    el(
+      "div",
       parent && el("a.parent", { href: `#/${parent}` }, capitalized(parent)),
-      el("div.title", el("h1", title), badges)),
-    el("div.tools", actions));
+      el("div.title", el("h1", title), badges),
+    ),
+    el("div.tools", actions),
+  );
 }
 
 /** Pairs of a name and a value. A false pair is left out. */
-export const facts = (...pairs) => el("dl.facts", pairs.filter(Boolean).map(([name, ...value]) =>
-  el("div", el("dt", name), el("dd", value))));
+export const facts = (...pairs) =>
+  el(
+    "dl.facts",
+    pairs.filter(Boolean).map(([name, ...value]) => el("div", el("dt", name), el("dd", value))),
+  );
 
 export const progressBar = (percent, color = "") =>
-  el(`div.progress.${color}`, { role: "progressbar", ariaValueNow: Math.round(percent) },
-    el("div", { style: `width: ${percent}%` }));
+  el(
+    `div.progress.${color}`,
+    { role: "progressbar", ariaValueNow: Math.round(percent) },
+    el("div", { style: `width: ${percent}%` }),
+  );
 
-export const commandBlock = (text) => el("div.command", el("pre", text), el("button", {
-  type: "button", onclick: ({ target }) => copyText(target.previousSibling),
-}, "Copy"));
+export const commandBlock = (text) =>
+  el(
+    "div.command",
+    el("pre", text),
+    el(
+      "button",
+      {
+        type: "button",
+        onclick: ({ target }) => copyText(target.previousSibling),
+      },
+      "Copy",
+    ),
+  );
 
-/** Buttons that set a parameter of the URL. `options` has labels by value; the first is the default. */
+/** Buttons that set a parameter of the URL. `options` has labels by value, the default first. */
 export function choice(parameter, options) {
   const values = Object.keys(options);
   const chosen = chosenValue(parameter, options);
-  return el("div.choice", { role: "group", key: parameter }, values.map((value, index) =>
-    el("button", {
-      name: value, ariaPressed: value === chosen,
-      onclick: () => setQuery({ [parameter]: index > 0 ? value : null, page: null }),
-    }, options[value])));
+  return el(
+    "div.choice",
+    { role: "group", key: parameter },
+    values.map((value, index) =>
+      el(
+        "button",
+        {
+          name: value,
+          ariaPressed: value === chosen,
+          onclick: () => setQuery({ [parameter]: index > 0 ? value : null, page: null }),
+        },
+        options[value],
+      ),
+    ),
+  );
 }
 
 export function chosenValue(parameter, options) {
@@ -80,8 +123,12 @@ export const nodeName = (id) => cluster.nodes.get(id)?.address ?? shortID(id);
 export function nodeLink(id) {
   const node = cluster.nodes.get(id);
   if (!node) return id ? el("code", { title: id }, shortID(id)) : UNKNOWN;
-  return el("a.ref", { href: `#/nodes/${id}`, title: `${node.role}, ${node.health}` },
-    el(`span.dot.${toneOf(node.health)}`), node.address);
+  return el(
+    "a.ref",
+    { href: `#/nodes/${id}`, title: `${node.role}, ${node.health}` },
+    el(`span.dot.${toneOf(node.health)}`),
+    node.address,
+  );
 }
 
 export function shardLink(id) {
@@ -99,16 +146,23 @@ export const operationLink = (id, text = shortOperationID(id)) =>
 export function subjectLink(subject) {
   const [, kind, id] = subject.match(/^([^:]*):?(.*)/s);
   switch (kind) {
-    case "node": return nodeLink(id);
-    case "shard": return shardLink(id);
-    case "slot": return slotLink(id);
-    case "operation": return operationLink(id);
-    case "cluster": return "cluster";
-    default: return id;
+    case "node":
+      return nodeLink(id);
+    case "shard":
+      return shardLink(id);
+    case "slot":
+      return slotLink(id);
+    case "operation":
+      return operationLink(id);
+    case "cluster":
+      return "cluster";
+    default:
+      return id;
   }
 }
 
-export const zoneTag = (node) => node?.zone ? el("span.tag", { title: node.zone }, node.zone) : null;
+export const zoneTag = (node) =>
+  node?.zone ? el("span.tag", { title: node.zone }, node.zone) : null;
 
 /** How far a replica is behind its primary. */
 export function lag(node) {
@@ -117,6 +171,9 @@ export function lag(node) {
   if (isDown(node)) return badge(node.health);
   if (!link) return muted(UNKNOWN);
   if (link.link !== "connected") return badge(link.link, "warn");
-  return el(`span.lag.${link.lag_ms >= 1_000 ? "warn" : "plain"}`,
-    { title: `${bytes(link.lag_bytes)} behind` }, duration(link.lag_ms));
+  return el(
+    `span.lag.${link.lag_ms >= 1_000 ? "warn" : "plain"}`,
+    { title: `${bytes(link.lag_bytes)} behind` },
+    duration(link.lag_ms),
+  );
 }
