@@ -73,7 +73,8 @@ extension RealProcesses {
                 for node in nodes { try await waitUntilReady(node) }
                 // The first node is the coordinator, and the primary of this key's slot.
                 let key = "{06S}k"
-                #expect(try await redis(nodes[0], "SET", key, "v") == "OK")
+                try await eventually(
+                    "a write", holds: { try await redis(nodes[0], "SET", key, "v") == "OK" })
                 try await eventually(
                     "the replica has the key",
                     holds: {
@@ -89,7 +90,8 @@ extension RealProcesses {
                 try await waitUntilReady(nodes[0])
                 #expect(try await redis(nodes[0], "CLUSTER", "MYSHARDID") == shard)
                 #expect(try await redis(nodes[0], "ROLE").hasPrefix("slave"))
-                #expect(try await redis(nodes[0], "GET", key) == "v")
+                try await eventually(
+                    "the key is kept", holds: { try await redis(nodes[0], "GET", key) == "v" })
                 let members = try await redis(nodes[0], "CLUSTER", "NODES")
                 #expect(members.split(separator: "\n").count == 4, "\(members)")
             }

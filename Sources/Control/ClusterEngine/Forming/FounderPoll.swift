@@ -113,14 +113,15 @@ struct FounderPoll: Sendable {
 
     func failure(at position: Int) -> ReachFailure { failures[position] ?? .unanswered }
 
-    /// The positions at which a peer has answered. There should be one at most.
-    func positions(of peer: NodeID) -> [Int] {
-        answers.indices.filter { answers[$0]?.peer.node == peer }
+    /// The positions at which a peer has answered lately. There should be one at most.
+    func positions(of peer: NodeID, at now: Instant) -> [Int] {
+        answers.indices.filter { fresh(answers[$0], at: now)?.peer.node == peer }
     }
 
     /// The positions at which the list names this node, by its address or by another name.
-    func ownPositions(_ node: NodeID) -> [Int] {
-        answers.indices.filter { $0 == listedPosition || answers[$0]?.peer.node == node }
+    func ownPositions(_ node: NodeID, at now: Instant) -> [Int] {
+        let answered = positions(of: node, at: now)
+        return answers.indices.filter { $0 == listedPosition || answered.contains($0) }
     }
 
     /// The members of clusters among those that have answered.

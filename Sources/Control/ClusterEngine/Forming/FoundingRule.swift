@@ -38,7 +38,7 @@ struct FoundingRule {
         if poll.knowsCluster(at: now) {
             return .wait("a cluster of these founders has other members, which do not answer now")
         }
-        let ownPositions = poll.ownPositions(identity.node)
+        let ownPositions = poll.ownPositions(identity.node, at: now)
         let coordinator = poll.settings.coordinator ?? 0
         if own.isFounder, let answer = poll.answer(at: coordinator, at: now), mayFollow(answer) {
             return .join([answer.peer])
@@ -103,7 +103,7 @@ struct FoundingRule {
         let answer = poll.answer(at: position, at: now)
         let same =
             ownPositions.contains(position)
-            ? ownPositions : answer.map { poll.positions(of: $0.peer.node) } ?? []
+            ? ownPositions : answer.map { poll.positions(of: $0.peer.node, at: now) } ?? []
         if let first = same.first, first != position {
             return "\(founders[first].respAuthority) and \(name) are the same node; name each "
                 + "founder once, and give each its own data directory"
