@@ -32,6 +32,11 @@ def write(cluster, keys):
     for key, (value, expiry) in keys.items():
         pipeline.set(key, value, pxat=expiry if expiry > 0 else None)
     pipeline.execute()
+    # Replication is asynchronous, and a primary may be killed next.
+    for node in cluster.get_primaries():
+        client = cluster.get_redis_connection(node)
+        if client.info("replication")["connected_slaves"] and not client.wait(1, 50_000):
+            sys.exit(f"the replica of {node.name} has not caught up")
 
 
 def differing(cluster, batch):
