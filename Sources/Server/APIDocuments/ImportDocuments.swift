@@ -46,7 +46,7 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     public var slots: [SlotRangeInput]?
     /// For each of the 16,384 slots, the memory that its keys need. Left out: equal shares of
     /// `byte_count`.
-    public var slot_bytes: [UInt64]?
+    public var slot_byte_counts: [UInt64]?
 
     /// Bytes in the body of one request.
     public static let pieceByteLimit = 2 << 20
@@ -54,13 +54,13 @@ public struct UploadDocument: Codable, Hashable, Sendable {
     /// The field `upload` of `POST /v1/imports`.
     public init(
         name: String, byte_count: Int, key_count: Int, slots: [SlotRangeInput]? = nil,
-        slot_bytes: [UInt64]? = nil
+        slot_byte_counts: [UInt64]? = nil
     ) {
         self.name = name
         self.byte_count = byte_count
         self.key_count = key_count
         self.slots = slots
-        self.slot_bytes = slot_bytes
+        self.slot_byte_counts = slot_byte_counts
     }
 }
 

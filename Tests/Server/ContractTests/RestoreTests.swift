@@ -88,7 +88,7 @@ import Testing
         try await withFormedCluster { api in
             api.cluster.follow { $0.room = 900 }
             let sizes = (0..<HashSlot.count).map { $0 == 9_000 ? "\(size)" : "0" }
-            let fields = #","slots":[9000],"slot_bytes":[\#(sizes.joined(separator: ","))]"#
+            let fields = #","slots":[9000],"slot_byte_counts":[\#(sizes.joined(separator: ","))]"#
             try await expect(Self.upload("a", fields), blockedBy: code, at: api)
         }
     }

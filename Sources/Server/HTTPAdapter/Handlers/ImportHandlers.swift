@@ -125,12 +125,13 @@ extension UploadDocument {
 
     fileprivate var slotByteCounts: SlotWeights? {
         get throws(Problem) {
-            guard let slot_bytes else { return nil }
-            guard slot_bytes.count == HashSlot.count else {
-                throw Problem(fault: "must have a number for each slot", at: "/upload/slot_bytes")
+            guard let slot_byte_counts else { return nil }
+            guard slot_byte_counts.count == HashSlot.count else {
+                throw Problem(
+                    fault: "must have a number for each slot", at: "/upload/slot_byte_counts")
             }
             var weights = SlotWeights()
-            for slot in SlotSet.all.slots { weights[slot] = slot_bytes[slot.index] }
+            for slot in SlotSet.all.slots { weights[slot] = slot_byte_counts[slot.index] }
             return weights
         }
     }

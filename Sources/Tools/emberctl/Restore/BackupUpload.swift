@@ -34,7 +34,7 @@ struct BackupUpload {
         document = UploadDocument(
             name: "backup-\(manifest.manifest_crc64)", byte_count: byteCount, key_count: keyCount,
             slots: slots == .all ? nil : slots.ranges.map { SlotRangeInput($0) },
-            slot_bytes: survey.byteCounts.map { UInt64($0) })
+            slot_byte_counts: survey.byteCounts.map { UInt64($0) })
     }
 
     /// The body of the request that sends the piece at this offset.

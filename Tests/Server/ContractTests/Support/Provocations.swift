@@ -57,10 +57,7 @@ struct Provocation {
         case .replicaInPrimaryZone:
             for node in [nodes[0], nodes[3]] { cluster.apply(.labelNode(node, zone: "a")) }
             return (replica, false)
-        case .uploadUnfinished:
-            Exchanges.startUpload(in: cluster)
-            cluster.apply(.endJob(Exchanges.job, .cancelled, at: StubCluster.created))
-            return ("operation:\(Exchanges.job)", false)
+        case .uploadUnfinished: return (cancelUpload(), false)
         case .openSlot:
             openSlot()
             return ("slot:7", false)
@@ -138,6 +135,13 @@ struct Provocation {
                     shard: shard.id, primarySince: shard.primarySince,
                     successor: NodeProcess(id: next, boot: 2, place: .unknown),
                     inSync: [InSyncMember(node: next, boot: 2)], account: account)))
+    }
+
+    /// - Returns: The subject of its operation.
+    private func cancelUpload() -> String {
+        Exchanges.startUpload(in: cluster)
+        cluster.apply(.endJob(Exchanges.job, .cancelled, at: StubCluster.created))
+        return "operation:\(Exchanges.job)"
     }
 
     private func openSlot() {
