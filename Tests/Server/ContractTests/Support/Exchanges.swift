@@ -242,7 +242,7 @@ enum Exchanges {
         Exchange("getShardReplication", 200, .get("/v1/shards/\(shard)/replication")),
         Exchange("getShardReplication", 404, .get("/v1/shards/\(unknown)/replication")),
         Exchange("listNodeStatistics", 200, .get("/v1/nodes/stats?shard_id=\(shard)")),
-        Exchange("listNodeStatistics", 404, .get("/v1/nodes/stats?shard_id=\(unknown)")),
+        Exchange("listNodeStatistics", 404, .get("/v1/nodes/stats?shard_id=eeee")),
         Exchange("getSlotWeights", 200, .get("/v1/slots/weights?measure=keys")),
         Exchange("getNodeHealth", 200, .get("/v1/nodes/self/health")),
         Exchange("getNodeHealth", 404, .get("/v1/nodes/\(unknown)/health")),
