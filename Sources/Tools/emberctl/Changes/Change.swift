@@ -43,8 +43,15 @@ struct Change {
         with client: APIClient, _ options: ChangeOptions, output: OutputFormat
     ) throws -> APIResponse? {
         var confirmed: [StyledText]?
+        var clusterID: String?
         for _ in 0..<Self.planLimit {
             let topology = try client.topology()
+            guard clusterID == nil || clusterID == topology.cluster_id else {
+                throw CommandError(
+                    "\(client.endpoint) has left the cluster meanwhile",
+                    hint: "check the outcome at another node, with 'emberctl status -e HOST:PORT'")
+            }
+            clusterID = topology.cluster_id
             let plan = try dryRun(with: client)
             let lines = try self.lines(of: plan, in: topology)
             if lines != confirmed {

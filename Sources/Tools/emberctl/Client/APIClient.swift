@@ -17,6 +17,8 @@ final class APIClient: Sendable {
         var clusterID: String?
         /// The endpoint that is known to be of that cluster.
         var verified: Endpoint?
+        /// A node that ``topology()`` does not add to the endpoints.
+        var avoidedNodeID: String?
         var idle: [HTTPConnection] = []
     }
 
@@ -54,6 +56,9 @@ final class APIClient: Sendable {
         return Endpoint(host: node.host, port: port, usesTLS: usesTLS)
     }
 
+    /// Keeps retries away from a node that is about to leave the cluster.
+    func avoid(nodeID: String) { state.withLock { $0.avoidedNodeID = nodeID } }
+
     // MARK: Requests
 
     func get<T: Decodable>(
@@ -86,8 +91,11 @@ final class APIClient: Sendable {
         let response = try send(APIRequest("GET", "/v1/topology"))
         let topology = try response.decode(TopologyDocument.self)
         // A node that announces a loopback address cannot be reached from another machine.
-        let learned = topology.nodes.filter { $0.health == "alive" }.map { endpoint(of: $0) }
-            .filter { !$0.isLoopback || response.endpoint.isLoopback }.prefix(Self.learnedLimit)
+        let avoided = state.withLock { $0.avoidedNodeID }
+        let learned = topology.nodes.filter { $0.health == "alive" && $0.id != avoided }.map {
+            endpoint(of: $0)
+        }
+        .filter { !$0.isLoopback || response.endpoint.isLoopback }.prefix(Self.learnedLimit)
         state.withLock { state in
             let known = state.endpoints
             state.endpoints += learned.filter { !known.contains($0) }

@@ -163,6 +163,7 @@ struct NodeCommand: ParsableCommand {
         func run() throws {
             let client = try options.client()
             let member = try client.node(named: node)
+            client.avoid(nodeID: member.id)
             let removal = Change(APIRequest("DELETE", "/v1/nodes/\(member.id)"))
             do {
                 guard try removal.apply(with: client, change, output: options.output) != nil
