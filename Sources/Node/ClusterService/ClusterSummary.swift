@@ -72,6 +72,7 @@ package struct ClusterSummary: Hashable, Sendable {
             health = .failing
         } else if !view.state.slots.isComplete || nodes[0] < view.state.nodes.count
             || view.state.seal != nil || !replicasBehind.isEmpty
+            || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
         {
             health = .degraded
         } else {
@@ -87,4 +88,9 @@ package struct ClusterSummary: Hashable, Sendable {
         }
         return max(0, alive.count - (voters.count / 2 + 1))
     }
+}
+
+extension ClusterState {
+    /// The members that have joined by themselves, and do not have their roles yet.
+    var waitingNewcomers: [NodeID] { formation.newcomers.map(\.id).filter { nodes[$0] != nil } }
 }

@@ -89,6 +89,15 @@ import Testing
         #expect(summary(draft).health == .degraded)
     }
 
+    @Test func `a member that waits for its role degrades, and a node outside does not`() {
+        var draft = ViewDraft.three
+        for (number, health) in [(9, ClusterHealth.healthy), (3, .degraded)] {
+            draft.state.formation.newcomers[node(number)] = Newcomer(
+                id: node(number), address: address(number), replicasPerShard: 1)
+            #expect(summary(draft).health == health)
+        }
+    }
+
     @Test func `no leader is a failure, and a sealed cluster is degraded`() {
         var draft = ViewDraft.three
         draft.leader = nil

@@ -21,8 +21,8 @@ package struct Finding: Hashable, Sendable {
         case noLeader = "no_leader"
         /// Two nodes lead the cluster, each with a log of its own.
         case secondLeader = "second_leader"
-        /// The answering node was started with `--founders`, and waits for them or for its role.
-        /// Only a warning if it is a member of a cluster that has slots.
+        /// A node with `--founders` waits for them, or for its role. Only a warning in a cluster
+        /// that has slots.
         case notFormed = "not_formed"
         /// Some slots have no owner. Commands on their keys fail.
         case slotsUnassigned = "slots_unassigned"

@@ -129,12 +129,17 @@ package struct FindingRules: Sendable {
     }
 
     private var notFormed: [Finding] {
-        guard let obstacle = view.condition.notFormed else { return [] }
-        let finding = Finding(
-            .notFormed, of: "node:\(view.selfID)", obstacle,
-            remedy: "it goes on by itself when the cause is gone",
-            [.request(method: "GET", path: "/readyz?verbose", to: view.selfID)])
-        return [finding.lowered(to: .warning, if: state.slots.assignedCount > 0)]
+        let own = view.condition.notFormed
+        var waiting = state.waitingNewcomers.filter { own == nil || $0 != view.selfID }
+            .map { (node: $0, evidence: "\(name($0)) has joined, and waits for its role") }
+        if let own { waiting.insert((view.selfID, own), at: 0) }
+        return waiting.map { node, evidence in
+            Finding(
+                .notFormed, of: "node:\(node)", evidence,
+                remedy: "it goes on by itself when the cause is gone",
+                [.request(method: "GET", path: "/readyz?verbose", to: node)]
+            ).lowered(to: .warning, if: state.slots.assignedCount > 0)
+        }
     }
 
     private func nodeDown(_ node: ClusterNode) -> Finding? {

@@ -76,7 +76,7 @@ struct ClusterCondition {
                 "a primary that is gone is replaced without being asked"
             )
         case .notJoining: return ([.joining], "this node stays in its cluster")
-        case .formed: return ([.notFormed], "this node waits for no founder")
+        case .formed: return ([.notFormed], "no node waits for its founders or its role")
         }
     }
 }
