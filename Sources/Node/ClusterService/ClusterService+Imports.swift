@@ -229,8 +229,12 @@ extension ClusterState {
 
 extension ImportError {
     /// The error as the record of the job keeps it.
-    package var clusterError: ClusterError {
+    ///
+    /// - Parameter isOfUpload: Its client repeats what can be retried. That does not help if the
+    ///   cluster has refused the keys for a minute.
+    package func clusterError(isOfUpload: Bool) -> ClusterError {
         switch self {
+        case .notTaken where isOfUpload: .unsupported("\(self)")
         case .notReached(let address, _): .unreachable(address: "\(address)")
         case .notTaken, .historyLost, .busy, .emptied, .interrupted: .notReady("\(self)")
         case .notRDB, .unknownVersion, .damaged, .wrongChecksum, .protocolBroken, .refused,

@@ -202,7 +202,9 @@ extension ImportDocument {
         guard let total = progress.totalKeyCount, total > 0, progress.copiedKeyCount > 0 else {
             return
         }
-        let share = isCopying ? min(1, Double(progress.copiedKeyCount) / Double(total)) : 1
+        // An upload has only written keys to wait for.
+        let done = progress.copiedKeyCount - (order.upload == nil ? 0 : progress.waitingKeyCount)
+        let share = isCopying ? min(1, Double(max(1, done)) / Double(total)) : 1
         percent = (share * 1_000).rounded() / 10
         if isCopying { eta_ms = Int64(min(elapsed * (1 - share) / share, 1e15)) }
     }

@@ -67,7 +67,7 @@ struct ImportRun: Sendable {
                 "all nodes that had the source's password have stopped; start the import again")
         }
         log.warning("import failed", metadata: ["reason": "\(error)"])
-        await end(.failed(error.clusterError))
+        await end(.failed(error.clusterError(isOfUpload: upload != nil)))
     }
 
     /// A process that takes over waits until the former one writes no more. Meanwhile it gets the

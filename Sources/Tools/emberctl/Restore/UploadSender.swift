@@ -6,10 +6,12 @@ import Glibc
 /// The node says which byte it wants next. So this also goes on with the import of an interrupted
 /// run, and begins again when the cluster has lost keys in a failover.
 struct UploadSender {
-    /// How often a new import is started because the node of the last one is gone.
+    /// How often a new import is started because the last one was interrupted.
     private static let startLimit = 3
     /// The nodes end an import that stalls for a minute, unless they have no leader.
     private static let stallLimit = Duration.seconds(150)
+    /// The cluster notices a dead node much sooner than this.
+    private static let silenceLimit = Duration.seconds(45)
     private static let pollInterval = Duration.milliseconds(50)
 
     private let upload: BackupUpload
@@ -25,10 +27,8 @@ struct UploadSender {
     /// Returns the last import when it has ended, in whatever state.
     func send() throws -> OperationDocument {
         var operation = try attempt()
-        // Only the process that has run an import knows how many bytes it got.
-        for _ in 1..<Self.startLimit
-        where operation.error != nil && operation.import?.bytes_copied == nil {
-            Terminal.note("The node that took the keys is gone. The restore begins again.")
+        for _ in 1..<Self.startLimit where operation.error?.retryable == true {
+            Terminal.note("The import was interrupted. The restore begins again.")
             operation = try attempt()
         }
         return operation
@@ -72,11 +72,11 @@ struct UploadSender {
                 operation = try read(operation.id)
             }
         }
-        // The import cannot know why its client was silent.
-        if operation.error != nil, operation.import?.bytes_copied != nil,
-            let failure = receiver.failure
+        // The node lives and has waited in vain, so a new import would fare no better.
+        if operation.error != nil, let failure = receiver.failure,
+            receiver.failingTime > Self.silenceLimit
         {
-            Terminal.note("\("warning:", .yellow) the last piece was not sent: \(failure)")
+            throw failure
         }
         return operation
     }
@@ -100,6 +100,9 @@ private struct Receiver {
     private var client: APIClient?
     /// Why the last piece did not arrive; nil if it did.
     private(set) var failure: CommandError?
+    private var deliveredAt = ContinuousClock.now
+
+    var failingTime: Duration { deliveredAt.duration(to: .now) }
 
     init(of operation: OperationDocument, behind endpoint: Endpoint, client: APIClient) throws {
         let node = try client.topology().node(withID: operation.import?.node_id ?? "")
@@ -117,7 +120,9 @@ private struct Receiver {
             ?? APIClient(endpoints: [endpoints[0]], credentials: credentials, retryTimeout: .zero)
         (self.client, failure) = (client, nil)
         do {
-            return try client.send(request).decode()
+            let response = try client.send(request)
+            deliveredAt = .now
+            return try response.decode()
         } catch let error as CommandError {
             if error.code == .operationEnded { return nil }
             guard error.code == .wrongNode || error.status == .unavailable else { throw error }
@@ -151,15 +156,18 @@ private struct UploadProgress {
             if (next, report.keys_copied) != (offset, keyCount) { changedAt = .now }
             (offset, keyCount) = (next, report.keys_copied)
         }
+        let progress = OperationProgress(
+            label: "restoring", fraction: operation.progress.fraction,
+            details: [Format.count(keyCount, "key")]
+                + operation.blockers.prefix(1).map { "waiting: \($0.message)" })
         if offset < total, stallTime < .seconds(2) {
             bar.show("restoring", bytes: offset, of: total)
         } else {
-            let progress = operation.progress
-            bar.show("restoring", fraction: progress.fraction, details: progress.details)
+            bar.show(progress.label, fraction: progress.fraction, details: progress.details)
         }
         guard !Terminal.isInteractive(STDERR_FILENO), notedAt.duration(to: .now) >= .seconds(10)
         else { return }
         notedAt = .now
-        Terminal.note("\(operation.progress.summary)")
+        Terminal.note("\(progress.summary)")
     }
 }
