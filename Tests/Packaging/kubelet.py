@@ -155,7 +155,7 @@ class Pod:
             self.process = subprocess.Popen(
                 ["nsenter", f"--net=/run/netns/{self.host}", "unshare", "--mount", "--pid",
                  "--kill-child", "bash", "-ec", "\n".join(script)],
-                stdin=subprocess.DEVNULL, stdout=log, stderr=log)
+                stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
         self.starts += 1
         (FOLDER / f"pods/{self.name}.exec").write_text(
             f"exec nsenter --target $(pgrep --parent {self.process.pid}) --net --mount --pid "
