@@ -41,9 +41,9 @@ import Testing
 
     @Test func `fields and values of a later version are tolerated`() throws {
         let json = """
-            {"id": "1", "kind": "defrag", "state": "running", "phase": "new_phase", "subject": "disk:7",
-             "created_by": "", "created_at": "", "revision": 1, "is_cancellable": true, "defrag": {},
-             "request": {"defrag": {"depth": 3}},
+            {"id": "1", "kind": "defrag", "state": "running", "phase": "new_phase",
+             "subject": "disk:7", "created_by": "", "created_at": "", "revision": 1,
+             "is_cancellable": true, "defrag": {}, "request": {"defrag": {"depth": 3}},
              "blockers": [{"code": "busy_disk", "subject": "", "message": "busy", "more": 1}]}
             """
         let operation: OperationDocument = try reply(200, json).decode()

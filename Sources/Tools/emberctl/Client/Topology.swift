@@ -12,8 +12,11 @@ extension TopologyDocument {
 
     func shard(withID id: String) -> ShardDocument? { shards.first { $0.id == id } }
 
-    /// The node's address, or its short id if it is no member.
-    func name(ofNode id: String) -> String { node(withID: id)?.address ?? Format.id(id) }
+    /// The node's address, or its short id if it has none.
+    func name(ofNode id: String) -> String {
+        guard let node = node(withID: id), !node.host.isEmpty else { return Format.id(id) }
+        return node.address
+    }
 
     /// The shard's short id, and the address of its primary.
     func name(ofShard id: String) -> String {

@@ -11,9 +11,9 @@ struct FailoverCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "failover", abstract: "Makes a replica the primary of its shard.",
         discussion: """
-            'graceful' asks the primary to hand over, and loses no write. 'forced' does not ask it, \
-            and takes a replica that is in sync. 'unsafe' takes any replica, and loses what that \
-            lacks.
+            'graceful' asks the primary to hand over, and loses no write. 'forced' does not ask \
+            it, and takes a replica that is in sync. 'unsafe' takes any replica, and loses what \
+            that lacks.
             """)
 
     @Argument(help: ArgumentHelp("The shard, or its primary.", valueName: "shard-or-node"))

@@ -27,7 +27,8 @@ struct NodeCommand: ParsableCommand {
                 rightAligned: ["SLOTS"])
             for node in nodes {
                 let texts = [
-                    Format.id(node.id), node.address, Endpoint.authority(node.host, node.http_port),
+                    Format.id(node.id), node.shownAddress,
+                    node.host.isEmpty ? "-" : Endpoint.authority(node.host, node.http_port),
                     node.role, Format.id(node.shard_id), Format.count(node.slot_count),
                     node.zone.isEmpty ? "-" : node.zone,
                 ]
@@ -63,6 +64,14 @@ struct NodeCommand: ParsableCommand {
                 address: address.text, bus_port: address.busPort,
                 take_over_address: takeOverAddress ? true : nil)
             var join = Change(try APIRequest("POST", "/v1/nodes", json: body))
+            let member = takeOverAddress ? nil : try? client.node(named: address.text)
+            if let member, member.health != "alive" {
+                let id = Format.id(member.id)
+                throw CommandError(
+                    "\(address.text) is the address of member \(id), which is down",
+                    hint: "if a new node runs there, add --take-over-address, and then remove "
+                        + "the old member")
+            }
             if takeOverAddress {
                 // The plan is empty, because a member is listed at that address.
                 join.unplannedSteps = ["add \(address.text) in place of the member that is gone"]
@@ -71,9 +80,7 @@ struct NodeCommand: ParsableCommand {
                 return try join.start(with: client, change, follow, output: options.output)
             }
             let replication = try Replication(of: replicaOf, client, follow, options.output)
-            if !takeOverAddress, let member = try? client.node(named: address.text) {
-                return try replication.attach(member, change)
-            }
+            if let member { return try replication.attach(member, change) }
             try add(by: join, then: replication)
         }
 
@@ -171,8 +178,9 @@ struct NodeCommand: ParsableCommand {
             } catch let error as CommandError where error.code == .notFound {
                 // An attempt whose reply was lost has removed it.
             }
+            let name = member.host.isEmpty ? Format.id(member.id) : member.address
             try options.output.print(member) {
-                ["\(member.address) is removed. If it runs, it is now a cluster of its own."]
+                ["\(name) is removed. If it runs, it is now a cluster of its own."]
             }
         }
     }

@@ -91,7 +91,7 @@ extension ClusterStatus {
             table.add([
                 StyledText(isFirst ? Format.id(node.shard_id) : ""),
                 StyledText(isFirst ? Format.slots(shard?.slots ?? [], limit: 2) : ""),
-                StyledText(Format.id(node.id)), StyledText(node.address),
+                StyledText(Format.id(node.id)), StyledText(node.shownAddress),
                 StyledText(node.role),
                 StyledText(node.zone.isEmpty ? "-" : node.zone), Self.state(of: node, link),
                 Self.lag(link),
@@ -161,6 +161,9 @@ extension ClusterDocument {
 }
 
 extension NodeDocument {
+    /// A member has no address after another node has taken it over.
+    var shownAddress: String { host.isEmpty ? "-" : address }
+
     var styledHealth: StyledText {
         let name = health == "left" ? "stopped" : health
         return StyledText(name, health == "alive" ? .green : health == "suspect" ? .yellow : .red)
