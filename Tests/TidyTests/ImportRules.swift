@@ -146,6 +146,8 @@ enum ImportRules {
             "typealias", "struct", "class", "enum", "protocol", "let", "var", "func",
         ]
         return file.code(has: "import").compactMap { offset in
+            // An operation has a field of this name.
+            if offset > 0, file.code[offset - 1] == UInt8(ascii: ".") { return nil }
             let range = file.range(ofLine: file.line(at: offset))
             let rest = String(decoding: file.code[offset..<range.upperBound], as: UTF8.self)
             let words = rest.split(whereSeparator: { $0 == " " || $0 == ";" }).dropFirst()

@@ -43,9 +43,10 @@ extension ClusterService {
         let state = view.state
         let keys = try await weighSlots(.keys)
         var shards: Set<ShardID> = []
-        for shard in state.shards {
-            let slots = state.slots.slots(of: shard.id).intersection(upload.slots)
-            guard !slots.isEmpty else { continue }
+        // In the order of their slots.
+        for run in state.slots.runs where !shards.contains(run.shard) {
+            let slots = state.slots.slots(of: run.shard).intersection(upload.slots)
+            guard let shard = state.shards[run.shard], !slots.isEmpty else { continue }
             guard slots.subtracting(keys.slots).isEmpty else {
                 throw .notReady("the primary of shard \(shard.id.short) does not answer")
             }
