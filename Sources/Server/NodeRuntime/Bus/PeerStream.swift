@@ -193,7 +193,8 @@ final class PeerStream {
         state = .greeting(channel)
         loop.scheduleTask(in: Self.greetingTimeout) {
             if case .greeting(channel) = bound.value.state {
-                bound.value.failed(BusSecurityError.malformed("it did not greet; has it a secret?"))
+                let reason = "it did not greet in time; it has no secret, or is stalled"
+                bound.value.failed(BusSecurityError.malformed(reason))
                 channel.close(promise: nil)
             }
         }
