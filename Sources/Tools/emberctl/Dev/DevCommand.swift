@@ -138,7 +138,8 @@ struct DevCommand: ParsableCommand {
             }
             try cluster.lock()
             let nodes = try node.map { [try cluster.node(named: $0)] } ?? cluster.nodes
-            let count = try DevCommand.end(nodes, with: SIGTERM)
+            // Nodes whose data is removed need not take the time to stop in order.
+            let count = try DevCommand.end(nodes, with: clean ? SIGKILL : SIGTERM)
             let stopped = "Stopped \(Format.count(count, "node"))"
             guard clean else {
                 return place.output.say(
