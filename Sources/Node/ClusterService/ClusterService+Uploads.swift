@@ -78,11 +78,16 @@ extension ClusterState {
         }
     }
 
+    /// By the order of the log. Ids follow the clocks of the nodes.
+    fileprivate var lastImport: Job? {
+        jobs.filter { $0.importOrder != nil }.max { $0.revision < $1.revision }
+    }
+
     /// The last import, if it is an upload that has ended without all its keys.
     var unfinishedUpload: Job? {
-        // Ids follow the clocks of the nodes, and revisions follow the log.
-        let last = jobs.filter { $0.importOrder != nil }.max { $0.revision < $1.revision }
-        guard let last, last.importOrder?.upload != nil, last.status.isEnded else { return nil }
+        guard let last = lastImport, last.importOrder?.upload != nil, last.status.isEnded else {
+            return nil
+        }
         return last.status == .succeeded ? nil : last
     }
 }
@@ -100,9 +105,13 @@ extension ChangePlan {
             return warnings.append(.repeatsUpload(job.id, keyCount: count))
         }
         let place = upload.slots.count == HashSlot.count ? "the cluster has" : "these slots have"
-        let message =
+        var message =
             "\(place) \(count) keys already; remove them, or let keys of the same name be "
             + "overwritten (merge)"
+        // A job that has all bytes ends without its client.
+        if let job = state.lastImport, job.status == .succeeded, job.importOrder?.upload == upload {
+            message = "operation \(job.id) has finished this upload, and " + message
+        }
         let blocker = Blocker(code: .holdsKeys, subject: "cluster:\(state.id)", message: message)
         blockers.append(.blocked([blocker]))
     }

@@ -78,6 +78,7 @@ import Testing
             Exchanges.startUpload(in: api.cluster)
             api.cluster.apply(.endJob(Exchanges.job, .succeeded, at: StubCluster.created))
             try await expect(Self.upload(), blockedBy: "holds_keys", at: api)
+            #expect(try await api.send(Self.upload()).text.contains("has finished this upload"))
         }
     }
 

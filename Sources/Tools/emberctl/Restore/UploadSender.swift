@@ -41,7 +41,7 @@ struct UploadSender {
             return try Interrupt.catching { try feed(operation, at: response.endpoint) }
         } catch var error as CommandError {
             if error.status == .interrupted {
-                Terminal.note("The restore is unfinished. Its import fails in a minute.")
+                Terminal.note("The restore is unfinished. Its import waits a minute for the rest.")
                 Terminal.note("  Finish it:  run the same command again, now or later")
                 Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
             } else {
