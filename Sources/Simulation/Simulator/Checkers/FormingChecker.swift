@@ -2,10 +2,11 @@ import ClusterEngine
 import EmberCluster
 import NodeDriver
 import ShardReplication
+import WireCodec
 
-/// D18: nodes with the same founders never make two clusters. The first layout spreads each shard
-/// over the zones. A node that was removed stays out. A node that has joined by itself becomes the
-/// primary of slots only with the first layout, or after it has copied their keys.
+/// D18: nodes with the same founders never make two clusters, and a founding has the promise of
+/// every founder. The first layout spreads each shard over the zones. A node that was removed stays
+/// out. A later node becomes the primary of slots only after it has copied their keys.
 final class FormingChecker: Checker {
     /// The cluster of each node that is more than blank, by the identity on its disk.
     private var homes: [Int: (node: NodeID, cluster: ClusterID)] = [:]
@@ -15,6 +16,30 @@ final class FormingChecker: Checker {
     private var laidOut: Set<ClusterID> = []
     /// The latest revision of each cluster whose primaries were checked.
     private var checked: [ClusterID: Revision] = [:]
+    /// The bus ports of the nodes that have each promise on their disks.
+    private var promises: [FoundingAttempt: Set<UInt16>] = [:]
+
+    func decided(_ action: EngineAction, by node: SimNode, in world: World) {
+        guard world.plan.settings.forming.isOn else { return }
+        switch action.change?.command.action {
+        case .formation(.promise(let attempt)):
+            promises[attempt, default: []].insert(node.address.busPort)
+        case .formation(.decide(let attempt)):
+            let promised = promises[attempt] ?? []
+            let founders = world.plan.settings.forming.founders
+            guard let missing = founders.first(where: { !promised.contains($0.busPort) }) else {
+                return
+            }
+            world.fail("D18", "a cluster is founded without the promise of \(missing.resp)")
+        default: break
+        }
+        // Wiped founders could make a second cluster with it.
+        if case .message(.request(_, .formation(let status, _)), _) = action, status.stage.isBlank,
+            let id = node.identity?.node, removed.contains(id)
+        {
+            world.fail("D18", "\(world.describe(node)) was removed, and calls itself blank")
+        }
+    }
 
     func dataStepped(_ node: SimNode, in world: World) {
         guard world.plan.settings.forming.isOn, let process = node.process,

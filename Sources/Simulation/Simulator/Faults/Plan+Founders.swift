@@ -33,6 +33,8 @@ extension Plan {
         plan.faultDuration = 6 * second
         if shape <= 3, plan.nodeCount > 2 {
             plan.startCoordinatorTwice(&random)
+        } else if shape == 4, plan.nodeCount > 2 {
+            plan.isolateWipedPair(&random)
         } else {
             plan.startLate(&random)
             plan.addFaults(
@@ -75,6 +77,16 @@ extension Plan {
         }
         if random.chance(400) {
             add(Fault(at: Self.drawTime(8_000..<20_000, &random), .remove(random.below(all))))
+        }
+    }
+
+    /// The coordinator and another founder lose their disks, and reach only each other.
+    private mutating func isolateWipedPair(_ random: inout SplitMix64) {
+        let at = Self.drawTime(1_000..<8_000, &random)
+        let everybody: UInt64 = (1 << UInt64(nodeCount + spareCount)) - 1
+        add(Fault(at: at, .split(0b11, everybody & ~0b11), for: 7 * Self.second))
+        for node in 0..<2 {
+            add(Fault(at: at, .wipe(node), for: Self.drawTime(50..<2_000, &random)))
         }
     }
 
