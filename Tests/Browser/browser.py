@@ -59,7 +59,7 @@ class Browser:
         while not (value := self.run(script)):
             assert time.monotonic() < deadline, (
                 script, self.run("document.body.innerText"), self.seen("Runtime.exceptionThrown"))
-            time.sleep(0.05)
+            time.sleep(0.1)
         return value
 
     def type(self, selector, text):

@@ -10,9 +10,13 @@ import socket
 import subprocess
 import threading
 import time
+import urllib.error
 import urllib.request
 
 PORTS = range(16701, 16707)
+# The browser takes the processors for seconds. That must cause no election and no failover.
+TIMEOUTS = ["--heartbeat-interval-ms", "400", "--election-timeout-ms", "3000",
+            "--lease-ms", "10000", "--probe-interval-ms", "1500", "--probe-timeout-ms", "1000"]
 
 
 def slot_of(key):
@@ -45,7 +49,7 @@ class Cluster:
         self.api("/v1/cluster/bootstrap?wait=60s", {
             "nodes": [{"address": f"127.0.0.1:{port}"} for port in PORTS], "replicas_per_shard": 1})
         self.await_health()
-        self.write(f"user:{number}" for number in range(40_000))
+        until(lambda: self.write(f"user:{number}" for number in range(40_000)))
         threading.Thread(target=self.keep_busy, daemon=True).start()
 
     def start(self, port):
@@ -53,7 +57,7 @@ class Cluster:
             self.processes[port] = subprocess.Popen(
                 [self.program, "--data-dir", str(port), "--port", str(port),
                  "--zone", "eu-west-" + "abc"[port % 3], "--cluster-secret-file", "secret",
-                 "--bootstrap-token-file", "token"], cwd=self.folder, stderr=log)
+                 "--bootstrap-token-file", "token", *TIMEOUTS], cwd=self.folder, stderr=log)
         until(lambda: self.api("/v1/cluster", port=port))
 
     def kill(self, port):
@@ -72,8 +76,16 @@ class Cluster:
         request = urllib.request.Request(
             self.url(port) + path, body and json.dumps(body).encode(), method=method,
             headers={"Authorization": f"Bearer {self.token}", "Content-Type": "application/json"})
-        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as reply:
-            return json.loads(reply.read() or "null")
+        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        for tries_left in reversed(range(20)):
+            try:
+                with opener.open(request) as reply:
+                    return json.loads(reply.read() or "null")
+            except urllib.error.HTTPError as error:
+                # A busy machine causes elections.
+                if error.code not in (503, 504) or tries_left == 0:
+                    raise
+                time.sleep(0.5)
 
     def await_health(self):
         until(lambda: self.api("/v1/cluster")["health"] == "healthy"
@@ -92,8 +104,8 @@ class Cluster:
         return self.api("/v1/tokens", {"name": name, "user": name})["secret"]
 
     def write(self, keys):
-        """Sets the keys at their primaries. Some parts of the slots get longer values."""
-        slots = {key: slot_of(key) for key in keys}
+        """Returns whether all keys were set. Some ranges of slots get longer values."""
+        slots, replies = {key: slot_of(key) for key in keys}, set()
         for shard in self.shards():
             commands = [("AUTH", "bootstrap", self.token)] + [
                 ("SET", key, "x" * int(40 + 500 * math.sin(slot / 1500) ** 8))
@@ -104,9 +116,9 @@ class Cluster:
                 connection.sendall("".join(
                     f"*{len(words)}\r\n" + "".join(f"${len(word)}\r\n{word}\r\n" for word in words)
                     for words in commands).encode())
-                with connection.makefile("rb") as replies:
-                    for _ in commands:
-                        replies.readline()
+                with connection.makefile("rb") as lines:
+                    replies.update(lines.readline() for _ in commands)
+        return replies == {b"+OK\r\n"}
 
     def keep_busy(self):
         numbers = random.Random(1)

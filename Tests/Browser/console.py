@@ -126,7 +126,7 @@ def check_overview(page, cluster):
     page.portraits("overview")
     for measure in ("keys", "memory", "traffic"):
         page.click(measure.capitalize())
-        page.wait("!!$('.scale')")
+        page.wait(f"$('[name={measure}]').ariaPressed === 'true' && !!$('.scale')")
         assert page.run(
             "const slot = $('.legend a').hash.split('/').pop();"
             "$$('.fill').findLast((path) => path.getAttribute('d'))"
@@ -209,13 +209,13 @@ def check_move(page, cluster):
     assert page.painted(3999) == before and page.painted(3999, ".moving > .shade")
     assert page.run("document.getAnimations().some((one) => one.animationName === 'march')")
     page.open(operation, "Moves")
-    page.act("Pause", "Update operation")
+    page.act("Pause", "Pause migration")
     page.see("paused", ".title")
     page.portraits("migration")
     page.open("/", "paused")
     page.portraits("moving")
     page.open(operation, "Moves")
-    page.act("Resume", "Update operation")
+    page.act("Resume", "Resume migration")
     cluster.api(f"/v1{operation}", {"bytes_per_second": 0}, "PATCH")
     page.see("succeeded", ".title")
     page.open("/", "Healthy")
@@ -267,9 +267,9 @@ def check_handovers(page, cluster):
 def check_hostile_text(page, cluster):
     node = cluster.node("self")
     cluster.api("/v1/nodes/self", {"zone": ATTACK}, "PATCH")
-    cluster.write([ATTACK])
+    until(lambda: cluster.write([ATTACK]))
     page.open("/", "Healthy")
-    page.act("Pause failover", "Automate", reason=ATTACK)
+    page.act("Pause failover", "Pause automatic", reason=ATTACK)
     for path in ("/", "/nodes", f"/nodes/{node['id']}", f"/shards/{node['shard_id']}", "/audit",
                  f"/slots/{slot_of(ATTACK)}", f"/key?name={ATTACK}"):
         page.open(path, ATTACK)
@@ -289,7 +289,7 @@ def check_dead_primary(page, cluster):
     until(lambda: page.painted(shard["slots"][0]["start"], ".bad > .shade"))
     page.portraits("incident")
     page.open("/?color=keys", "not reported")
-    page.act("Resume failover", "Automate")
+    page.act("Resume failover", "Resume automatic")
     page.see("Degraded", "h1")
 
     page.open("/operations?kind=failover", "process ended")

@@ -11,6 +11,8 @@ import { commandBlock, muted, notice, subjectLink } from "./widgets.js";
 
 /** In milliseconds: the pause in typing after which the plan is asked for. */
 const TYPING_DELAY = 250;
+/** Enough to outlast the election of a leader. */
+const TRY_LIMIT = 4;
 
 export const field = (label, control) => el("label.field", label, control);
 
@@ -66,7 +68,7 @@ class ChangeDialog {
       ? { values, change: this.action.request(values), key: randomKey(), remark }
       : null);
     this.draw();
-    await new Promise((resolve) => setTimeout(resolve, delay));
+    await sleep(delay);
     if (!attempt || attempt !== this.attempt) return;
     try {
       attempt.plan = await request(
@@ -99,7 +101,7 @@ class ChangeDialog {
     [this.isSending, attempt.error] = [true, null];
     this.draw();
     try {
-      const reply = await request(change.path, change);
+      const reply = await sendWithRetries(change);
       this.dialog.close();
       if (action.startsOperation) location.hash = `#/operations/${reply.id}`;
     } catch (error) {
@@ -121,7 +123,7 @@ class ChangeDialog {
       el(
         "div.plan",
         { ariaLive: "polite" },
-        attempt ? planView(attempt) : muted("Fill in the form to see the plan."),
+        attempt ? planView(attempt, action.title) : muted("Fill in the form to see the plan."),
       ),
       attempt && commands(action, attempt),
       el(
@@ -137,20 +139,40 @@ class ChangeDialog {
   }
 }
 
-function planView({ plan, error, remark }) {
+/** All changes here can be repeated: each has a key, or sets a state. */
+async function sendWithRetries(change) {
+  for (let count = 1; ; count += 1) {
+    try {
+      return await request(change.path, change);
+    } catch (error) {
+      if (!error.problem?.retryable || count === TRY_LIMIT) throw error;
+      await sleep(error.problem.retry_after_ms ?? 500);
+    }
+  }
+}
+
+const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
+
+function planView({ plan, error, remark }, title) {
   const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
   return [
     remark && notice("info", remark),
     !plan && !error && muted("Asking the cluster…"),
     plan?.plan.length === 0 && blockers.length === 0 && muted("There is nothing to do."),
-    plan?.plan.length > 0 && el("ol.steps", plan.plan.map(step)),
+    plan?.plan.length > 0 &&
+      el(
+        "ol.steps",
+        plan.plan.map((one) => step(one, title)),
+      ),
     plan?.warnings.map((warning) => notice("warn", `${capitalized(warning)}.`)),
     blockers.map(({ subject, message }) => notice("bad", subjectLink(subject), `: ${message}`)),
     error && blockers.length === 0 && notice("bad", error.message),
   ];
 }
 
-function step({ action, subject, slots = [] }) {
+function step({ action, subject, slots = [] }, title) {
+  // These steps do not say whether they pause or resume.
+  if (["automate", "update_operation"].includes(action)) return el("li", title);
   return el(
     "li",
     action === "move_slots"
@@ -166,16 +188,13 @@ function step({ action, subject, slots = [] }) {
 function commands(action, { values, change: { method, path, body } }) {
   const { reason } = values;
   const emberctl = [
-    "emberctl",
-    ...action.command(values),
-    ...(reason ? ["--reason", reason] : []),
-    "--endpoints",
-    location.origin,
-  ];
+    ["emberctl", ...action.command(values)],
+    ["--endpoints", location.origin, ...(reason ? ["--reason", reason] : [])],
+  ].map((line) => line.map(quoted).join(" "));
   const headers = reason ? { "X-Reason": reason } : {};
   return [
     el("h3", "The same with emberctl"),
-    commandBlock(emberctl.map(quoted).join(" ")),
+    commandBlock(emberctl.join(" \\\n  ")),
     el("h3", "The same with curl"),
     commandBlock(
       curl(

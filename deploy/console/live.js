@@ -136,7 +136,8 @@ async function followEvents() {
   }
   streaming = null;
   // A stream that was refused must not cause a read, which would ask for the next stream at once.
-  if (live.isStreaming) invalidate();
+  if (live.isStreaming && resources.has(SUMMARY)) resources.get(SUMMARY).isOutdated = true;
   live.isStreaming = false;
+  poll();
   redraw();
 }
