@@ -66,7 +66,7 @@ struct Backup: ParsableCommand {
             let start = RFC3339.string(milliseconds: NodeClock.wallMilliseconds())
             try client.topology()
             let fresh = ["consistency": "linearizable"]
-            let snapshot: SnapshotDocument = try client.get("/v1/raft/snapshot", query: fresh)
+            let snapshot = try snapshot(from: client, query: fresh)
             let settings: ClusterConfigDocument = try client.get("/v1/cluster/config", query: fresh)
             let users = try client.list("/v1/users", \UserListDocument.users, query: fresh)
             let topology: TopologyDocument = try client.get("/v1/topology", query: fresh)
@@ -87,6 +87,23 @@ struct Backup: ParsableCommand {
                 }, snapshot: snapshot)
             try writer.commit(manifest)
             return manifest
+        }
+
+        /// The first read that needs the role and a leader.
+        private func snapshot(
+            from client: APIClient, query: [String: String]
+        ) throws -> SnapshotDocument {
+            var request = APIRequest("GET", "/v1/raft/snapshot", query: query)
+            // A node waits some seconds for a leader before it refuses.
+            request.timeout = .seconds(15)
+            do {
+                return try client.send(request).decode()
+            } catch var error as CommandError where error.code == .noQuorum {
+                error.hint =
+                    "a backup needs a Raft leader; without one, 'redis-cli --rdb FILE' still "
+                    + "saves the keys of a single node"
+                throw error
+            }
         }
 
         private func requireOwners(in topology: TopologyDocument) throws {
