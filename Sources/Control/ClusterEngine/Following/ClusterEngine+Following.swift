@@ -36,8 +36,9 @@ extension ClusterEngine {
         guard isPulling, !isForcedSoleVoter, follower.dispute != nil || !isFed(at: now),
             follower.isRequestDue(at: now)
         else { return }
-        // There is nobody to ask now, so the next attempt comes after a pause.
-        guard let address = pullSource() else { return follower.failed(at: now) }
+        // There is nobody to ask now, or another node has taken the chosen member's address over.
+        // The next attempt comes after a pause.
+        guard let address = pullSource(), address != .none else { return follower.failed(at: now) }
         let id = local.nextRequestID()
         let request = TopologyRequest(
             committed: raft.commitIndex, last: raft.lastPosition,
