@@ -170,6 +170,9 @@ struct SettingsReader {
         let origin = origin("founders")
         problems += found.map { "\(origin): \($0)" }
         settings.engine.forming.founders = targets
+        // Members look for lost founders only when they have missed the leader for a whole lease.
+        let searchTime = settings.engine.leaseLength + Duration.milliseconds(1_500)
+        settings.engine.forming.graceTime = max(settings.engine.forming.graceTime, searchTime)
     }
 
     private mutating func completePorts() {
