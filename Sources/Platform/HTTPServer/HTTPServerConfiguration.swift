@@ -37,7 +37,8 @@ package struct HTTPServerConfiguration: Sendable {
     package var bodyLimit = 256 * 1024
     /// Maximum number of replies that are streams. At most a quarter of ``connectionLimit`` counts,
     /// so that other requests have room. Lower: fewer clients can follow events. Higher: each costs
-    /// a connection and up to ``HTTPStream/bufferLimit`` bytes.
+    /// a connection and up to ``HTTPStream/bufferLimit`` bytes. Streams with an end and those
+    /// without one are counted separately.
     package var streamLimit = 64
     /// A stream without news sends a heartbeat after this time. Lower: more traffic. Higher:
     /// proxies close quiet streams (often after 60 s), and vanished clients are noticed later.

@@ -31,7 +31,9 @@ final class HTTPStreams: Sendable {
             if state.isClosed || (state.isEnding && stream.isEndless) {
                 return .shuttingDown(isRead: true, wasStarted: false)
             }
-            guard state.streams.count < limit else { return .tooManyStreams }
+            // Clients that follow events must not keep a backup out.
+            let alike = state.streams.values.filter { $0.isEndless == stream.isEndless }
+            guard alike.count < limit else { return .tooManyStreams }
             state.streams[ObjectIdentifier(stream)] = stream
             return nil
         }
