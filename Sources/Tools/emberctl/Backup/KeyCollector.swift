@@ -62,8 +62,14 @@ struct KeyCollector {
             return
         }
         do {
-            let fresh = try client.topology()
-            if fresh.revision >= topology.revision { topology = fresh }
+            let response = try client.send(APIRequest("GET", "/v1/topology"))
+            let fresh = try response.decode(TopologyDocument.self)
+            if fresh.cluster_id != topology.cluster_id {
+                // The node was removed or wiped meanwhile. The client skips it from now on.
+                client.demote(response.endpoint)
+            } else if fresh.revision >= topology.revision {
+                topology = fresh
+            }
         } catch let error as CommandError where error.status == .unavailable {
             // The last topology serves until a node answers again.
         }
