@@ -160,6 +160,15 @@ private final class Producers: Sendable {
         }
     }
 
+    @Test func `endless streams leave room for one that ends`() async throws {
+        try await withServer({ $0.connectionLimit = 8 }) { server, _ in
+            let clients = try (0..<2).map { _ in try HTTPClient(port: server.port) }
+            for client in clients { #expect(try await client.get("/quiet").status == 200) }
+            #expect(try await HTTPClient(port: server.port).get("/lines").status == 200)
+            withExtendedLifetime(clients) {}
+        }
+    }
+
     @Test func `streams leave room for other requests`() async throws {
         try await withServer({ $0.connectionLimit = 8 }) { server, _ in
             let clients = try (0..<2).map { _ in try HTTPClient(port: server.port) }
