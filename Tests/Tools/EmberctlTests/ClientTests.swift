@@ -86,6 +86,14 @@ import Testing
         #expect(try resolve(Context(token_file: "own"), ["EMBER_TOKEN": "x"]).token == nil)
     }
 
+    @Test func `an endpoint without a scheme does not turn TLS off`() throws {
+        let saved = Context(endpoints: ["https://a"], token: "secret")
+        let merged = Context(endpoints: ["b", "http://c"]).completed(by: saved)
+        #expect(merged.endpoints == ["https://b", "http://c"])
+        let client = try Context(endpoints: ["b", "https://a"]).client(retryTimeout: .zero)
+        #expect(client.endpoint.usesTLS)
+    }
+
     @Test func `a remedy is shown as a command of emberctl, if there is one`() {
         let id = String(repeating: "ab", count: 20)
         let lines = [

@@ -42,8 +42,11 @@ struct Context: Codable, Hashable, Sendable {
     /// Takes from the other one what this one does not say.
     func completed(by other: Context) -> Context {
         let tokenSource = token != nil || token_file != nil ? self : other
+        // The token of an `https://` context must not go in clear to an address without a scheme.
+        let scheme = other.namesHTTPS ? "https://" : ""
+        let own = endpoints?.map { Self.hasScheme($0) ? $0 : scheme + $0 }
         return Context(
-            endpoints: endpoints ?? other.endpoints, token: tokenSource.token,
+            endpoints: own ?? other.endpoints, token: tokenSource.token,
             token_file: tokenSource.token_file, ca_file: ca_file ?? other.ca_file,
             cert_file: cert_file ?? other.cert_file,
             key_file: key_file ?? (cert_file == nil ? other.key_file : nil))
@@ -62,10 +65,18 @@ struct Context: Codable, Hashable, Sendable {
             endpoints: try parsedEndpoints(), credentials: credentials, retryTimeout: retryTimeout)
     }
 
+    /// Then endpoints without a scheme use TLS too.
+    private var namesHTTPS: Bool { (endpoints ?? []).contains { $0.hasPrefix("https://") } }
+
+    private static func hasScheme(_ text: String) -> Bool {
+        text.hasPrefix("http://") || text.hasPrefix("https://")
+    }
+
     private func parsedEndpoints() throws -> [Endpoint] {
         let texts = endpoints ?? Self.defaultEndpoints
+        let usesTLS = ca_file != nil || cert_file != nil || namesHTTPS
         return try (texts.isEmpty ? [""] : texts).map { text in
-            guard let endpoint = Endpoint(text, usesTLS: ca_file != nil || cert_file != nil) else {
+            guard let endpoint = Endpoint(text, usesTLS: usesTLS) else {
                 throw CommandError(
                     "'\(text)' is not an endpoint",
                     hint: "write HOST:PORT or https://HOST:PORT, with the node's HTTP port",
