@@ -43,6 +43,8 @@ struct Change {
         with client: APIClient, _ options: ChangeOptions, output: OutputFormat
     ) throws -> APIResponse? {
         var confirmed: [StyledText]?
+        // The lines shorten long lists of slots, so two plans can look the same.
+        var confirmedSlots: [[SlotRangeDocument]] = []
         var clusterID: String?
         for _ in 0..<Self.planLimit {
             let topology = try client.topology()
@@ -54,10 +56,12 @@ struct Change {
             clusterID = topology.cluster_id
             let plan = try dryRun(with: client)
             let lines = try self.lines(of: plan, in: topology)
-            if lines != confirmed {
+            let slots = plan.plan.map(\.slots)
+            if lines != confirmed || slots != confirmedSlots {
                 if confirmed != nil { output.say("The cluster has changed, and so has the plan.") }
                 guard try review(plan, as: lines, options, output) else { return nil }
                 confirmed = lines
+                confirmedSlots = slots
             }
             var bound = request
             bound.headers["X-Reason"] = options.reason
