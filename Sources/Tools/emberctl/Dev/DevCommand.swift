@@ -46,6 +46,7 @@ struct DevCommand: ParsableCommand {
                 try DevCluster.open(path) ?? DevCluster.create(path, as: shape(after: nil))
             try cluster.lock()
             cluster.shape = try shape(after: cluster)
+            if !noContext { try checkContextName(of: cluster) }
             try cluster.save()
             try cluster.makeCredentials()
             try DevLauncher.bringUp(cluster)
@@ -79,6 +80,17 @@ struct DevCommand: ParsableCommand {
                 )
             }
             return shape
+        }
+
+        /// A context of that name for another machine may hold the only copy of a token.
+        private func checkContextName(of cluster: DevCluster) throws {
+            let name = place.contextName(for: cluster)
+            let texts: [String] = (try? ContextFile.load())?.contexts[name]?.endpoints ?? []
+            let isLocal = texts.allSatisfy { Endpoint($0, usesTLS: false)?.isLoopback == true }
+            guard !isLocal else { return }
+            throw CommandError(
+                "the context '\(name)' is that of another cluster",
+                hint: "add --no-context, or run 'emberctl context remove \(name)'", status: .usage)
         }
 
         private func select(_ cluster: DevCluster) throws {
