@@ -159,6 +159,11 @@ export const drain = (node) => ({
   pin: ifUnchanged,
 });
 
+const pauseBody = ({ minutes, reason }) => ({
+  reason,
+  expires_at: new Date(Date.now() + minutes * 60_000).toISOString(),
+});
+
 export const pauseFailover = () => ({
   label: "Pause failover",
   title: "Pause automatic failover",
@@ -173,11 +178,13 @@ export const pauseFailover = () => ({
         ["480", "8 hours"],
       ]),
     ),
-  request: ({ minutes, reason }) => ({
+  request: (values) => ({
     method: "PUT",
     path: "/v1/cluster/pauses/failover",
-    body: { reason, expires_at: new Date(Date.now() + minutes * 60_000).toISOString() },
+    body: pauseBody(values),
   }),
+  // The time counts from the click, however long the dialog was open.
+  pin: (plan, values) => ({ body: pauseBody(values) }),
   command: ({ minutes }) => ["pause", "start", "--for", `${minutes}m`],
 });
 
