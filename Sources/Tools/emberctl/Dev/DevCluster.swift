@@ -103,6 +103,22 @@ struct DevCluster {
         }
     }
 
+    /// Removes the cluster's files. The directory stays if the user has put others into it.
+    ///
+    /// - Returns: Whether the directory is gone.
+    func remove() throws -> Bool {
+        for node in nodes {
+            for path in [node.dataDirectory, node.logFile, node.pidFile] {
+                try Directory.remove(path)
+            }
+        }
+        // The marker goes last, so that a second run finishes an interrupted one.
+        for name in ["secret", "token", "node.crt", "node.key", ".lock", Self.markerName] {
+            try Directory.remove(file(name))
+        }
+        return rmdir(directory) == 0
+    }
+
     /// Whether a node has ever run here.
     var hasData: Bool { Directory.names(in: directory).contains { $0.hasPrefix("node-") } }
 

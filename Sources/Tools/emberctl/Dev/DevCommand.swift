@@ -158,7 +158,10 @@ struct DevCommand: ParsableCommand {
                     "\(stopped). '\(place.command("up"))' goes on with the same data.")
             }
             try forget(cluster)
-            try Directory.remove(cluster.directory)
+            guard try cluster.remove() else {
+                return place.output.say(
+                    "\(stopped), and removed the data. Other files stay in \(cluster.directory).")
+            }
             place.output.say("\(stopped), and removed \(cluster.directory).")
         }
 
