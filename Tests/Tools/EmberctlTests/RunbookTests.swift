@@ -38,7 +38,7 @@ import Testing
     @Test func `emberctl takes every command line of the runbooks`() throws {
         let lines = try text(of: Self.path).matches(of: /`emberctl\s([^`]+)`/).map { String($0.1) }
         #expect(lines.count > 40)
-        for line in lines {
+        for line in Set(lines).sorted() {
             let arguments = line.split(whereSeparator: \.isWhitespace).map { String($0) }
             #expect(throws: Never.self, "emberctl \(line)") {
                 _ = try Emberctl.parseAsRoot(arguments)
