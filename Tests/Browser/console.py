@@ -243,7 +243,7 @@ def check_rebalance_and_cancel(page, cluster):
 
 
 def check_cut_over(page, cluster):
-    order = {"slots": ["16383"], "target_shard_id": cluster.api("/v1/slots/0")["shard_id"],
+    order = {"slots": ["0"], "target_shard_id": cluster.shards()[1]["id"],
              "options": {"cutover": "manual"}}
     page.open("/operations/" + cluster.api("/v1/migrations", order)["id"], "running")
     page.act("Cut over", "")

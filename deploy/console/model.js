@@ -76,7 +76,7 @@ function joinShards(shards) {
 function addSample(reports, nodes) {
   const time = Date.now();
   const last = cluster.samples.at(-1);
-  const isAfterGap = !last || time - last.time > 4 * USAGE_INTERVAL * pace();
+  const isAfterGap = !last || time - last.time > 10 * USAGE_INTERVAL * pace();
   const primaries = new Set(nodes.filter((node) => node.role === "primary").map((node) => node.id));
   const usages = new Map(
     reports
