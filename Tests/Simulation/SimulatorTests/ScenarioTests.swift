@@ -29,6 +29,25 @@ import Testing
         #expect(report.counters.ambushes == 4)
     }
 
+    @Test func `a follower does not ask a member whose address was taken over`() throws {
+        let text = """
+            0.000000 kill n1 for 0.998000
+            0.000000 kill n4 for 0.995000
+            0.000000 kill n6 for 9.466000
+            0.000000 kill n7 for 6.738000
+            0.611287 pause n0 for 1.731000
+            3.293000 wipe n1 for 1.342000
+            3.708339 reset n6 n3
+            12.742000 wipe n0 for 1.523000
+            17.000000 reset n6 n3
+            """
+        let scenario = try #require(Scenario.named("founders"))
+        let parsed = Schedule.parse(text)
+        #expect(parsed.badLine == nil)
+        let report = Simulation.run(scenario, seed: 298, schedule: parsed.schedule)
+        #expect(report.violation == nil, "\(String(describing: report.violation))")
+    }
+
     @Test func `a schedule is drawn before the run, and survives being written down`() {
         for scenario in Scenario.all {
             for seed in 1...20 as ClosedRange<UInt64> {
