@@ -49,9 +49,14 @@ final class APIClient: Sendable {
         return client
     }
 
-    /// The API of a node: with TLS if the present endpoint has it.
+    /// The API of a node: with TLS if the present endpoint has it. A token that has used only
+    /// loopback, such as a tunnel, does not enter the network in clear if the node has TLS.
     func endpoint(of node: TopologyNodeDocument) -> Endpoint {
-        let usesTLS = endpoint.usesTLS || node.http_tls_port == node.http_port
+        let plain = Endpoint(host: node.host, port: node.http_port, usesTLS: false)
+        let leavesLoopback = credentials.token != nil && endpoint.isLoopback && !plain.isLoopback
+        let usesTLS =
+            endpoint.usesTLS || node.http_tls_port == node.http_port
+            || leavesLoopback && node.http_tls_port != nil
         let port = usesTLS ? node.http_tls_port ?? node.http_port : node.http_port
         return Endpoint(host: node.host, port: port, usesTLS: usesTLS)
     }
