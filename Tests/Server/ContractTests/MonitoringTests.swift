@@ -45,7 +45,9 @@ import Testing
             #expect(!before.contains(subject) || code == .noCredentials)
             let found = try await problems(api, "code=\(code.rawValue)")
             let finding = try #require(found.first { $0["subject"]?.string == subject }, "\(found)")
-            #expect(finding["severity"]?.string == code.severity.rawValue)
+            // This cluster has slots, so a node that waits for its role is only a warning.
+            let severity = code == .notFormed ? .warning : code.severity
+            #expect(finding["severity"]?.string == severity.rawValue)
             try await runCommands(of: finding, api)
             let after = try await subjects(api, code)
             #expect(!isMended || !after.contains(subject))
