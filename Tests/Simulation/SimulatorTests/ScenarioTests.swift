@@ -43,7 +43,7 @@ import Testing
             """
         let scenario = try #require(Scenario.named("founders"))
         let parsed = Schedule.parse(text)
-        #expect(parsed.badLine == nil)
+        #expect(parsed.schedule != nil)
         let report = Simulation.run(scenario, seed: 298, schedule: parsed.schedule)
         #expect(report.violation == nil, "\(String(describing: report.violation))")
     }
