@@ -47,6 +47,7 @@ import Testing
         #expect(cluster.events.count { $0.node == 1 && $0.event == .notFormed(reason) } == 1)
         let answer = cluster.answer(1, .propose(.labelNode(cluster.id(1), zone: "a")))
         #expect("\(String(describing: answer))".contains("--founders"))
+        #expect("\(String(describing: cluster.meet(0, 1)))".contains("--founders"))
         cluster.start(2)
         #expect(cluster.runUntilPlaced(0..<3))
     }

@@ -8,12 +8,11 @@ import WireCodec
 extension ClusterEngine {
     /// Takes up a call of the service layer.
     mutating func begin(_ call: EngineCall, for caller: CallID, at now: Instant) {
+        if call.changesCluster, let refusal = refusalWhileBlank {
+            return outbox.answer(caller, .failure(refusal))
+        }
         switch call {
-        case .propose(let command):
-            if let refusal = refusalWhileBlank(of: command) {
-                return outbox.answer(caller, .failure(refusal))
-            }
-            request(.change(command), for: .service(caller), at: now)
+        case .propose(let command): request(.change(command), for: .service(caller), at: now)
         case .readIndex: request(.read, for: .service(caller), at: now)
         case .meet(let target, let intent):
             meet(target, intent, for: .service(caller), at: now)
@@ -250,6 +249,17 @@ extension RaftRefusal {
         case .notLeader, .transferring, .noCommitInTerm, .changeInFlight, .notAMember, .noVoters,
             .notAVoter:
             nil
+        }
+    }
+}
+
+extension EngineCall {
+    /// A record of the audit alone does not count as a change.
+    fileprivate var changesCluster: Bool {
+        switch self {
+        case .propose(let command): if case .audit = command.action { false } else { true }
+        case .meet: true
+        default: false
         }
     }
 }

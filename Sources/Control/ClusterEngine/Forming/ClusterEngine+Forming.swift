@@ -72,11 +72,10 @@ extension ClusterEngine {
     }
 
     /// A blank node would lose a client's change by its join, or could not join because of it.
-    func refusalWhileBlank(of command: ClusterCommand) -> ClusterError? {
+    var refusalWhileBlank: ClusterError? {
         guard settings.forming.isOn, formationStage.isBlank || formationStage == .starting else {
             return nil
         }
-        if case .audit = command.action { return nil }
         return .notReady("the node has --founders, and takes changes when they have their cluster")
     }
 
