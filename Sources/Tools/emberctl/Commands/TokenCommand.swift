@@ -65,8 +65,11 @@ struct TokenCommand: ParsableCommand {
             var creation = Change(try APIRequest("POST", "/v1/tokens", json: order))
             let limit = role.map { ", with the role \($0)" } ?? ""
             let expiry = expiresIn.map { ", valid for \(Format.duration($0.duration))" } ?? ""
-            creation.describe = { _, _ in ["create the token \(name) for \(user)\(limit)\(expiry)"]
+            var lines: [StyledText] = ["create the token \(name) for \(user)\(limit)\(expiry)"]
+            if let secretFile, try TextFile.checkReplaceable(secretFile) {
+                lines.append("replace the file \(secretFile)")
             }
+            creation.describe = { [lines] _, _ in lines }
             guard
                 let reply = try creation.apply(
                     with: options.client(), change, output: options.output)

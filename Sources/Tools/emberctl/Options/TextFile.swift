@@ -35,6 +35,20 @@ enum TextFile {
         return String(line)
     }
 
+    /// Throws unless ``replace(_:with:)`` may write there.
+    ///
+    /// - Returns: Whether the file exists.
+    static func checkReplaceable(_ path: String) throws -> Bool {
+        var status = stat()
+        let exists = lstat(path, &status) == 0
+        guard !exists || status.st_mode & S_IFMT == S_IFREG else {
+            throw CommandError("\(path) is not a regular file", status: .usage)
+        }
+        let folder = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+        guard access(folder, W_OK) == 0 else { throw error("write", path) }
+        return exists
+    }
+
     /// Writes a file with mode 600. After a crash it has its old content or the new one.
     static func replace(_ path: String, with text: String) throws {
         var template = Array((path + "." + String(repeating: "X", count: 6)).utf8CString)
