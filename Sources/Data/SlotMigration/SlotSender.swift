@@ -251,7 +251,8 @@ package struct SlotSender: Identifiable, Sendable {
         from store: ReplicatedStore<Partitions, Log>
     ) throws(LinkEnd) -> Bool {
         guard let slice = store.log.withBacklog({ $0.read(from: sent) }) else {
-            throw .outrun(behind: store.offset - sent, duringCopy: true)
+            // A former primary may have begun a shorter stream before it hears of the move's end.
+            throw .outrun(behind: lag(behind: store.offset), duringCopy: true)
         }
         guard slice.count > 0 else { return false }
         let count = min(slice.count, LinkMessage.bodyByteLimit, Int(clamping: end - sent))
