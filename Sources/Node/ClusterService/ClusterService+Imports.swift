@@ -100,7 +100,7 @@ extension ClusterService {
     /// migration change hands.
     ///
     /// - Parameter timeout: How long to wait for that end; may be zero.
-    /// - Throws: ``ClusterError/notReady(_:)`` while it still copies.
+    /// - Throws: ``ClusterError/unsupported(_:)`` while it still copies.
     package func cutOver(
         _ text: String, waiting timeout: Duration
     ) async throws(ClusterError) -> Job {
@@ -116,7 +116,7 @@ extension ClusterService {
         guard !job.status.isEnded else { throw .jobEnded(job.id) }
         if job.phase == ImportOrder.cutOverPhase { return try await follow(job, for: timeout) }
         guard job.phase == ImportProgress.Phase.following.rawValue else {
-            throw .notReady("the keys are being copied; cut over in the phase \"following\"")
+            throw .unsupported("the keys are being copied; cut over in the phase \"following\"")
         }
         try await commit(.advanceJob(job.id, phase: ImportOrder.cutOverPhase))
         return try await follow(self.job(text), for: timeout)
