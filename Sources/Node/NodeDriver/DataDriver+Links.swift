@@ -83,7 +83,9 @@ extension DataDriver {
     /// A replica does not read from its primary while its disk is congested.
     func writeToPrimary(at now: Instant) {
         guard let link = replicator.primary.map({ DataLink(.replication, $0.id) }) else { return }
-        ports.setReading(replicator.isPaused || !store.isCongested, on: link)
+        // A store without a history is never rewritten. Only a copy frees its disk.
+        let needsCopy = store.histories == nil && replicator.primary?.phase == .asking
+        ports.setReading(replicator.isPaused || needsCopy || !store.isCongested, on: link)
         replicator.diskHasMore(at: now)
         write(to: link, at: now)
     }
