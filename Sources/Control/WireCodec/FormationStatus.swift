@@ -4,7 +4,7 @@ package import EmberCluster
 //                  bool is closed by file, bool has leader, optional attempt
 // Enrollment       0 granted, or 1 and an error
 
-/// What a node says of itself to the founders, and a founder to the node (DESIGN D18).
+/// Nodes and founders exchange this status while they form a cluster (DESIGN D18).
 package struct FormationStatus: Hashable, Sendable {
     package enum Stage: UInt8, Hashable, Sendable, CaseIterable {
         /// It has not read its own log yet.

@@ -3,7 +3,7 @@ package import KeyImport
 
 /// Reads one file of a backup in pieces, and compares it with what the manifest says.
 package struct FileCheck {
-    /// What is wrong with the file, as a clause about it.
+    /// Describes the file's fault, as a clause.
     package struct Fault: Error, Hashable, CustomStringConvertible {
         package let description: String
     }

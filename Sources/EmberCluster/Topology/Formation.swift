@@ -64,7 +64,7 @@ public enum FormationStep: Hashable, Sendable {
     public static let founderLimit = 128
 }
 
-/// What ``FormationStep``s have decided.
+/// Holds the decisions of ``FormationStep``s.
 package struct Formation: Hashable, Sendable {
     package var promise: FoundingAttempt?
     /// Nil until the first decision. A later promise does not undo that founders may be joining.

@@ -160,7 +160,7 @@ package struct ReadinessCheck: Sendable {
                 ?? "the node stays in its cluster")
     }
 
-    /// Whoever replaces one node after the other must wait until each has its role.
+    /// A rolling replacement must wait until each node has its role.
     private static func formed(_ view: ClusterView) -> ReadinessCheck {
         let obstacle = view.condition.notFormed
         return ReadinessCheck(.formed, obstacle == nil, obstacle ?? "the node waits for no founder")

@@ -66,7 +66,7 @@ extension ClusterEngine {
         case .gathering: gatheringObstacle
         case .formed: state.formation.newcomers[local.id].map { NewcomerPlan.text(of: $0, state) }
         case .starting, .joining, .hasUsers: formationStage.obstacle.map { "this node \($0)" }
-        // That is no wait: the node stays out.
+        // A removed node stays out, and waits for nothing.
         case .removed: nil
         }
     }

@@ -54,7 +54,7 @@ extension ClusterEngine {
             .placement(zones: zones).map { group in group.map { nodes[$0].id } }
     }
 
-    /// What a cluster without a layout waits for, as a clause.
+    /// Says why the cluster has no layout yet, as a clause.
     var gatheringObstacle: String {
         let present = gatheredFounders.map(\.address)
         let all = settings.forming.founders

@@ -1,7 +1,7 @@
 import EmberCluster
 import WireCodec
 
-/// What this node has lately heard from its founders. It is only in memory.
+/// Holds the recent answers of the founders. It is only in memory.
 ///
 /// An answer is as old as its question. So a delayed answer cannot show a founder as blank that has
 /// long been a member.
@@ -58,7 +58,7 @@ struct FounderPoll: Sendable {
         rounds.last.map { $0.at.advanced(by: interval) <= now } ?? true
     }
 
-    /// Whom a round asks, by the offset of the request's number. Nil stands for nobody.
+    /// The receivers of a round, by the offset of the request's number. Nil skips one.
     func receivers(at now: Instant) -> [NodeAddress?] {
         var receivers: [NodeAddress?] = settings.founders.map { $0.address }
         if let listedPosition { receivers[listedPosition] = nil }
