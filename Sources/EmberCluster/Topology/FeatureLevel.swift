@@ -32,11 +32,14 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// The log holds users and tokens, the TLS ports of nodes, and who has asked for a change.
     public static let fourth = FeatureLevel(number: 4, release: "0.4.0")
 
+    /// Keys have every data type. Replication streams and the files of keys hold their commands.
+    public static let fifth = FeatureLevel(number: 5, release: "0.5.0")
+
     /// The levels that this version knows, ascending.
-    public static let all = [first, second, third, fourth]
+    public static let all = [first, second, third, fourth, fifth]
 
     /// The last of ``all``.
-    public static let highest = fourth
+    public static let highest = fifth
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
         left.number < right.number
