@@ -150,7 +150,12 @@ let data: [Target] = [
     Layer.data.target("KeyBackup", ["EmberCluster", "Keyspace", "KeyImport"]),
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
-    Layer.data.tests("KeyspaceTests", ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools"]),
+    Layer.data.tests(
+        "KeyspaceTests", ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools", "CommandGrammar"]),
+    // Random requests of every command on keys, and the comparison of two servers' replies.
+    .target(
+        name: "CommandGrammar", dependencies: ["EmberCluster"], path: "Tests/Data/CommandGrammar",
+        swiftSettings: strict),
     Layer.data.tests(
         "AccessControlTests",
         ["EmberCluster", "RESPCodec", "Keyspace", "AccessControl", "SecretHashing", "RedisTools"]),

@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let bits = CommandFamily(
+        "bits", key: "string",
+        rows: [])
+}

@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let geo = CommandFamily(
+        "geo", key: "geo",
+        rows: [])
+}

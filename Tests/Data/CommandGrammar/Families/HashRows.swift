@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let hashes = CommandFamily(
+        "hashes", key: "hash",
+        rows: [])
+}

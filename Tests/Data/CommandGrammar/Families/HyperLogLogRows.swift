@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let hyperLogLogs = CommandFamily(
+        "hyperLogLogs", key: "hll",
+        rows: [])
+}

@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let lists = CommandFamily(
+        "lists", key: "list",
+        rows: [])
+}

@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let sets = CommandFamily(
+        "sets", key: "set",
+        rows: [])
+}

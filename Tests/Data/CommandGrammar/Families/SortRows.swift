@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let sort = CommandFamily(
+        "sort", key: "list",
+        rows: [])
+}

@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let sortedSets = CommandFamily(
+        "sortedSets", key: "zset",
+        rows: [])
+}

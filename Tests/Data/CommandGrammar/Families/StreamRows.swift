@@ -1,0 +1,5 @@
+extension CommandFamily {
+    package static let streams = CommandFamily(
+        "streams", key: "stream",
+        rows: [])
+}
