@@ -86,6 +86,8 @@ let platform: [Target] = [
     Layer.platform.cTarget("CWitness", ["CSodium", "CIsal"]),
     // The processor's cycle counter, which Swift cannot read.
     Layer.platform.cTarget("CCycles"),
+    // Floating-point numbers as the C library reads, writes and computes them.
+    Layer.platform.cTarget("CNumbers"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
     Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
     Layer.platform.target("SecretHashing", ["EmberCluster", "CSodium"]),
@@ -138,8 +140,8 @@ let control: [Target] = [
 
 /// The keys: stored, replicated, migrated, persisted and imported. No I/O here either.
 let data: [Target] = [
-    Layer.data.target("RESPCodec"),
-    Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal"]),
+    Layer.data.target("RESPCodec", ["CNumbers"]),
+    Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal", "CNumbers"]),
     Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
     Layer.data.target(

@@ -34,8 +34,8 @@ import Testing
         #expect(left.isEmpty, "these import each other: \(left.keys.sorted())")
     }
 
-    @Test func `the pure ring imports only itself and checksums`() {
-        let allowed = ImportRules.pureRing.union(["CIsal"])
+    @Test func `the pure ring imports only itself, checksums and arithmetic`() {
+        let allowed = ImportRules.pureRing.union(["CIsal", "CNumbers"])
         for target in ImportRules.pureRing.sorted() {
             #expect(ImportRules.allowed[target]?.isSubset(of: allowed) == true)
         }

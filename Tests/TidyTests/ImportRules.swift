@@ -12,14 +12,14 @@ enum ImportRules {
     static let sansIO = pureRing.union(["DataPath", "NodeDriver"])
 
     static let allowed: [String: Set<String>] = [
-        // The pure ring imports itself and checksums, and not even the C library.
+        // The pure ring imports itself, checksums and arithmetic, and not even the C library.
         "EmberCluster": [],
         "GossipProtocol": ["EmberCluster"],
         "RaftConsensus": ["EmberCluster"],
         "SlotMigration": ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"],
         "ShardReplication": ["EmberCluster", "Keyspace"],
-        "RESPCodec": ["EmberCluster"],
-        "Keyspace": ["EmberCluster", "RESPCodec", "CIsal"],
+        "RESPCodec": ["EmberCluster", "CNumbers"],
+        "Keyspace": ["EmberCluster", "RESPCodec", "CIsal", "CNumbers"],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
         "KeyBackup": ["EmberCluster", "Keyspace", "KeyImport"],
@@ -114,6 +114,7 @@ enum ImportRules {
         "CJansson": [],
         "CStaticFiles": [],
         "CCycles": [],
+        "CNumbers": [],
         "CWitness": ["CSodium", "CIsal"],
     ]
 

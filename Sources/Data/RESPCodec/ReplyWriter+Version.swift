@@ -40,14 +40,22 @@ extension ReplyWriter {
         }
     }
 
-    /// The shortest decimal text that reads back as the same number; whole numbers without a point.
-    /// RESP2: a bulk string.
+    /// 17 significant digits without trailing zeros, as in Redis 7.0. RESP2: a bulk string.
     package mutating func double(_ value: Double) {
-        let text = doubleText(value)
-        guard version == .three else { return bulk(text: text) }
-        reserve(text.utf8.count + 3)
+        withDoubleText(value) { double(text: $0) }
+    }
+
+    /// A finite value with 17 decimal places, without trailing zeros. RESP2: a bulk string.
+    package mutating func double(fixed value: Double) {
+        withFixedText(value) { double(text: $0) }
+    }
+
+    private mutating func double(text: UnsafeRawBufferPointer) {
+        guard version == .three else { return bulk(text) }
+        guard admitsString() else { return }
+        reserve(text.count + 3)
         put(UInt8(ascii: ","))
-        for byte in text.utf8 { put(byte) }
+        put(text.baseAddress!, count: text.count)
         putLineEnd()
     }
 
@@ -68,10 +76,4 @@ extension ReplyWriter {
         if let source = text.baseAddress { put(source, count: text.count) }
         putLineEnd()
     }
-}
-
-private func doubleText(_ value: Double) -> String {
-    guard value.isFinite else { return value.isNaN ? "nan" : value < 0 ? "-inf" : "inf" }
-    let text = value.description
-    return text.hasSuffix(".0") ? String(text.dropLast(2)) : text
 }
