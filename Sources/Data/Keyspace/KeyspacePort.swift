@@ -29,6 +29,9 @@ public struct KeyspaceCall {
         self.slot = slot
         time = now
     }
+
+    /// Whether the command comes from another store or from the disk. Such a call has no time.
+    var isEffect: Bool { time == .min }
 }
 
 /// Where keys and values live.
@@ -52,6 +55,9 @@ public protocol KeyspacePort {
 }
 
 extension CommandID {
+    /// Whether the command is a write that binaries before feature level 5 do not know.
+    var needsAllTypes: Bool { isKeyspaceWrite && place >= Command.firstLevelCount }
+
     /// Whether the command does nothing to keys but remove them.
     package var isDeletion: Bool {
         isKeyspaceWrite && !mayNeedMemory

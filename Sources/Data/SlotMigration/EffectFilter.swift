@@ -11,6 +11,8 @@ struct EffectFilter: Sendable {
     }
 
     private var slots: SlotSet
+    /// Those whose copy is whole. The copy of another slot contains its effects.
+    private var copied = SlotSet()
     /// The beginning of a head whose rest has not come.
     private var head: [UInt8] = []
     private var treatment = Treatment.skip
@@ -23,7 +25,12 @@ struct EffectFilter: Sendable {
     init(for slots: SlotSet) { self.slots = slots }
 
     /// Effects on these slots are not wanted any more.
-    mutating func forget(_ slots: SlotSet) { self.slots = self.slots.subtracting(slots) }
+    mutating func forget(_ slots: SlotSet) {
+        (self.slots, copied) = (self.slots.subtracting(slots), copied.subtracting(slots))
+    }
+
+    /// The last part of the slot's copy stands at this place of the stream.
+    mutating func noteCopied(_ slot: HashSlot) { copied.insert(slot) }
 
     func checkInvariants() {
         precondition(head.count < EffectHead.byteCount, "a whole head is not read: \(head)")
@@ -76,12 +83,12 @@ struct EffectFilter: Sendable {
             isVoid = true
             return .skip
         }
-        return .pass
+        return copied.contains(slot) ? .pass : .skip
     }
 
     private mutating func divide(into output: inout [UInt8]) {
         var reader = EffectReader()
-        let units = gathered.withUnsafeBytes { reader.divide($0, over: slots) }
+        let units = gathered.withUnsafeBytes { reader.divide($0, over: copied) }
         gathered = []
         if Mutant.moveMissesWideUnits.isPlanted, units != nil { return }
         if Mutant.moveIgnoresFlush.isPlanted, units == nil { return }

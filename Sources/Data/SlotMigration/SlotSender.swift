@@ -34,6 +34,8 @@ package struct SlotSender: Identifiable, Sendable {
         /// It contains the stream up to here.
         let offset: UInt64
         let bytes: [UInt8]
+        /// The slot whose copy ends with this part.
+        let completed: HashSlot?
         var position = 0
     }
 
@@ -284,11 +286,13 @@ package struct SlotSender: Identifiable, Sendable {
         // A large value does not go out at once, so that the connection can say that it is full.
         let count = min(part.bytes.count - part.position, LinkMessage.bodyByteLimit)
         part.bytes.withUnsafeBytes {
+            guard count > 0 else { return }
             output.add(
                 .units(UnsafeRawBufferPointer(rebasing: $0[part.position..<part.position + count])))
         }
         part.position += count
         self.part = part.position < part.bytes.count ? part : nil
+        if self.part == nil, let slot = part.completed { filter.noteCopied(slot) }
     }
 
     private mutating func copyNext<Partitions>(
@@ -296,16 +300,18 @@ package struct SlotSender: Identifiable, Sendable {
     ) {
         guard position < slots.count else { return secure(inRound: 0) }
         var bytes: [UInt8] = []
+        // The rate limit does not apply to effects, or a busy slot would never be whole.
+        let isLimited = !cursor.isCatchingUp
         let offset = keyspace.copyKeys(
             of: slots[position], from: &cursor, byteLimit: byteLimit, into: &bytes)
-        slotByteCount += bytes.count
-        if cursor.isAtEnd {
-            phase = .copying(slot: position + 1)
-            (cursor, slotByteCount) = (SlotCursor(), 0)
+        part = Part(offset: offset, bytes: bytes, completed: cursor.isAtEnd ? slots[position] : nil)
+        if isLimited {
+            slotByteCount += bytes.count
+            copiedByteCount += bytes.count
+            allowance.spend(bytes.count)
         }
-        guard !bytes.isEmpty else { return }
-        copiedByteCount += bytes.count
-        allowance.spend(bytes.count)
-        part = Part(offset: offset, bytes: bytes)
+        guard cursor.isAtEnd else { return }
+        phase = .copying(slot: position + 1)
+        (cursor, slotByteCount) = (SlotCursor(), 0)
     }
 }

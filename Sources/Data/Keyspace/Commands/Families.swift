@@ -6,7 +6,15 @@ import RESPCodec
 
 extension Command {
     /// All families. A command of a new type of value stands in a family of its own.
-    static let families = [strings, keys, keyspace]
+    static let families = [
+        strings,
+        keys,
+        keyspace,
+        // The writes of the following families need feature level 5.
+    ]
+
+    /// The number of commands that all binaries know.
+    static let firstLevelCount = strings.count + keys.count + keyspace.count
 
     private static let strings = [
         Command(

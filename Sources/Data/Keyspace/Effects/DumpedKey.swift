@@ -109,11 +109,11 @@ extension EmbeddedKeyspace {
 extension StorePartition {
     fileprivate mutating func dump(_ key: [UInt8], in slot: HashSlot, now: Int64) -> DumpedKey? {
         // The lookup removes a key that has expired.
-        defer { effects?.endCommand(slot: slot) }
+        defer { endCommand(in: slot) }
         return key.withUnsafeBytes { name in
             guard let entry = find(name, in: slot, now: now).entry else { return nil }
             return DumpedKey(
-                key, payload: ValuePayload.dump(entry.value, as: entry.type),
+                key, payload: ValuePayload.dump(entry),
                 expiry: contents.expiries.when(entry) ?? 0)
         }
     }

@@ -13,6 +13,9 @@ final class EffectOutput {
     /// The last effect, when it is a request just as a client has sent it. Its bytes are the
     /// client's, and valid until the end of the command.
     private var request: UnsafeRawBufferPointer?
+    /// Where the effects of the present command begin in ``composed``.
+    private var commandStart = 0
+    private var arguments = CommandWriter()
     /// Units that have begun and not ended. The outermost one counts.
     private var depth = 0
     /// A unit of another store that is being executed here. It goes on as it came.
@@ -36,12 +39,24 @@ final class EffectOutput {
     /// - Parameter slot: Of all keys; nil for several slots.
     func endUnit(slot: HashSlot?) {
         depth -= 1
-        endCommand(slot: slot)
+        handOver(slot: slot)
     }
 
-    /// Hands the effects of one command over, unless it is part of a unit.
-    func endCommand(slot: HashSlot?) {
-        guard depth == 0 else { return copyRequest() }
+    /// The effects of the present command.
+    var ofCommand: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) {
+        (
+            UnsafeRawBufferPointer(rebasing: composed.bytes[commandStart...]),
+            request ?? UnsafeRawBufferPointer(start: nil, count: 0)
+        )
+    }
+
+    /// Hands the effects of one command over, unless it is part of a unit. Commands call
+    /// ``StorePartition/endCommand(in:)``.
+    func handOver(slot: HashSlot?) {
+        guard depth == 0 else {
+            copyRequest()
+            return commandStart = composed.count
+        }
         if let original {
             self.original = nil
             return append(original)
@@ -52,7 +67,7 @@ final class EffectOutput {
         let head = EffectHead(.commands, slot: slot, bodyByteCount: byteCount)
         sink.append(EffectUnit(head: head, parts: parts))
         composed.removeAll()
-        request = nil
+        (request, commandStart) = (nil, 0)
     }
 
     private func append(_ unit: UnsafeRawBufferPointer) {
@@ -83,9 +98,17 @@ final class EffectOutput {
     func add(_ frame: CommandFrame) {
         guard begin() else { return }
         request = frame.encoded
-        guard request == nil else { return }
-        composed.array(frame.count)
-        for position in 0..<frame.count { composed.bulk(frame[position]) }
+        if request == nil { composed.command(frame) }
+    }
+
+    @inline(__always)
+    func add(
+        _ name: StaticString, _ subcommand: StaticString?, _ key: UnsafeRawBufferPointer,
+        _ addArguments: (inout CommandWriter) -> Void
+    ) {
+        guard begin() else { return }
+        addArguments(&arguments)
+        arguments.finish(name, subcommand, key, into: &composed)
     }
 
     func addRemoval(of key: UnsafeRawBufferPointer) {
@@ -119,6 +142,7 @@ final class EffectOutput {
         guard begin() else { return }
         composed.array(1)
         composed.bulk("FLUSHALL")
+        commandStart = composed.count
     }
 
     /// A unit of its own. Never within another one, because topologies do not change there.
@@ -137,6 +161,16 @@ final class EffectOutput {
 }
 
 extension ReplyWriter {
+    mutating func command(_ frame: CommandFrame) {
+        array(frame.count)
+        for position in 0..<frame.count { bulk(frame[position]) }
+    }
+
+    /// The command that makes a key what this entry is.
+    mutating func restore(_ entry: Entry, expiry: Int64?) {
+        ValuePayload.dump(entry).withUnsafeBytes { restore(entry.key, $0, expiry: expiry) }
+    }
+
     mutating func set(
         _ key: UnsafeRawBufferPointer, to string: UnsafeRawBufferPointer, expiry: Int64?
     ) {

@@ -73,19 +73,23 @@ package struct EffectReader: ~Copyable {
         {
             return
         }
-        guard head.kind == .commands ? isValid(body, in: head.slot) : [0, 8].contains(body.count)
+        let hasCommands = head.kind == .commands || head.kind == .copyPart
+        guard hasCommands ? isValid(body, in: head.slot) : [0, 8].contains(body.count)
         else { throw .malformed }
         let scope = head.slot.map(UnitScope.slot) ?? .allSlots
         var refusal: String?
         keyspace.withUnit(scope, original: unit) { held in
             if isArriving, let slot = head.slot, !held.admitsArrival(in: slot) {
                 refusal = "slot \(slot) takes no keys from another shard now"
-            } else if let slot = head.slot, head.kind != .commands {
+            } else if let slot = head.slot, head.kind == .copyPart || head.kind == .copyEnd {
+                held.setPartial(hasCommands, slot)
+                if hasCommands { refusal = execute(body, isOfCopy: true, in: held) }
+            } else if let slot = head.slot, !hasCommands {
                 let generation =
                     body.isEmpty ? nil : UInt64(littleEndian: body.loadUnaligned(as: UInt64.self))
                 held.apply(generation: generation, of: slot, isEmptied: head.kind == .slotEmptied)
             } else {
-                refusal = execute(body, in: held)
+                refusal = execute(body, isOfCopy: false, in: held)
             }
         }
         if let refusal { throw .refused(refusal) }
@@ -137,13 +141,13 @@ package struct EffectReader: ~Copyable {
 
     /// The first refusal, if there is one.
     private mutating func execute(
-        _ body: UnsafeRawBufferPointer, in unit: borrowing KeyspaceUnit
+        _ body: UnsafeRawBufferPointer, isOfCopy: Bool, in unit: borrowing KeyspaceUnit
     ) -> String? {
         var position = 0
         while let (command, frame, count) = next(body, at: position) {
             position += count
             if case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command) {
-                unit.apply(command, frame, in: slot, into: &reply)
+                unit.apply(command, frame, in: slot, isOfCopy: isOfCopy, into: &reply)
             } else {
                 unit.removeAll()
             }

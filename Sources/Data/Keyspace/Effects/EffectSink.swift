@@ -11,7 +11,8 @@
 // becomes the value that it made, an expired key becomes a `DEL`.
 //
 // Two kinds hold no commands, because no client can ask for them. They carry the generation of a
-// slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left.
+// slot (DESIGN D3) as a UInt64, or nothing for keys from a cluster that the node has left. Two more
+// kinds stand in copies only, from feature level 5 on; see SlotCopy.swift.
 
 package import EmberCluster
 
@@ -23,6 +24,10 @@ package struct EffectHead: Hashable, Sendable {
         case slotEmptied
         /// The slot's keys are of this generation from now on.
         case slotKept
+        /// Commands of a slot's copy. Other commands on the slot are skipped from now on.
+        case copyPart
+        /// The slot's copy is whole.
+        case copyEnd
     }
 
     package static let byteCount = 8

@@ -52,16 +52,16 @@ extension StorePartition {
     // A lookup removes a key that has expired, and that effect must reach the sink.
 
     fileprivate mutating func contains(_ key: [UInt8], in slot: HashSlot, now: Int64) -> Bool {
-        defer { effects?.endCommand(slot: slot) }
+        defer { endCommand(in: slot) }
         return key.withUnsafeBytes { find($0, in: slot, now: now, isRead: true).entry != nil }
     }
 
     fileprivate mutating func pack(_ key: [UInt8], in slot: HashSlot, now: Int64) -> KeyParcel? {
-        defer { effects?.endCommand(slot: slot) }
+        defer { endCommand(in: slot) }
         return key.withUnsafeBytes { name in
             guard let entry = find(name, in: slot, now: now).entry else { return nil }
             return KeyParcel(
-                key: key, payload: ValuePayload.dump(entry.value, as: entry.type),
+                key: key, payload: ValuePayload.dump(entry),
                 timeToLive: contents.expiries.when(entry).map { max(1, $0 - now) } ?? 0,
                 watch: watch(name, in: slot, now: now))
         }

@@ -37,10 +37,17 @@ extension KeyspaceUnit {
 
     /// Executes a command from the effect stream of another store.
     func apply(
-        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot,
+        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, isOfCopy: Bool,
         into reply: inout ReplyWriter
     ) {
-        keyspace.withPartition(of: slot) { $0.apply(command, arguments, in: slot, into: &reply) }
+        keyspace.withPartition(of: slot) {
+            $0.apply(command, arguments, in: slot, isOfCopy: isOfCopy, into: &reply)
+        }
+    }
+
+    /// Whether the slot's copy has come in part.
+    func setPartial(_ isPartial: Bool, _ slot: HashSlot) {
+        keyspace.withPartition(of: slot) { $0.partialSlot = isPartial ? slot : nil }
     }
 
     func apply(generation: Revision?, of slot: HashSlot, isEmptied: Bool) {
@@ -79,13 +86,16 @@ extension KeyspaceUnit {
     /// Empties all partitions and hands out what was in them. Freeing that takes time: let it end
     /// outside the unit.
     func detachAll() -> DetachedContents {
-        let count = held.reduce(0) { $0 + $1.partition!.pointee.keyCount }
+        // The receiver of a running copy may have keys that are gone here.
+        let count = held.reduce(0) {
+            $0 + $1.partition!.pointee.keyCount + $1.partition!.pointee.snapshots.count
+        }
         if count > 0 { output?.addRemovalOfAll() }
         return DetachedContents(held)
     }
 }
 
-/// Calls `free` once, on a thread of its choice. That takes about 0.1 µs for each key.
+/// Calls `free` once, on another thread.
 package typealias LazyFree =
     @Sendable (_ keyCount: Int, _ free: @escaping @Sendable () -> Void) -> Void
 
@@ -110,7 +120,9 @@ final class DetachedContents {
             contents.deinitialize()
             contents.deallocate()
         }
-        guard let lazyFree else { return free() }
+        // So much would keep a thread from its clients or its replicas for a tenth of a second.
+        let isLarge = contents.indices.reduce(0) { $0 + contents[$1].byteCount } > 64 << 20
+        guard isLarge, let lazyFree else { return free() }
         lazyFree(contents.indices.reduce(0) { $0 + contents[$1].count }, free)
     }
 }

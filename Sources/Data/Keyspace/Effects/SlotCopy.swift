@@ -1,85 +1,71 @@
-// Keys of one slot as they are at one point of the effect stream: for a new replica, a migration, a
-// snapshot; and a digest, to compare two stores there.
+// A copy of one slot while clients write: for a new replica, a migration, or a base of the key log
+// (DESIGN D19). The source sends a snapshot of the slot, and then the effects on the slot since
+// that moment. The receiver executes no other effect on the slot until the last part has come. So
+// every effect meets the keys that it met at the source, and a copy is right for every command.
+//
+// A migration leaves the other effects out. Replicas and the key log get the whole stream:
+//
+// - An effect on a slot whose copy has not begun may do anything, or fail. The first part of the
+//   copy empties the slot.
+// - After a unit of the kind `copyPart`, the receiver skips effects on the slot until `copyEnd`.
+//
+// Below feature level 5 these two kinds are not sent, so the receiver executes each effect twice.
+// The second time repairs the first, because the effects of that level overwrite one key each. Only
+// `APPEND` does not, so the last part brings its keys again.
 
-@_spi(Mutants) package import EmberCluster
+package import EmberCluster
 import RESPCodec
 
-/// A sum over the keys of a slot. Two stores with the same keys, values and expiry times have the
-/// same digest, whatever the order in which they got them.
-package struct SlotDigest: Hashable, Sendable {
-    package fileprivate(set) var keyCount: Int
-    package fileprivate(set) var sum: UInt64
-
-    package init(keyCount: Int = 0, sum: UInt64 = 0) {
-        self.keyCount = keyCount
-        self.sum = sum
-    }
-
-    package static func += (left: inout SlotDigest, right: SlotDigest) {
-        left.keyCount += right.keyCount
-        left.sum &+= right.sum
-    }
-}
-
-/// How far the keys of one slot are copied.
+/// How far the keys of one slot are copied. A copy may be given up at any time.
 package struct SlotCursor: Sendable {
-    /// Clients must not wait until a large value is copied, so it is copied in pieces.
-    fileprivate struct LargeValue: Sendable {
-        let key: [UInt8]
-        /// Number of bytes that are copied.
-        var position = 0
-        /// Detects whether clients change the value between two pieces.
-        var watch: WatchedKey?
-        /// Number of bytes that were copied in vain, because the value has changed.
-        var wastedByteCount = 0
-    }
-
-    /// Where the table goes on; nil after its end.
-    fileprivate var next: UInt32? = 0
-    /// Large values in the last part of the table. They are copied next.
-    fileprivate var large: [LargeValue] = []
+    fileprivate var snapshot: SlotSnapshot?
+    /// Whether the receiver may have a part of the slot.
+    fileprivate var hasBegun = false
+    package fileprivate(set) var isAtEnd = false
+    /// Whether the snapshot is copied, and the next parts hold effects.
+    package fileprivate(set) var isCatchingUp = false
 
     /// Begins with the first key.
     package init() {}
+}
 
-    package var isAtEnd: Bool { next == nil && large.isEmpty }
+/// The effects on a slot since its snapshot.
+struct CatchUp {
+    /// Whether the receiver executes them from the stream as well.
+    fileprivate let isRepeated: Bool
+    /// A planted bug.
+    var isDeaf = false
+    fileprivate var effects = PieceQueue()
+    /// Bytes that have come since the last part.
+    fileprivate var newByteCount = 0
+    /// The keys of `APPEND`, if effects are repeated.
+    fileprivate var appended: Set<[UInt8]> = []
+
+    var byteCount: Int { effects.byteCount }
 }
 
 extension EmbeddedKeyspace {
-    /// Upper estimate of the bytes of a copy of all slots. A key's command has up to 64 bytes more
+    /// Upper estimate of the bytes of a copy of all slots. A key's command has up to 96 bytes more
     /// than its memory, and a slot's generation has 16.
-    package var copyByteCount: Int { bytesUsed() + 64 * storedKeyCount() + 16 * HashSlot.count }
+    package var copyByteCount: Int { bytesUsed() + 96 * storedKeyCount() + 16 * HashSlot.count }
 
-    /// The digest of the slot's keys, and the sink's offset at which they were so. O(bytes of the
-    /// slot), and clients of its partition wait meanwhile.
-    package func digest(of slot: HashSlot) -> (digest: SlotDigest, offset: UInt64) {
-        withPartition(of: slot) { partition in
-            (partition.digest(of: slot), partition.effects?.sink.offset ?? 0)
-        }
-    }
-
-    /// Appends a unit of effects that makes some keys of the slot what they are here.
+    /// Appends the units of the next part of the slot's copy.
     ///
     /// Go on until the cursor is at its end, and apply each part where its offset is in the stream.
-    /// Clients may write between two parts. The stream may have effects on keys that have not
-    /// arrived yet; the part that brings them replaces them. Nobody may read the keys before the
-    /// last part, because a large value comes in pieces.
+    /// Clients may write between two parts. Nobody may read the keys before the last part.
     ///
     /// - Parameters:
-    ///   - byteLimit: Clients of the partition wait while about so many bytes are copied. A value
-    ///     may be 64 times as large.
-    ///   - withGeneration: The first part also empties the slot and says of which generation its
-    ///     keys are, if it has ever had one.
-    /// - Returns: The keys contain all effects up to this offset of the sink, and none beyond.
+    ///   - byteLimit: Clients of the partition wait while about so many bytes are copied.
+    ///   - withGeneration: The receiver gets the whole stream. The first part empties the slot and
+    ///     says of which generation its keys are, if it has ever had one. Otherwise the receiver's
+    ///     slot must be empty, and it must get no effect on it from before the last part.
+    /// - Returns: The offset of the sink at which the part belongs.
     package func copyKeys(
         of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
         withGeneration: Bool = false, into stream: inout [UInt8]
     ) -> UInt64 {
         withPartition(of: slot) { partition in
-            if withGeneration, cursor.next == 0 {
-                partition.copyGeneration(of: slot, into: &stream)
-            }
-            partition.copyKeys(of: slot, from: &cursor, byteLimit: byteLimit, into: &stream)
+            partition.copy(slot, &cursor, byteLimit, withGeneration: withGeneration, into: &stream)
             return partition.effects?.sink.offset ?? 0
         }
     }
@@ -92,113 +78,119 @@ extension EmbeddedKeyspace {
     ) {
         withPartition(of: slot) { partition in
             var stream: [UInt8] = []
-            if cursor.next == 0 { partition.copyGeneration(of: slot, into: &stream) }
-            partition.copyKeys(of: slot, from: &cursor, byteLimit: byteLimit, into: &stream)
+            partition.copy(slot, &cursor, byteLimit, withGeneration: true, into: &stream)
             if !stream.isEmpty { stream.withUnsafeBytes { deliver($0) } }
         }
+    }
+
+    /// Whether the cluster has feature level 5. Without it, clients can write strings only, with
+    /// the commands that older binaries know, and copies have their formats.
+    package func setAllowsAllTypes(_ allows: Bool) {
+        forEachPartition { $0.setAllowsAllTypes(allows) }
     }
 }
 
 extension StorePartition {
-    /// The keys of the hash are fixed, so that all stores agree.
-    fileprivate func digest(of slot: HashSlot) -> SlotDigest {
-        var digest = SlotDigest()
-        contents.tables[layout.place(of: slot)].forEach { entry in
-            let expiry = UInt64(bitPattern: contents.expiries.when(entry) ?? .max)
-            let key = SipHash.hash(entry.key, seed: HashSeed(low: 0, high: expiry))
-            let seed = HashSeed(low: 1 + UInt64(entry.type.rawValue), high: key)
-            digest += SlotDigest(keyCount: 1, sum: entry.type.codec!.digest(entry.value, seed))
-        }
-        return digest
-    }
-
-    fileprivate func copyGeneration(of slot: HashSlot, into stream: inout [UInt8]) {
-        let generation = keeping.records[layout.place(of: slot)].generation
-        guard generation != 0 || keyCount(in: slot) > 0 else { return }
-        let head = EffectHead(.slotEmptied, slot: slot, bodyByteCount: generation == nil ? 0 : 8)
-        withUnsafeBytes(of: head.word) { stream += $0 }
-        guard let generation else { return }
-        withUnsafeBytes(of: generation.littleEndian) { stream += $0 }
-    }
-
-    fileprivate mutating func copyKeys(
-        of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
+    fileprivate mutating func copy(
+        _ slot: HashSlot, _ cursor: inout SlotCursor, _ byteLimit: Int, withGeneration: Bool,
         into stream: inout [UInt8]
     ) {
-        var commands = ReplyWriter()
-        if cursor.large.isEmpty {
-            copyTable(of: slot, from: &cursor, byteLimit: byteLimit, into: &commands)
-        } else {
-            copyPiece(of: slot, from: &cursor, byteCount: 4 * byteLimit, into: &commands)
+        // The stream has emptied the receiver's slot too.
+        if cursor.snapshot?.state == .emptied { (cursor.snapshot, cursor.isAtEnd) = (nil, true) }
+        guard !cursor.isAtEnd else { return }
+        if cursor.snapshot?.state != .running {
+            if withGeneration { copyGeneration(of: slot, isDue: cursor.hasBegun, into: &stream) }
+            (cursor.snapshot, cursor.hasBegun) = (nil, false)
+            guard keyCount(in: slot) > 0 else { return cursor.isAtEnd = true }
+            cursor.snapshot = snapshot(of: slot, as: .commands, byteLimit: byteLimit)
+            cursor.snapshot?.catchUp = CatchUp(isRepeated: withGeneration && !allowsAllTypes)
         }
-        guard !commands.isEmpty else { return }
-        let head = EffectHead(.commands, slot: slot, bodyByteCount: commands.count)
-        withUnsafeBytes(of: head.word) { stream += $0 }
-        stream += commands.bytes
+        guard let snapshot = cursor.snapshot else { return }
+        let pieces = nextPieces(of: snapshot)
+        cursor.isCatchingUp = snapshot.isAtEnd
+        cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
+        let isMarked = withGeneration && allowsAllTypes && (cursor.hasBegun || !cursor.isAtEnd)
+        for piece in pieces where isMarked || !piece.isEmpty {
+            stream.addUnit(isMarked ? .copyPart : .commands, in: slot, piece)
+        }
+        cursor.hasBegun = true
+        guard cursor.isAtEnd else { return }
+        if isMarked { stream.addUnit(.copyEnd, in: slot, []) }
+        copyAgain(snapshot.catchUp?.appended ?? [], in: slot, into: &stream)
+        end(snapshot)
+        cursor.snapshot = nil
     }
 
-    private func copyTable(
-        of slot: HashSlot, from cursor: inout SlotCursor, byteLimit: Int,
-        into commands: inout ReplyWriter
+    /// A part has more effects than have come since the last one, so the copy ends.
+    private mutating func nextPieces(of snapshot: SlotSnapshot) -> [[UInt8]] {
+        defer { snapshot.catchUp?.newByteCount = 0 }
+        guard snapshot.isAtEnd else { return [read(snapshot).bytes] }
+        var pieces: [[UInt8]] = []
+        var room = snapshot.byteLimit + (snapshot.catchUp?.newByteCount ?? 0)
+        while room > 0, let piece = snapshot.catchUp?.effects.popFirst() {
+            pieces.append(piece.bytes)
+            room -= piece.bytes.count
+        }
+        return pieces
+    }
+
+    /// - Parameter isDue: Whether the receiver may have keys, although this slot never had any.
+    private func copyGeneration(of slot: HashSlot, isDue: Bool, into stream: inout [UInt8]) {
+        let place = layout.place(of: slot)
+        let generation = keeping.records[place].generation
+        guard generation != 0 || contents.tables[place].hasHadKeys || isDue else { return }
+        let body = generation.map { withUnsafeBytes(of: $0.littleEndian, Array.init) }
+        stream.addUnit(.slotEmptied, in: slot, body ?? [])
+    }
+
+    private mutating func copyAgain(
+        _ keys: Set<[UInt8]>, in slot: HashSlot, into stream: inout [UInt8]
     ) {
-        guard var next = cursor.next else { return }
-        var large: [SlotCursor.LargeValue] = []
-        repeat {
-            next = contents.tables[layout.place(of: slot)].scan(from: next) { entry in
-                if entry.type == .string, entry.valueCount / 64 > byteLimit {
-                    large.append(SlotCursor.LargeValue(key: Array(entry.key)))
-                } else {
-                    copy(entry, into: &commands)
-                }
+        for key in keys.sorted(by: { $0.lexicographicallyPrecedes($1) }) {
+            let table = contents.tables[layout.place(of: slot)]
+            guard let entry = key.withUnsafeBytes({ table.find($0, hash: hash(of: $0))?.entry })
+            else { continue }
+            scratch.removeAll()
+            scratch.restore(entry, expiry: contents.expiries.when(entry))
+            stream.addUnit(.commands, in: slot, Array(scratch.bytes))
+        }
+    }
+
+    /// Keeps effects on the slot for the copies that are running.
+    ///
+    /// - Parameter parts: Whole commands.
+    @inline(never)
+    mutating func record(_ parts: (UnsafeRawBufferPointer, UnsafeRawBufferPointer), in slot: HashSlot) {
+        sweepSnapshots()
+        guard parts.0.count + parts.1.count > 0 else { return }
+        for snapshot in snapshots where snapshot.slot == slot && snapshot.catchUp?.isDeaf == false {
+            snapshot.catchUp?.newByteCount += parts.0.count + parts.1.count
+            snapshot.catchUp?.effects.append(byteLimit: snapshot.byteLimit) {
+                $0 += parts.0
+                $0 += parts.1
             }
-        } while next != 0 && commands.count < byteLimit && large.isEmpty
-        cursor.next = next == 0 ? nil : next
-        cursor.large = large
-    }
-
-    func copy(_ entry: Entry, into commands: inout ReplyWriter) {
-        ValuePayload.dump(entry.value, as: entry.type).withUnsafeBytes { payload in
-            commands.restore(entry.key, payload, expiry: contents.expiries.when(entry))
         }
     }
 
-    /// The first piece of a value replaces what the other store has, and the others are appended to
-    /// it. If clients change the value meanwhile, it begins again.
-    private mutating func copyPiece(
-        of slot: HashSlot, from cursor: inout SlotCursor, byteCount: Int,
-        into commands: inout ReplyWriter
-    ) {
-        guard var value = cursor.large.popLast() else { return }
-        let entry = value.key.withUnsafeBytes { key in
-            contents.tables[layout.place(of: slot)].find(key, hash: hash(of: key))?.entry
+    /// Called for each `APPEND`.
+    func noteAppend(to key: UnsafeRawBufferPointer, in slot: HashSlot) {
+        for snapshot in snapshots where snapshot.slot == slot && snapshot.catchUp?.isRepeated == true {
+            snapshot.catchUp?.appended.insert(Array(key))
         }
-        // The key is gone, and the stream has its removal.
-        guard let entry else { return }
-        if Mutant.piecesMix.isPlanted, value.position < entry.valueCount {
-            value.watch = watch(entry.key, in: slot, now: .min)
-        }
-        if let watch = value.watch, !isUnchanged(watch, now: .min) {
-            value.wastedByteCount += value.position
-            (value.position, value.watch) = (0, nil)
-        }
-        // A value that changes all the time is copied as a whole in the end. Clients wait for that.
-        guard value.wastedByteCount <= 2 * entry.valueCount, entry.type == .string else {
-            return copy(entry, into: &commands)
-        }
-        let end = min(value.position + byteCount, entry.valueCount)
-        let piece = UnsafeRawBufferPointer(rebasing: entry.value[value.position..<end])
-        if value.position == 0 {
-            value.watch = watch(entry.key, in: slot, now: .min)
-            commands.set(entry.key, to: piece, expiry: contents.expiries.when(entry))
-            if Mutant.piecesLoseExpiry.isPlanted { commands.set(entry.key, to: piece, expiry: nil) }
-        } else {
-            commands.append(piece, to: entry.key)
-        }
-        value.position = end
-        if end < entry.valueCount {
-            cursor.large.append(value)
-        } else if let watch = value.watch {
-            watches.remove(watch)
-        }
+    }
+
+    /// Copies in the older format cannot carry the new effects, so their slots begin again.
+    mutating func setAllowsAllTypes(_ allows: Bool) {
+        guard allows != allowsAllTypes else { return }
+        allowsAllTypes = allows
+        for snapshot in snapshots where snapshot.catchUp?.isRepeated == true { end(snapshot) }
+    }
+}
+
+extension [UInt8] {
+    fileprivate mutating func addUnit(_ kind: EffectHead.Kind, in slot: HashSlot, _ body: [UInt8]) {
+        let head = EffectHead(kind, slot: slot, bodyByteCount: body.count)
+        Swift.withUnsafeBytes(of: head.word) { self += $0 }
+        self += body
     }
 }

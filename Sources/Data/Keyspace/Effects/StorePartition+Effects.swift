@@ -60,6 +60,10 @@ extension StorePartition {
             refuseWrite(into: &reply)
             return false
         }
+        if !allowsAllTypes, call.command.needsAllTypes {
+            Self.refuseBelowFeatureLevel(into: &reply)
+            return false
+        }
         changesBefore = changes
         effectsBefore = effects?.count ?? 0
         return true
@@ -80,6 +84,14 @@ extension StorePartition {
         reply.error("LOADING Redis is loading the dataset in memory")
     }
 
+    static func refuseBelowFeatureLevel(into reply: inout ReplyWriter) {
+        reply.error(
+            """
+            ERR this command needs feature level 5; upgrade all nodes to 0.5.0 or later, \
+            then run 'emberctl upgrade'
+            """)
+    }
+
     /// Hands the effects of the command over.
     @inline(never)
     mutating func endObserved(_ call: KeyspaceCall) {
@@ -90,7 +102,16 @@ extension StorePartition {
             \(call.command) made \(changes &- changesBefore) changes \
             and propagated \(effects.count - effectsBefore)
             """)
-        effects.endCommand(slot: call.slot)
+        endCommand(in: call.slot)
+    }
+
+    /// Hands the effects since the last call to running copies, and to the sink unless they are
+    /// part of a unit.
+    @inline(__always)
+    mutating func endCommand(in slot: HashSlot) {
+        guard let effects else { return }
+        if !snapshots.isEmpty { record(effects.ofCommand, in: slot) }
+        effects.handOver(slot: slot)
     }
 
     // MARK: Propagating
@@ -100,6 +121,23 @@ extension StorePartition {
     func propagate(_ call: KeyspaceCall) {
         guard let effects else { return }
         effects.add(call.arguments)
+    }
+
+    /// Propagates another command on the key, with the arguments that follow the key.
+    @inline(__always)
+    func propagate(
+        _ name: StaticString, _ key: UnsafeRawBufferPointer,
+        _ addArguments: (inout CommandWriter) -> Void = { _ in }
+    ) {
+        effects?.add(name, nil, key, addArguments)
+    }
+
+    @inline(__always)
+    func propagate(
+        _ name: StaticString, _ subcommand: StaticString, _ key: UnsafeRawBufferPointer,
+        _ addArguments: (inout CommandWriter) -> Void = { _ in }
+    ) {
+        effects?.add(name, subcommand, key, addArguments)
     }
 
     /// Propagates the key's present string and expiry as a `SET`.
@@ -124,18 +162,29 @@ extension StorePartition {
 
     /// Executes a command from a primary's stream. No key expires meanwhile: the primary still had
     /// it, whatever the time is here.
+    ///
+    /// - Parameter isOfCopy: Whether the command is in a unit of the kind `copyPart`.
     mutating func apply(
-        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot,
+        _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, isOfCopy: Bool = false,
         into reply: inout ReplyWriter
     ) {
-        dispatch(
-            KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)
+        guard partialSlot != slot || isOfCopy else { return }
+        // The primary may hear of the feature level first.
+        if !allowsAllTypes, command.needsAllTypes { setAllowsAllTypes(true) }
+        dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)
+        // Effects may fail on a slot whose copy has not come yet.
+        if !role.isReadable, !isOfCopy { reply.removeAll() }
+        guard !snapshots.isEmpty else { return }
+        scratch.removeAll()
+        scratch.command(arguments)
+        record((scratch.bytes, UnsafeRawBufferPointer(start: nil, count: 0)), in: slot)
     }
 
     /// - Parameter isEmptied: The slot's keys are of an older generation, and go.
     mutating func apply(generation: Revision?, of slot: HashSlot, isEmptied: Bool) {
         let place = layout.place(of: slot)
         if isEmptied { drop(place) }
+        if isEmptied, partialSlot == slot { partialSlot = nil }
         setGeneration(generation, at: place, isEmptied: isEmptied)
     }
 

@@ -209,7 +209,7 @@ extension StorePartition {
             let slot = HashSlot(Int(entry.slot))!
             remove(entry)
             counters.expiredKeys += 1
-            effects?.endCommand(slot: slot)
+            endCommand(in: slot)
         }
         return false
     }

@@ -45,7 +45,7 @@ private struct RestoreOptions {
 extension StorePartition {
     mutating func dump(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let entry = find(call, 1).entry else { return reply.null() }
-        ValuePayload.dump(entry.value, as: entry.type).withUnsafeBytes { reply.bulk($0) }
+        ValuePayload.dump(entry).withUnsafeBytes { reply.bulk($0) }
     }
 
     mutating func restore(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -59,19 +59,22 @@ extension StorePartition {
             let when = unixMilliseconds(
                 time, unit: .milliseconds, since: options.isAbsolute ? 0 : call.time)
         else { return reply.error("ERR Invalid TTL value, must be >= 0") }
-        let value: (type: ValueType, bytes: [UInt8])
+        let value: StoredValue
         do {
-            value = try ValuePayload.value(in: call.arguments[3])
+            value = try ValuePayload.decode(call.arguments[3], context)
         } catch {
             return refuse(error, into: &reply)
+        }
+        if value.type != .string, !allowsAllTypes {
+            guard call.isEffect else { return Self.refuseBelowFeatureLevel(into: &reply) }
+            setAllowsAllTypes(true)
         }
         // The new value has already expired, so the command only removes the old one.
         if time > 0, when < call.time {
             if let entry = place.entry { remove(entry) }
             return reply.ok()
         }
-        let entry = value.bytes.withUnsafeBytes { overwrite(call, at: place, with: $0) }
-        entry.type = value.type
+        let entry = put(value, of: call.arguments[1], in: call.slot)
         if time > 0 { setExpiry(of: entry, to: when) }
         effects?.add(
             payload: call.arguments[3], of: entry.key, expiry: contents.expiries.when(entry))
@@ -84,7 +87,7 @@ extension StorePartition {
         case .badFormat: reply.error("ERR Bad data format")
         case .unsupportedType(let type):
             reply.error(
-                text: "ERR the payload holds a \(type.name), and this server stores strings only")
+                text: "ERR the payload holds a \(type.name), which this server does not store")
         }
     }
 }

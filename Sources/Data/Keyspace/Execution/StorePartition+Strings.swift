@@ -62,6 +62,7 @@ extension StorePartition {
             return reply.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
         }
         let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: place)
+        noteAppend(to: entry.key, in: call.slot)
         propagate(call)
         reply.integer(entry.valueCount)
     }

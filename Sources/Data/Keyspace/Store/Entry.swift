@@ -1,22 +1,30 @@
 // One key with its value is one block of memory:
 //
 //      0  hash            UInt32   low half of the key's SipHash
-//      4  key bytes       UInt32
-//      8  value bytes     UInt32
-//     12  value capacity  UInt32   room behind the key; what is not value is slack
-//     16  expiry index    UInt32   place in the partition's ExpiryQueue, or none
-//     20  slot            UInt16
-//     22  type            UInt8    a ValueType
-//     23  (unused)        UInt8
-//     24  key, then value
+//      4  expiry index    UInt32   place in the partition's ExpiryQueue, or none
+//      8  bits 0-23       UInt64   clock of the last access
+//         bits 24-37               slot
+//         bits 38-40               a ValueType
+//         bit  41                  whether the value is an object
+//         bits 42-46               size of the block, in units of 16 bytes; 0 for a wide entry
+//         bits 47-54               key bytes
+//         bits 55-63               value bytes
+//     16  key, then value
 //
-// A value is overwritten in place while it fits; otherwise the entry moves to a new block. The
-// bytes of a pinned entry are never overwritten; see `EntryPins`.
+// In a wide entry the sizes do not fit into these bits. They follow as three UInt32 at 16: key
+// bytes, value bytes, value capacity. Its key begins at 28.
+//
+// The value is a string, a small collection in packed form, or a reference to a `ValueObject` and
+// the memory that is counted for it. A value is overwritten in place while it fits; otherwise the
+// entry moves to a new block. The bytes of a pinned entry are never overwritten; see `EntryPins`.
 
 /// A reference to one block. Trivial to copy: the ``StorePartition`` that made it frees it.
 struct Entry: Equatable {
-    static let headerBytes = 24
+    static let headerBytes = 16
     static let noExpiry = UInt32.max
+    /// The value of an entry that refers to an object.
+    static let objectByteCount = 16
+    private static let wideHeaderBytes = 28
 
     let base: UnsafeMutableRawPointer
 
@@ -25,77 +33,158 @@ struct Entry: Equatable {
     static func make(
         key: UnsafeRawBufferPointer, hash: UInt32, slot: UInt16, valueBytes: Int
     ) -> Entry {
-        // Allocators hand out 16k + 8 bytes: take what is there as slack for the value.
-        let needed = headerBytes + key.count + valueBytes
-        let byteCount = (needed + 8 + 15) & ~15 - 8
+        var byteCount = allocationSize(for: headerBytes + key.count + valueBytes)
+        let isWide = byteCount >= 512 || key.count >= 256
+        if isWide { byteCount = allocationSize(for: wideHeaderBytes + key.count + valueBytes) }
         let entry = Entry(base: .allocate(byteCount: byteCount, alignment: 16))
         entry.store(hash, at: 0)
-        entry.store(UInt32(key.count), at: 4)
-        entry.store(UInt32(0), at: 8)
-        entry.store(UInt32(byteCount - headerBytes - key.count), at: 12)
-        entry.store(noExpiry, at: 16)
-        entry.store(slot, at: 20)
-        entry.type = .string
+        entry.store(noExpiry, at: 4)
+        var word = UInt64(slot) &<< 24
+        if isWide {
+            entry.store(UInt32(key.count), at: 16)
+            entry.store(UInt32(0), at: 20)
+            entry.store(UInt32(byteCount - wideHeaderBytes - key.count), at: 24)
+        } else {
+            word |= UInt64(truncatingIfNeeded: byteCount &>> 4 &<< 42 | key.count &<< 47)
+        }
+        entry.store(word, at: 8)
         if let source = key.baseAddress {
-            (entry.base + headerBytes).copyMemory(from: source, byteCount: key.count)
+            entry.keyBase.copyMemory(from: source, byteCount: key.count)
         }
         return entry
     }
 
-    func free() { base.deallocate() }
+    /// Frees the block. The caller has dealt with the object, if there is one.
+    func freeBlock() { base.deallocate() }
+
+    /// Frees the block and releases the object.
+    func free() {
+        if isObject { reference.release() }
+        freeBlock()
+    }
 
     var hash: UInt32 { load(at: 0) }
-    var keyCount: Int { Int(load(at: 4, as: UInt32.self)) }
-    var valueCount: Int { Int(load(at: 8, as: UInt32.self)) }
-    var valueCapacity: Int { Int(load(at: 12, as: UInt32.self)) }
-    var slot: UInt16 { load(at: 20) }
+    var slot: UInt16 { UInt16(truncatingIfNeeded: bits(24, 14)) }
+
     var type: ValueType {
-        get { base.load(fromByteOffset: 22, as: ValueType.self) }
-        nonmutating set { base.storeBytes(of: newValue, toByteOffset: 22, as: ValueType.self) }
+        get { unsafeBitCast(UInt8(truncatingIfNeeded: bits(38, 3)), to: ValueType.self) }
+        nonmutating set { setBits(38, 3, to: Int(newValue.rawValue)) }
     }
-    /// Size of the block, with what an allocator adds to it.
-    var byteCount: Int { Self.headerBytes &+ keyCount &+ valueCapacity &+ 8 }
+
+    /// 24 bits for `OBJECT IDLETIME` and for eviction.
+    var clock: UInt32 {
+        get { UInt32(truncatingIfNeeded: bits(0, 24)) }
+        nonmutating set { setBits(0, 24, to: Int(newValue & 0xFF_FFFF)) }
+    }
 
     var expiryIndex: UInt32 {
-        get { load(at: 16) }
-        nonmutating set { store(newValue, at: 16) }
+        get { load(at: 4) }
+        nonmutating set { store(newValue, at: 4) }
     }
     var expires: Bool { expiryIndex != Self.noExpiry }
 
-    var key: UnsafeRawBufferPointer {
-        UnsafeRawBufferPointer(start: base + Self.headerBytes, count: keyCount)
+    // MARK: Sizes
+
+    @inline(__always) private var isWide: Bool { bits(42, 5) == 0 }
+
+    @inline(__always) var keyCount: Int {
+        isWide ? Int(load(at: 16, as: UInt32.self)) : bits(47, 8)
     }
 
-    var value: UnsafeRawBufferPointer {
+    /// Must not exceed the capacity.
+    var valueCount: Int {
+        @inline(__always) get { isWide ? Int(load(at: 20, as: UInt32.self)) : bits(55, 9) }
+        @inline(__always) nonmutating set {
+            precondition(newValue <= valueCapacity, "\(newValue) bytes into \(valueCapacity)")
+            guard isWide else { return setBits(55, 9, to: newValue) }
+            store(UInt32(truncatingIfNeeded: newValue), at: 20)
+        }
+    }
+
+    /// Room behind the key.
+    @inline(__always) var valueCapacity: Int {
+        guard isWide else { return bits(42, 5) &<< 4 &- Self.headerBytes &- bits(47, 8) }
+        return Int(load(at: 24, as: UInt32.self))
+    }
+
+    /// Memory of the block and of its object.
+    var byteCount: Int {
+        let block = isWide ? Self.wideHeaderBytes &+ keyCount &+ valueCapacity : bits(42, 5) &<< 4
+        return isObject ? block &+ countedByteCount : block
+    }
+
+    // MARK: Bytes
+
+    @inline(__always) private var keyBase: UnsafeMutableRawPointer {
+        base + (isWide ? Self.wideHeaderBytes : Self.headerBytes)
+    }
+
+    @inline(__always) var valueBase: UnsafeMutableRawPointer { keyBase + keyCount }
+
+    @inline(__always) var key: UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(start: keyBase, count: keyCount)
+    }
+
+    /// The string, or the packed collection.
+    @inline(__always) var value: UnsafeRawBufferPointer {
         UnsafeRawBufferPointer(start: valueBase, count: valueCount)
     }
-
-    private var valueBase: UnsafeMutableRawPointer { base + (Self.headerBytes &+ keyCount) }
 
     @inline(__always)
     func hasKey(_ other: UnsafeRawBufferPointer, hash otherHash: UInt32) -> Bool {
         hash == otherHash && keyCount == other.count
-            && equalBytes(base + Self.headerBytes, other.baseAddress, count: other.count)
+            && equalBytes(keyBase, other.baseAddress, count: other.count)
     }
 
     /// The value must fit the capacity.
+    @inline(__always)
     func setValue(_ bytes: UnsafeRawBufferPointer) {
-        precondition(bytes.count <= valueCapacity, "\(bytes.count) bytes into \(valueCapacity)")
+        valueCount = bytes.count
         if let source = bytes.baseAddress {
             valueBase.copyMemory(from: source, byteCount: bytes.count)
         }
-        store(UInt32(truncatingIfNeeded: bytes.count), at: 8)
     }
 
-    /// The longer value must fit the capacity.
-    func appendValue(_ bytes: UnsafeRawBufferPointer) {
-        let count = valueCount
-        precondition(
-            count + bytes.count <= valueCapacity, "\(bytes.count) more into \(valueCapacity)")
-        if let source = bytes.baseAddress {
-            (valueBase + count).copyMemory(from: source, byteCount: bytes.count)
-        }
-        store(UInt32(truncatingIfNeeded: count + bytes.count), at: 8)
+    // MARK: Objects
+
+    @inline(__always) var isObject: Bool { bits(41, 1) != 0 }
+
+    /// The entry must refer to an object of this class.
+    @inline(__always)
+    func object<Object: ValueObject>(as _: Object.Type = ValueObject.self) -> Object {
+        unsafeDowncast(reference.takeUnretainedValue(), to: Object.self)
+    }
+
+    /// Retains the object. The entry must be new, with room for ``objectByteCount``.
+    func setObject(_ object: ValueObject) {
+        valueCount = Self.objectByteCount
+        let address = UInt(bitPattern: Unmanaged.passRetained(object).toOpaque())
+        valueBase.storeBytes(of: address, as: UInt.self)
+        setBits(41, 1, to: 1)
+        type = object.type
+        countedByteCount = object.byteCount
+    }
+
+    @inline(__always) var reference: Unmanaged<ValueObject> {
+        .fromOpaque(UnsafeRawPointer(bitPattern: valueBase.loadUnaligned(as: UInt.self))!)
+    }
+
+    /// The object's memory, as the partition has counted it.
+    var countedByteCount: Int {
+        get { valueBase.loadUnaligned(fromByteOffset: 8, as: Int.self) }
+        nonmutating set { valueBase.storeBytes(of: newValue, toByteOffset: 8, as: Int.self) }
+    }
+
+    // MARK: The header
+
+    @inline(__always)
+    private func bits(_ first: Int, _ count: Int) -> Int {
+        Int(truncatingIfNeeded: load(at: 8, as: UInt64.self) &>> UInt64(first)) & (1 &<< count &- 1)
+    }
+
+    @inline(__always)
+    private func setBits(_ first: Int, _ count: Int, to value: Int) {
+        store(load(at: 8, as: Int.self) & ~((1 &<< count &- 1) &<< first) | value &<< first, at: 8)
     }
 
     @inline(__always)
@@ -109,6 +198,15 @@ struct Entry: Equatable {
     private func store(_ value: some FixedWidthInteger & BitwiseCopyable, at offset: Int) {
         base.storeBytes(of: value, toByteOffset: offset, as: Swift.type(of: value))
     }
+}
+
+/// The size of the block that mimalloc hands out for a request: a multiple of 16 bytes, and from
+/// 128 bytes to 64 KiB one of four sizes for each power of two.
+@inline(__always)
+func allocationSize(for byteCount: Int) -> Int {
+    let hasClass = byteCount > 128 && byteCount <= 64 << 10
+    let step = hasClass ? 1 &<< (61 &- (byteCount &- 1).leadingZeroBitCount) : 16
+    return (byteCount &+ step &- 1) & (0 &- step)
 }
 
 /// Compares eight bytes a step. `right` may be nil when `count` is 0.

@@ -40,7 +40,7 @@ extension StorePartition {
         var checksum: UInt64 = 0
         contents.tables[place].forEach { entry in
             let start = commands.count
-            copy(entry, into: &commands)
+            commands.restore(entry, expiry: contents.expiries.when(entry))
             let command = UnsafeRawBufferPointer(rebasing: commands.bytes[start...])
             checksum &+= SipHash.hash(command, seed: HashSeed(low: 0, high: 0))
         }

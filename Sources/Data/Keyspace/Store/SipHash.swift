@@ -25,25 +25,40 @@ struct SipHash {
     @inline(__always)
     static func hash(_ bytes: UnsafeRawBufferPointer, seed: HashSeed) -> UInt64 {
         var state = SipHash(seed)
+        return state.finish(with: bytes, byteCount: bytes.count)
+    }
+
+    /// Takes the whole words of these bytes.
+    @inline(__always)
+    mutating func add(words bytes: UnsafeRawBufferPointer) {
         let wordBytes = bytes.count & ~7
         var offset = 0
         while offset < wordBytes {
-            state.compress(bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
+            compress(bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self))
             offset &+= 8
         }
-        var last = UInt64(truncatingIfNeeded: bytes.count) &<< 56
+    }
+
+    /// Takes the last bytes, and returns the hash.
+    ///
+    /// - Parameter byteCount: Of the whole message.
+    @inline(__always)
+    mutating func finish(with bytes: UnsafeRawBufferPointer, byteCount: Int) -> UInt64 {
+        add(words: bytes)
+        var offset = bytes.count & ~7
+        var last = UInt64(truncatingIfNeeded: byteCount) &<< 56
         var shift: UInt64 = 0
         while offset < bytes.count {
             last |= UInt64(bytes[offset]) &<< shift
             shift &+= 8
             offset &+= 1
         }
-        state.compress(last)
-        return state.finish()
+        compress(last)
+        return finish()
     }
 
     @inline(__always)
-    private init(_ seed: HashSeed) {
+    init(_ seed: HashSeed) {
         v0 = seed.low ^ 0x736F_6D65_7073_6575
         v1 = seed.high ^ 0x646F_7261_6E64_6F6D
         v2 = seed.low ^ 0x6C79_6765_6E65_7261

@@ -230,6 +230,7 @@ extension StorePartition {
     /// watched key has changed, also one that was never here.
     mutating func drop(_ place: Int) {
         changeWatches(in: layout.slot(partition: index, place: place))
+        emptySnapshots(of: layout.slot(partition: index, place: place))
         contents.drop(place)
     }
 

@@ -30,6 +30,8 @@ struct SlotTable {
     /// `1 << exponent` buckets.
     private var exponent: UInt8 = 0
     private var targetExponent: UInt8 = 0
+    /// Whether a key was inserted since the slot was last emptied as a whole.
+    var hasHadKeys = false
     /// Memory of the entries, in bytes.
     private var entryByteCount = 0
     /// Bytes of requests for the slot's keys, and of the replies.
@@ -52,6 +54,7 @@ struct SlotTable {
     /// Goes on from the numbers of another table.
     private mutating func keepTraffic(of former: SlotTable) {
         (receivedBytes, sentBytes) = (former.receivedBytes, former.sentBytes)
+        hasHadKeys = true
     }
 
     /// An entry has been replaced by one of another size.
@@ -141,7 +144,7 @@ struct SlotTable {
 extension SlotTable {
     private mutating func growIfNeeded() {
         guard buckets != nil else {
-            buckets = Bucket.allocate().base
+            (buckets, hasHadKeys) = (Bucket.allocate().base, true)
             return
         }
         guard target == nil, exponent < Self.exponentLimit,
@@ -294,7 +297,7 @@ extension SlotTable {
 }
 
 extension UInt32 {
-    fileprivate var bitReversed: UInt32 {
+    var bitReversed: UInt32 {
         var word = (self &>> 1) & 0x5555_5555 | (self & 0x5555_5555) &<< 1
         word = (word &>> 2) & 0x3333_3333 | (word & 0x3333_3333) &<< 2
         word = (word &>> 4) & 0x0F0F_0F0F | (word & 0x0F0F_0F0F) &<< 4

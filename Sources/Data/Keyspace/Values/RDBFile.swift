@@ -81,12 +81,11 @@ extension RDBFile {
 
     /// - Parameter expiry: In Unix milliseconds.
     static func append(_ entry: Entry, expiry: Int64?, to bytes: inout [UInt8]) {
-        guard let codec = entry.type.codec else {
-            preconditionFailure("a stored value is a \(entry.type)")
-        }
-        appendHead(codec.written, expiry: expiry, to: &bytes)
+        let output = entry.type == .string ? nil : ValueOutput(.rdb)
+        output?.write(entry)
+        appendHead(output?.rdbType ?? .string, expiry: expiry, to: &bytes)
         RDBString.append(entry.key, to: &bytes)
-        codec.encode(entry.value, &bytes)
+        if let output { bytes += output.bytes } else { RDBString.append(entry.value, to: &bytes) }
     }
 
     /// Appends what stands before a key.

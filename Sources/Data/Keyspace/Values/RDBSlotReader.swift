@@ -140,13 +140,13 @@ extension StorePartition {
 
     /// - Returns: The entry's record; nil if its type cannot be written in pieces.
     private mutating func pin(_ entry: Entry) -> [RDBSlotReader.Segment]? {
-        guard let codec = entry.type.codec, let encodeHead = codec.encodeHead else { return nil }
+        guard entry.type == .string else { return nil }
         lastPin += 1
         contents.pins.add(entry, as: lastPin)
         var (keyHead, valueHead) = ([UInt8](), [UInt8]())
-        RDBFile.appendHead(codec.written, expiry: contents.expiries.when(entry), to: &keyHead)
+        RDBFile.appendHead(.string, expiry: contents.expiries.when(entry), to: &keyHead)
         RDBString.appendLength(entry.keyCount, to: &keyHead)
-        encodeHead(entry.valueCount, &valueHead)
+        RDBString.appendLength(entry.valueCount, to: &valueHead)
         return [
             .bytes(keyHead), .stored(lastPin, 0..<entry.keyCount), .bytes(valueHead),
             .stored(lastPin, entry.keyCount..<entry.keyCount + entry.valueCount), .unpin(lastPin),
@@ -163,7 +163,7 @@ extension StorePartition {
             guard let entry = contents.pins.entry(of: pin) else { return .lost }
             let piece = range.prefix(reader.limits.piece)
             bytes += UnsafeRawBufferPointer(
-                start: entry.base + Entry.headerBytes + piece.lowerBound, count: piece.count)
+                start: entry.valueBase - entry.keyCount + piece.lowerBound, count: piece.count)
             guard piece.count == range.count else {
                 reader.segments[0] = .stored(pin, piece.upperBound..<range.upperBound)
                 return .rest

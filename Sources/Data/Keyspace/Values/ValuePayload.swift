@@ -20,15 +20,24 @@ package enum ValuePayload {
     package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
     private static let trailerByteCount = 10
 
-    /// The payload of a value.
-    package static func dump(
-        _ value: UnsafeRawBufferPointer, as type: ValueType = .string
-    ) -> [UInt8] {
-        guard let codec = type.codec else { preconditionFailure("a stored value is a \(type)") }
+    /// The payload of a string.
+    package static func dump(_ string: UnsafeRawBufferPointer) -> [UInt8] {
         var bytes: [UInt8] = []
-        bytes.reserveCapacity(value.count + 21)
-        bytes.append(codec.written.rawValue)
-        codec.encode(value, &bytes)
+        bytes.reserveCapacity(string.count + 21)
+        bytes.append(RDBType.string.rawValue)
+        RDBString.append(string, to: &bytes)
+        seal(&bytes, version)
+        return bytes
+    }
+
+    /// The payload of an entry's value.
+    static func dump(_ entry: Entry) -> [UInt8] {
+        guard entry.type != .string else { return dump(entry.value) }
+        let output = ValueOutput(.rdb)
+        output.bytes.append(0)
+        output.write(entry)
+        var bytes = output.take()
+        bytes[0] = output.rdbType.rawValue
         seal(&bytes, version)
         return bytes
     }
@@ -51,10 +60,21 @@ package enum ValuePayload {
         withUnsafeBytes(of: checksum.littleEndian) { bytes += $0 }
     }
 
-    /// The value in a payload, in the form in which the store keeps it.
+    /// Validates a payload.
+    ///
+    /// - Returns: The type of its value, and the bytes of a string.
     package static func value(
         in payload: UnsafeRawBufferPointer
     ) throws(ValuePayloadError) -> (type: ValueType, bytes: [UInt8]) {
+        let value = try decode(payload, ValueContext(seed: HashSeed(low: 0, high: 0)))
+        guard case .packed(.string, let bytes) = value else { return (value.type, []) }
+        return (.string, bytes)
+    }
+
+    /// The value in a payload, in the form in which the store keeps it.
+    static func decode(
+        _ payload: UnsafeRawBufferPointer, _ context: ValueContext
+    ) throws(ValuePayloadError) -> StoredValue {
         let body = payload.count - trailerByteCount
         guard body >= 0 else { throw .versionOrChecksum }
         let version = UInt16(
@@ -67,9 +87,9 @@ package enum ValuePayload {
         guard body > 0, let type = RDBType(payload[0], version: version) else { throw .badFormat }
         guard let codec = type.valueType.codec else { throw .unsupportedType(type.valueType) }
         var reader = RDBReader(UnsafeRawBufferPointer(rebasing: payload[1..<body]))
-        let value = try codec.decode(type, &reader)
+        let value = try codec.decode(type, &reader, context)
         guard reader.isAtEnd else { throw .badFormat }
-        return (type.valueType, value)
+        return value
     }
 
     /// The version that a payload states; nil if it is too short for one.

@@ -1,9 +1,13 @@
 // A new type of value needs three things, and nothing elsewhere:
 //
-// 1) Storage: a ``ValueCodec`` that says how its bytes in an ``Entry`` are to be read.
-// 2) Commands: a family in `Commands/Families.swift`, whose handlers look keys up with
-//    `find(_:_:as:into:)` and hand their effects to `propagate`.
-// 3) Payload encoding: the codec's, which serves `DUMP`, `RESTORE`, replicas, files and migrations.
+// 1) Storage: a packed form for small values with its `ValueCodec`, and a `ValueObject` for large
+//    ones. Both write themselves to a `ValueOutput`, which serves `DUMP`, files, replicas,
+//    migrations and digests.
+// 2) Commands: a family in `Command.families`, whose handlers look keys up with
+//    `find(_:_:as:into:)`, change them as StorePartition+Values.swift says, and `propagate`.
+// 3) A decoder for its RDB encodings.
+
+import RESPCodec
 
 /// The types of Redis' values.
 package enum ValueType: UInt8, Hashable, Sendable {
@@ -30,29 +34,34 @@ package enum ValueType: UInt8, Hashable, Sendable {
     var codec: ValueCodec? {
         switch self {
         case .string: .string
-        case .list, .set, .sortedSet, .hash, .stream, .module, .array: nil
+        case .list: nil
+
+        case .set: nil
+
+        case .sortedSet: nil
+
+        case .hash: nil
+
+        case .stream: nil
+
+        case .module, .array: nil
         }
     }
 }
 
-/// How the values of one type are kept and written.
+/// How the values of one type are read and written.
 struct ValueCodec: Sendable {
-    /// The type that an RDB file states before the value.
-    let written: RDBType
-    /// Appends the value as an RDB file holds it.
-    let encode: @Sendable (_ value: UnsafeRawBufferPointer, _ bytes: inout [UInt8]) -> Void
-    /// For a type that an RDB file holds as a head and the stored bytes: appends the head. A backup
-    /// then sends a large value in pieces. With nil it calls ``encode`` for the whole value.
-    let encodeHead: (@Sendable (_ byteCount: Int, _ bytes: inout [UInt8]) -> Void)?
-    /// The bytes to store for a value that an RDB file holds.
-    let decode: @Sendable (RDBType, inout RDBReader) throws(ValuePayloadError) -> [UInt8]
-    /// A hash that does not depend on the order in which parts of the value were added.
-    let digest: @Sendable (_ value: UnsafeRawBufferPointer, HashSeed) -> UInt64
+    /// Writes a packed collection.
+    let write: @Sendable (_ packed: UnsafeRawBufferPointer, ValueOutput) -> Void
+    /// The reply to `OBJECT ENCODING` for a value that is no object.
+    let encoding: @Sendable (_ packed: UnsafeRawBufferPointer) -> StaticString
+    /// Reads a value of an RDB file, and validates it in full.
+    let decode:
+        @Sendable (RDBType, inout RDBReader, ValueContext) throws(ValuePayloadError) -> StoredValue
 
     static let string = ValueCodec(
-        written: .string,
-        encode: { RDBString.append($0, to: &$1) },
-        encodeHead: { RDBString.appendLength($0, to: &$1) },
-        decode: { (_, reader) throws(ValuePayloadError) in try reader.string() },
-        digest: { SipHash.hash($0, seed: $1) })
+        write: { _, _ in preconditionFailure("a string is no collection") },
+        encoding: { $0.count > 44 ? "raw" : parseDecimal($0) == nil ? "embstr" : "int" },
+        decode: { (_, reader, _) throws(ValuePayloadError) in .packed(.string, try reader.string()) }
+    )
 }

@@ -26,9 +26,7 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
         }
     }
 
-    /// Millions of keys would keep a thread from its clients or its replicas for seconds.
     @Sendable private static func free(keyCount: Int, by free: @escaping @Sendable () -> Void) {
-        guard keyCount > 1_000_000 else { return free() }
         pendingKeyCount.wrappingAdd(keyCount, ordering: .relaxed)
         NIOThreadPool.singleton.submit { _ in
             free()

@@ -1,0 +1,47 @@
+import RESPCodec
+
+/// Gathers the arguments of an effect, whose number is not known beforehand.
+struct CommandWriter: ~Copyable {
+    private var arguments = ReplyWriter(capacity: 128)
+    /// The number of arguments so far.
+    private(set) var count = 0
+
+    var byteCount: Int { arguments.count }
+
+    mutating func add(_ bytes: UnsafeRawBufferPointer) {
+        arguments.bulk(bytes)
+        count &+= 1
+    }
+
+    mutating func add(_ word: StaticString) {
+        arguments.bulk(word)
+        count &+= 1
+    }
+
+    mutating func add(_ number: some BinaryInteger) {
+        withUnsafeTemporaryAllocation(byteCount: decimalByteLimit, alignment: 1) { digits in
+            let count = writeDecimal(Int64(number), to: digits.baseAddress!)
+            add(UnsafeRawBufferPointer(rebasing: digits[..<count]))
+        }
+    }
+
+    /// The text reads back as the same number.
+    mutating func add(score: Double) {
+        arguments.double(score)
+        count &+= 1
+    }
+
+    /// Writes the command with the arguments so far, and forgets them.
+    mutating func finish(
+        _ name: StaticString, _ subcommand: StaticString?, _ key: UnsafeRawBufferPointer,
+        into commands: inout ReplyWriter
+    ) {
+        commands.array(count + (subcommand == nil ? 2 : 3))
+        commands.bulk(name)
+        if let subcommand { commands.bulk(subcommand) }
+        commands.bulk(key)
+        commands.raw(arguments.bytes)
+        arguments.removeAll()
+        count = 0
+    }
+}

@@ -1,0 +1,184 @@
+/// The keys and values of a partition. Frees them when it ends.
+///
+/// Like a partition, it has one owner and shares no memory. So another thread may free it.
+package struct PartitionContents: ~Copyable, @unchecked Sendable {
+    let tables: UnsafeMutablePointer<SlotTable>
+    private let slotCount: Int
+    /// One bit for each table that is not empty.
+    private let occupied: UnsafeMutablePointer<UInt64>
+    private let wordCount: Int
+    var expiries = ExpiryQueue()
+    /// The number of keys, without dropped ones.
+    private(set) var count = 0
+    /// The number of keys that have an expiry time, without dropped ones.
+    private(set) var expiringCount = 0
+    private(set) var byteCount = 0
+    /// Tables that no command can reach and that must still be freed. Their keys may still be in
+    /// ``expiries``.
+    private var dropped: [SlotTable] = []
+    var pins = EntryPins()
+    /// Frees large values. Nil: the thread that removes them does.
+    var lazyFree: LazyFree?
+
+    init(slotCount: Int) {
+        self.slotCount = slotCount
+        tables = .allocate(capacity: slotCount)
+        tables.initialize(repeating: SlotTable(), count: slotCount)
+        wordCount = (slotCount + 63) / 64
+        occupied = .allocate(capacity: wordCount)
+        occupied.initialize(repeating: 0, count: wordCount)
+        byteCount = tablesByteCount
+    }
+
+    /// Memory of the tables without their keys.
+    var tablesByteCount: Int { slotCount * MemoryLayout<SlotTable>.stride + wordCount * 8 }
+
+    deinit {
+        var place = nextOccupied(from: 0)
+        while let found = place {
+            tables[found].forEach { $0.free() }
+            tables[found].freeBuckets()
+            place = nextOccupied(from: found + 1)
+        }
+        for var table in dropped {
+            table.forEach { $0.free() }
+            table.freeBuckets()
+        }
+        pins.freeRemoved()
+        tables.deallocate()
+        occupied.deallocate()
+    }
+
+    /// The first table from `start` on that has keys.
+    func nextOccupied(from start: Int) -> Int? {
+        guard start < slotCount else { return nil }
+        var index = start / 64
+        var word = occupied[index] & (UInt64.max &<< UInt64(start % 64))
+        while word == 0 {
+            index += 1
+            guard index < wordCount else { return nil }
+            word = occupied[index]
+        }
+        return index * 64 + word.trailingZeroBitCount
+    }
+
+    /// Adds up a number of the tables whose bit is not set. `DBSIZE` and `INFO` ask for it. Usually
+    /// these tables have no keys, so the loop checks 64 tables per step.
+    func sum(outside places: [UInt64], _ number: (SlotTable) -> UInt32) -> Int {
+        var count = 0
+        for index in 0..<wordCount {
+            var rest = occupied[index] & ~places[index]
+            while rest != 0 {
+                count += Int(number(tables[index * 64 + rest.trailingZeroBitCount]))
+                rest &= rest - 1
+            }
+        }
+        return count
+    }
+
+    mutating func insert(_ entry: Entry, into place: Int) {
+        let before = tables[place].byteCount
+        tables[place].insert(entry)
+        byteCount &+= tables[place].byteCount &- before
+        occupied[place / 64] |= 1 &<< UInt64(place % 64)
+        count &+= 1
+    }
+
+    mutating func remove(_ entry: Entry, from place: Int) {
+        removeExpiry(of: entry, at: place)
+        let before = tables[place].byteCount
+        tables[place].remove(entry)
+        byteCount &+= tables[place].byteCount &- before
+        if tables[place].count == 0 { occupied[place / 64] &= ~(1 &<< UInt64(place % 64)) }
+        count &-= 1
+        free(entry)
+    }
+
+    /// Frees an entry that has left its table. Another thread frees a large object.
+    @inline(__always)
+    mutating func free(_ entry: Entry) {
+        if entry.isObject { freeObject(entry) } else { pins.free(entry) }
+    }
+
+    private func freeObject(_ entry: Entry) {
+        guard entry.countedByteCount > 256 << 10, let lazyFree else { return entry.free() }
+        // Nothing else changes the object.
+        nonisolated(unsafe) let object = entry.reference
+        entry.freeBlock()
+        lazyFree(1) { object.release() }
+    }
+
+    mutating func entryGrew(at place: Int, by byteCount: Int) {
+        tables[place].entryGrew(by: byteCount)
+        self.byteCount &+= byteCount
+    }
+
+    // MARK: Expiry times
+
+    mutating func setExpiry(of entry: Entry, at place: Int, to when: Int64) {
+        if !entry.expires {
+            tables[place].expiringCount &+= 1
+            expiringCount &+= 1
+        }
+        expiries.set(entry, when: when)
+    }
+
+    mutating func removeExpiry(of entry: Entry, at place: Int) {
+        guard entry.expires else { return }
+        tables[place].expiringCount &-= 1
+        expiringCount &-= 1
+        expiries.remove(entry)
+    }
+
+    /// The entry is in a dropped table, which is freed later.
+    mutating func removeExpiryOfDropped(_ entry: Entry) { expiries.remove(entry) }
+
+    // MARK: Dropped tables
+
+    var hasDropped: Bool { !dropped.isEmpty }
+
+    /// Drops the keys of a slot in constant time. They are freed later.
+    mutating func drop(_ place: Int) {
+        guard tables[place].count > 0 else {
+            tables[place] = SlotTable()
+            return
+        }
+        count &-= Int(tables[place].count)
+        expiringCount &-= Int(tables[place].expiringCount)
+        dropped.append(tables[place])
+        tables[place] = SlotTable()
+        occupied[place / 64] &= ~(1 &<< UInt64(place % 64))
+    }
+
+    /// Whether the entry is in the slot's table. The entry must exist in this partition.
+    func holds(_ entry: Entry, at place: Int) -> Bool {
+        dropped.isEmpty || tables[place].find(entry.key, hash: entry.hash)?.entry == entry
+    }
+
+    /// Frees up to `limit` dropped keys.
+    ///
+    /// - Returns: The number of freed keys.
+    mutating func freeDropped(_ limit: Int) -> Int {
+        var freed = 0
+        while freed < limit, var table = dropped.popLast() {
+            var entries: [Entry] = []
+            table.first(limit - freed) { entries.append($0) }
+            for entry in entries {
+                expiries.remove(entry)
+                let before = table.byteCount
+                table.remove(entry)
+                byteCount &+= table.byteCount &- before
+                free(entry)
+            }
+            freed += entries.count
+            if table.count > 0 { dropped.append(table) }
+        }
+        return freed
+    }
+
+    var droppedByteCount: Int { dropped.reduce(0) { $0 + $1.byteCount } }
+
+    func forEachDropped(_ body: (Entry) -> Void) {
+        for table in dropped { table.forEach(body) }
+    }
+}

@@ -1,0 +1,187 @@
+// How commands make and change values. A command looks its keys up first, which removes expired
+// ones and lets a running copy save them.
+
+import EmberCluster
+import RESPCodec
+
+extension StorePartition {
+    /// Gives an absent key an empty packed value. The caller fills it, and calls ``didChange(_:)``.
+    ///
+    /// - Parameter room: The bytes that the value is about to have.
+    mutating func create(
+        _ type: ValueType, _ key: UnsafeRawBufferPointer, in slot: HashSlot, room: Int
+    ) -> Entry {
+        let entry = Entry.make(key: key, hash: hash(of: key), slot: slot.rawValue, valueBytes: room)
+        entry.type = type
+        insert(entry, into: layout.place(of: slot))
+        return entry
+    }
+
+    /// Creates a key or replaces its value, drops its expiry, and calls ``didChange(_:)``.
+    @discardableResult
+    mutating func put(
+        _ value: StoredValue, of key: UnsafeRawBufferPointer, in slot: HashSlot
+    ) -> Entry {
+        let (hash, place) = (hash(of: key), layout.place(of: slot))
+        let entry: Entry
+        switch value {
+        case .packed(let type, let bytes):
+            entry = .make(key: key, hash: hash, slot: slot.rawValue, valueBytes: bytes.count)
+            bytes.withUnsafeBytes { entry.setValue($0) }
+            entry.type = type
+        case .object(let object):
+            entry = .make(
+                key: key, hash: hash, slot: slot.rawValue, valueBytes: Entry.objectByteCount)
+            entry.setObject(object)
+        }
+        if let old = contents.tables[place].find(key, hash: hash)?.entry {
+            willChange(old)
+            removeExpiry(of: old)
+            replace(old, by: entry)
+        } else {
+            insert(entry, into: place)
+        }
+        didChange(entry)
+        return entry
+    }
+
+    /// Replaces some bytes of a string or a packed value. The entry may move.
+    ///
+    /// - Returns: The place of `count` bytes, which the caller fills.
+    @discardableResult
+    mutating func splice(
+        _ entry: inout Entry, _ range: Range<Int>, count: Int
+    ) -> UnsafeMutableRawPointer {
+        let (old, capacity) = (entry, entry.valueCapacity)
+        let rest = old.valueCount - range.upperBound
+        let needed = range.lowerBound + count + rest
+        let isAppended = range.lowerBound == old.valueCount
+        let wastes = needed < old.valueCount && capacity > 128 && needed < capacity / 2
+        let moves = needed > capacity || wastes || !isAppended && contents.pins.holds(old)
+        if moves {
+            // Smaller blocks grow by the size classes of the allocator.
+            let slack = needed > capacity && needed > 64 << 10 ? needed / 8 : 0
+            entry = allocate(like: old, room: needed + slack)
+            entry.valueBase.copyMemory(from: old.valueBase, byteCount: range.lowerBound)
+        }
+        let start = entry.valueBase + range.lowerBound
+        if rest > 0, moves || count != range.count {
+            (start + count).copyMemory(from: old.valueBase + range.upperBound, byteCount: rest)
+        }
+        entry.valueCount = needed
+        if moves { replace(old, by: entry) }
+        return start
+    }
+
+    /// Replaces a packed value by an object with the same elements. The entry moves.
+    mutating func convert(_ entry: inout Entry, to object: ValueObject) {
+        let old = entry
+        entry = allocate(like: old, room: Entry.objectByteCount)
+        entry.setObject(object)
+        replace(old, by: entry)
+    }
+
+    /// Counts a change of the value and its memory, and marks the key's watches as changed.
+    mutating func didChange(_ entry: Entry) {
+        noteChange(of: entry)
+        guard entry.isObject else { return }
+        let byteCount = entry.reference._withUnsafeGuaranteedRef { $0.byteCount }
+        contents.entryGrew(at: place(of: entry), by: byteCount &- entry.countedByteCount)
+        entry.countedByteCount = byteCount
+    }
+
+    /// Removes the entry from its table and the expiry queue, and frees it. The effect of the
+    /// command must remove the key too.
+    mutating func discard(_ entry: Entry) {
+        willChange(entry)
+        noteChange(of: entry, isRemoved: true)
+        contents.remove(entry, from: place(of: entry))
+    }
+
+    /// Discards the entry, and propagates a `DEL`.
+    mutating func remove(_ entry: Entry) {
+        effects?.addRemoval(of: entry.key)
+        discard(entry)
+    }
+
+    // MARK: Strings
+
+    /// Sets the key's value to a string, making the key if need be. The expiry stays as it is.
+    @inline(__always) @discardableResult
+    mutating func setValue(
+        _ value: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, in slot: HashSlot,
+        at place: Place
+    ) -> Entry {
+        noteChange(of: key, hash: place.hash, in: slot)
+        guard let entry = place.entry else {
+            let entry = Entry.make(
+                key: key, hash: place.hash, slot: slot.rawValue, valueBytes: value.count)
+            entry.setValue(value)
+            insert(entry, into: place.table)
+            return entry
+        }
+        let capacity = entry.valueCapacity
+        // Memory that a much shorter value would waste is given back.
+        guard value.count <= capacity, capacity <= 64 || value.count > capacity / 4,
+            entry.type == .string, !contents.pins.holds(entry)
+        else { return move(entry, withString: value) }
+        entry.setValue(value)
+        return entry
+    }
+
+    @inline(never)
+    private mutating func move(_ entry: Entry, withString value: UnsafeRawBufferPointer) -> Entry {
+        let moved = allocate(like: entry, room: value.count)
+        moved.type = .string
+        moved.setValue(value)
+        replace(entry, by: moved)
+        return moved
+    }
+
+    /// Appends to the key's string, making the key if need be.
+    mutating func appendValue(
+        _ value: UnsafeRawBufferPointer, of key: UnsafeRawBufferPointer, in slot: HashSlot,
+        at place: Place
+    ) -> Entry {
+        guard var entry = place.entry else { return setValue(value, of: key, in: slot, at: place) }
+        noteChange(of: key, hash: place.hash, in: slot)
+        let end = entry.valueCount
+        let target = splice(&entry, end..<end, count: value.count)
+        if let source = value.baseAddress { target.copyMemory(from: source, byteCount: value.count) }
+        return entry
+    }
+
+    // MARK: Blocks
+
+    /// The index of the entry's table.
+    @inline(__always)
+    func place(of entry: Entry) -> Int { Int(entry.slot) &>> Int(layout.exponent) }
+
+    private mutating func insert(_ entry: Entry, into place: Int) {
+        if !snapshots.isEmpty { preserve(entry, isNew: true) }
+        contents.insert(entry, into: place)
+    }
+
+    private func allocate(like entry: Entry, room: Int) -> Entry {
+        let new = Entry.make(key: entry.key, hash: entry.hash, slot: entry.slot, valueBytes: room)
+        (new.type, new.clock) = (entry.type, entry.clock)
+        return new
+    }
+
+    private mutating func replace(_ old: Entry, by new: Entry) {
+        let place = place(of: old)
+        contents.tables[place].find(old.key, hash: old.hash)?.replace(by: new)
+        contents.expiries.replace(old, by: new)
+        contents.entryGrew(at: place, by: new.byteCount - old.byteCount)
+        contents.free(old)
+    }
+}
+
+extension EmbeddedKeyspace {
+    /// Values keep their encoding until they change.
+    package func setEncodingLimits(_ limits: EncodingLimits) {
+        forEachPartition { $0.context.limits = limits }
+    }
+
+    package var encodingLimits: EncodingLimits { partitions.withPartition(0) { $0.context.limits } }
+}

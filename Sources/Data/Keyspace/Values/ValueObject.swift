@@ -1,0 +1,115 @@
+/// A collection that is too large to be packed into its ``Entry``. Each type has one subclass.
+///
+/// A subclass keeps its elements in chunks that copies share until one of them writes. So a copy
+/// costs O(chunks), and any thread may read and release it.
+///
+/// Owner: the partition of its key.
+class ValueObject {
+    var type: ValueType { preconditionFailure("a subclass has the type") }
+    /// The number of elements. O(1).
+    var count: Int { preconditionFailure("a subclass has the count") }
+    /// Memory of the value, in bytes. O(1).
+    var byteCount: Int { preconditionFailure("a subclass counts the memory") }
+    /// The reply to `OBJECT ENCODING`.
+    var encoding: StaticString { preconditionFailure("a subclass has the encoding") }
+
+    func copy() -> ValueObject { preconditionFailure("a subclass makes the copy") }
+
+    /// Calls ``ValueOutput/begin(_:count:firstExpiry:)``, and returns the value as it is now.
+    func snapshot(for output: ValueOutput) -> any ValueSnapshot {
+        preconditionFailure("a subclass takes the snapshot")
+    }
+}
+
+/// A value at one moment, which is written in pieces while clients change the original.
+protocol ValueSnapshot {
+    /// Writes about one chunk, and releases it.
+    ///
+    /// - Returns: False when nothing is left.
+    mutating func write(to output: ValueOutput) -> Bool
+}
+
+/// A whole value on its way into a key.
+enum StoredValue {
+    /// A string, or a small collection.
+    case packed(ValueType, [UInt8])
+    case object(ValueObject)
+
+    var type: ValueType {
+        switch self {
+        case .packed(let type, _): type
+        case .object(let object): object.type
+        }
+    }
+}
+
+/// An item of a list, a member of a set or of a sorted set, or a field of a hash. It borrows its
+/// bytes.
+struct Element {
+    var name: UnsafeRawBufferPointer
+    /// Of a field.
+    var value: UnsafeRawBufferPointer
+    /// Of a member of a sorted set.
+    var score: Double
+    /// Of a field, in Unix milliseconds.
+    var expiry: Int64?
+
+    init(
+        _ name: UnsafeRawBufferPointer,
+        value: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0),
+        score: Double = 0, expiry: Int64? = nil
+    ) {
+        self.name = name
+        self.value = value
+        self.score = score
+        self.expiry = expiry
+    }
+}
+
+/// Makes a list, a set, a hash or a sorted set from its elements.
+protocol ValueBuilder {
+    init(_ context: ValueContext)
+
+    /// Copies the element.
+    ///
+    /// - Returns: False if the value has an element of this name, and must not have two.
+    mutating func add(_ element: Element) -> Bool
+
+    /// Nil without elements.
+    mutating func finish() -> StoredValue?
+}
+
+/// The settings of a store that decide how it lays values out.
+struct ValueContext {
+    let seed: HashSeed
+    var limits = EncodingLimits()
+}
+
+/// Up to which size values are packed. Names and defaults are those of Redis' settings. The limits
+/// of two nodes may differ, so no effect depends on them.
+package struct EncodingLimits: Hashable, Sendable {
+    /// `hash-max-listpack-entries`
+    package var hashEntries = 128
+    /// `hash-max-listpack-value`, in bytes.
+    package var hashValue = 64
+    /// `set-max-intset-entries`
+    package var setIntsetEntries = 512
+    /// `set-max-listpack-entries`
+    package var setEntries = 128
+    /// `set-max-listpack-value`, in bytes.
+    package var setValue = 64
+    /// `zset-max-listpack-entries`
+    package var sortedSetEntries = 128
+    /// `zset-max-listpack-value`, in bytes.
+    package var sortedSetValue = 64
+    /// `list-max-listpack-size`: the items of a chunk, or from -1 to -5 its size, 4 to 64 KiB.
+    package var listSize = -2
+    /// `stream-node-max-entries`; 0 is no limit.
+    package var streamNodeEntries = 100
+    /// `stream-node-max-bytes`; 0 is no limit.
+    package var streamNodeBytes = 4_096
+    /// `hll-sparse-max-bytes`
+    package var hllSparseBytes = 3_000
+
+    package init() {}
+}

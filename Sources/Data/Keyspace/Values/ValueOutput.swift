@@ -1,0 +1,155 @@
+import RESPCodec
+
+/// Takes one collection element by element, and writes it in one of three forms.
+///
+/// Owner: who reads the value.
+final class ValueOutput {
+    enum Form: Sendable {
+        /// The value as an RDB file holds it, without its type.
+        case rdb
+        /// Commands that make the value in an absent key. They may be cut between any two.
+        case commands
+        /// A hash that does not depend on the encoding of the value, or on its history.
+        case digest
+    }
+
+    let form: Form
+    /// The RDB form, as far as nobody has taken it.
+    var bytes: [UInt8] = []
+    /// The type that an RDB file states before the value. Known after `begin`.
+    var rdbType = RDBType.string
+    /// The digest of everything so far.
+    private(set) var digest: UInt64 = 0
+    private(set) var type = ValueType.string
+
+    private let key: [UInt8]
+    private let seed: HashSeed
+    /// The number of parts whose order is hashed.
+    private var rank: UInt64 = 0
+    private var hashedByteCount = 0
+    private var commands = ReplyWriter(capacity: 16)
+    /// Elements that wait for the one command which adds them.
+    private var arguments = CommandWriter()
+
+    /// - Parameters:
+    ///   - key: For commands.
+    ///   - seed: For the digest.
+    init(
+        _ form: Form, key: UnsafeRawBufferPointer = UnsafeRawBufferPointer(start: nil, count: 0),
+        seed: HashSeed = HashSeed(low: 0, high: 0)
+    ) {
+        self.form = form
+        self.key = form == .commands ? Array(key) : []
+        self.seed = seed
+    }
+
+    /// How much was written or hashed since the last ``take()``.
+    var pendingByteCount: Int {
+        bytes.count + commands.count + arguments.byteCount + hashedByteCount
+    }
+
+    /// Returns what was written since the last call.
+    func take() -> [UInt8] {
+        hashedByteCount = 0
+        guard form == .commands else {
+            defer { bytes = [] }
+            return bytes
+        }
+        finishElements()
+        defer { commands.removeAll() }
+        return Array(commands.bytes)
+    }
+
+    // MARK: Elements
+
+    /// - Parameters:
+    ///   - count: The number of elements, or of a stream's listpacks.
+    ///   - firstExpiry: No field of the hash expires earlier; nil if none expires.
+    func begin(_ type: ValueType, count: Int, firstExpiry: Int64? = nil) {
+        self.type = type
+        guard form == .rdb else { return }
+        switch type {
+        case .list: rdbType = .list
+        case .set: rdbType = .set
+        case .sortedSet: rdbType = .sortedSet2
+        case .hash: rdbType = .hash
+        case .stream: rdbType = .stream2
+        case .string, .module, .array: preconditionFailure("a \(type) is no collection")
+        }
+        RDBString.appendLength(count, to: &bytes)
+    }
+
+    func add(_ element: Element) {
+        switch form {
+        case .rdb: addRecord(element)
+        case .commands: addArguments(element)
+        case .digest: addHash(element)
+        }
+    }
+
+    private func addRecord(_ element: Element) {
+        RDBString.append(element.name, to: &bytes)
+        if type == .hash { RDBString.append(element.value, to: &bytes) }
+        if type == .sortedSet {
+            withUnsafeBytes(of: element.score.bitPattern.littleEndian) { bytes += $0 }
+        }
+    }
+
+    private func addArguments(_ element: Element) {
+        if type == .sortedSet { arguments.add(score: element.score) }
+        arguments.add(element.name)
+        if type == .hash { arguments.add(element.value) }
+        // Two large elements in one command could exceed the limit for a request.
+        if arguments.byteCount >= 64 << 10 { finishElements() }
+    }
+
+    private func finishElements() {
+        guard arguments.count > 0 else { return }
+        switch type {
+        case .list: finish("RPUSH")
+        case .set: finish("SADD")
+        case .sortedSet: finish("ZADD")
+        case .hash: finish("HSET")
+        case .string, .stream, .module, .array: preconditionFailure("a \(type) has no elements")
+        }
+    }
+
+    private func addHash(_ element: Element) {
+        guard type != .list else { return hash(element.name) }
+        // Adding 0 makes -0 the same score as 0.
+        let number = (element.score + 0).bitPattern ^ UInt64(bitPattern: element.expiry ?? 0)
+        let value = SipHash.hash(element.value, seed: seed)
+        digest &+= SipHash.hash(element.name, seed: HashSeed(low: value, high: number))
+        hashedByteCount += element.name.count + element.value.count + 8
+    }
+
+    // MARK: Other parts of a value
+
+    /// Writes a command on the key, behind the elements so far.
+    func command(
+        _ name: StaticString, _ subcommand: StaticString? = nil,
+        _ addArguments: (inout CommandWriter) -> Void
+    ) {
+        finishElements()
+        addArguments(&arguments)
+        finish(name, subcommand)
+    }
+
+    private func finish(_ name: StaticString, _ subcommand: StaticString? = nil) {
+        key.withUnsafeBytes { arguments.finish(name, subcommand, $0, into: &commands) }
+    }
+
+    /// Adds bytes to the digest. Their order counts.
+    func hash(_ bytes: UnsafeRawBufferPointer) {
+        rank += 1
+        digest &+= SipHash.hash(bytes, seed: HashSeed(low: seed.low &+ rank &<< 8, high: seed.high))
+        hashedByteCount += bytes.count + 8
+    }
+
+    /// Writes the whole collection of an entry.
+    func write(_ entry: Entry) {
+        guard entry.isObject else { return entry.type.codec!.write(entry.value, self) }
+        var snapshot = entry.object().snapshot(for: self)
+        while snapshot.write(to: self) {}
+    }
+}
