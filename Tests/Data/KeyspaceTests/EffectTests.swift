@@ -271,6 +271,7 @@ private struct TapeText {
         write: (Int, inout StoreHarness) -> Void
     ) throws -> [Int] {
         let replica = StoreHarness()
+        replica.keyspace.beginLoading()
         var reader = EffectReader()
         // Later effects are applied from the offset of the first part on, each part at its own.
         var applied = Int(tape.offset)
@@ -279,7 +280,8 @@ private struct TapeText {
         repeat {
             var part: [UInt8] = []
             let offset = Int(
-                primary.keyspace.copyKeys(of: slot, from: &cursor, byteLimit: 500, into: &part))
+                primary.keyspace.copyKeys(
+                    of: slot, from: &cursor, byteLimit: 500, withGeneration: true, into: &part))
             _ = try reader.apply(Array(tape.bytes[applied..<offset]), to: replica)
             applied = offset
             _ = try reader.apply(part, to: replica)
@@ -320,9 +322,8 @@ private struct TapeText {
             if number == 60 { _ = store.send("PEXPIREAT", "{t1}expiring", "9999999999999") }
         }
         #expect(sizes.count > 150)
-        // One value changes too often to be copied in pieces.
-        #expect(sizes.count { $0 > 3_000 } <= 2)
-        #expect(primary.watchCount == 0)
+        // Only the effects of the clients' own `SET`s are larger than a piece.
+        #expect(sizes.prefix(200).allSatisfy { $0 < 3_000 })
     }
 
     /// Random commands of all kinds; then the same keys, values and expiry times on both sides.

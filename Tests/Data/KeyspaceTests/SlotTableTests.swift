@@ -165,7 +165,8 @@ import Testing
         #expect(store.keyspace.keys(in: slot, from: 0, limit: 50, byteLimit: 12).keys.count == 3)
     }
 
-    @Test func `the keys of an emptied store are handed to whoever frees them`() async {
+    @Test func `the keys of a large store that is emptied are handed to whoever frees them`() async
+    {
         let store = StoreHarness()
         await confirmation { isHandedOver in
             store.keyspace.partitions.withPartition(0) {
@@ -174,7 +175,8 @@ import Testing
                     free()
                 }
             }
-            for index in 0..<20 { _ = store.send("SET", "\(index)", "v") }
+            let value = String(repeating: "v", count: 4 << 20)
+            for index in 0..<20 { _ = store.send("SET", "\(index)", value) }
             #expect(store.send("FLUSHALL", "ASYNC") == "+OK\r\n")
         }
     }

@@ -160,7 +160,9 @@ extension StorePartition {
     ///
     /// - Parameter parts: Whole commands.
     @inline(never)
-    mutating func record(_ parts: (UnsafeRawBufferPointer, UnsafeRawBufferPointer), in slot: HashSlot) {
+    mutating func record(
+        _ parts: (UnsafeRawBufferPointer, UnsafeRawBufferPointer), in slot: HashSlot
+    ) {
         sweepSnapshots()
         guard parts.0.count + parts.1.count > 0 else { return }
         for snapshot in snapshots where snapshot.slot == slot && snapshot.catchUp?.isDeaf == false {
@@ -174,7 +176,8 @@ extension StorePartition {
 
     /// Called for each `APPEND`.
     func noteAppend(to key: UnsafeRawBufferPointer, in slot: HashSlot) {
-        for snapshot in snapshots where snapshot.slot == slot && snapshot.catchUp?.isRepeated == true {
+        for snapshot in snapshots
+        where snapshot.slot == slot && snapshot.catchUp?.isRepeated == true {
             snapshot.catchUp?.appended.insert(Array(key))
         }
     }

@@ -286,7 +286,9 @@ extension StorePartition {
                 hasMore = source.write(to: output)
             }
             value.source = .object(source, output)
-            if snapshot.form == .rdb, !value.hasBegun { value.appendHead(output.rdbType, to: &bytes) }
+            if snapshot.form == .rdb, !value.hasBegun {
+                value.appendHead(output.rdbType, to: &bytes)
+            }
             if snapshot.form == .commands, !hasMore, let expiry = value.expiry {
                 output.command("PEXPIREAT") { $0.add(expiry) }
             }
@@ -313,7 +315,8 @@ extension StorePartition {
         scratch.removeAll()
         value.key.withUnsafeBytes { key in
             guard !value.hasBegun else { return scratch.append(piece, to: key) }
-            scratch.set(key, to: piece, expiry: Mutant.piecesLoseExpiry.isPlanted ? nil : value.expiry)
+            scratch.set(
+                key, to: piece, expiry: Mutant.piecesLoseExpiry.isPlanted ? nil : value.expiry)
         }
         bytes += scratch.bytes
     }

@@ -45,7 +45,7 @@ struct Entry: Equatable {
             entry.store(UInt32(0), at: 20)
             entry.store(UInt32(byteCount - wideHeaderBytes - key.count), at: 24)
         } else {
-            word |= UInt64(truncatingIfNeeded: byteCount &>> 4 &<< 42 | key.count &<< 47)
+            word |= UInt64(truncatingIfNeeded: byteCount &<< 38 | key.count &<< 47)
         }
         entry.store(word, at: 8)
         if let source = key.baseAddress {

@@ -147,7 +147,9 @@ extension StorePartition {
         noteChange(of: key, hash: place.hash, in: slot)
         let end = entry.valueCount
         let target = splice(&entry, end..<end, count: value.count)
-        if let source = value.baseAddress { target.copyMemory(from: source, byteCount: value.count) }
+        if let source = value.baseAddress {
+            target.copyMemory(from: source, byteCount: value.count)
+        }
         return entry
     }
 

@@ -91,17 +91,17 @@ package struct EncodingLimits: Hashable, Sendable {
     /// `hash-max-listpack-entries`
     package var hashEntries = 128
     /// `hash-max-listpack-value`, in bytes.
-    package var hashValue = 64
+    package var hashValueBytes = 64
     /// `set-max-intset-entries`
     package var setIntsetEntries = 512
     /// `set-max-listpack-entries`
     package var setEntries = 128
     /// `set-max-listpack-value`, in bytes.
-    package var setValue = 64
+    package var setValueBytes = 64
     /// `zset-max-listpack-entries`
     package var sortedSetEntries = 128
     /// `zset-max-listpack-value`, in bytes.
-    package var sortedSetValue = 64
+    package var sortedSetValueBytes = 64
     /// `list-max-listpack-size`: the items of a chunk, or from -1 to -5 its size, 4 to 64 KiB.
     package var listSize = -2
     /// `stream-node-max-entries`; 0 is no limit.

@@ -62,6 +62,7 @@ struct ValueCodec: Sendable {
     static let string = ValueCodec(
         write: { _, _ in preconditionFailure("a string is no collection") },
         encoding: { $0.count > 44 ? "raw" : parseDecimal($0) == nil ? "embstr" : "int" },
-        decode: { (_, reader, _) throws(ValuePayloadError) in .packed(.string, try reader.string()) }
+        decode: { (_, reader, _) throws(ValuePayloadError) in .packed(.string, try reader.string())
+        }
     )
 }
