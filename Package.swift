@@ -345,6 +345,10 @@ let checks: [Target] = [
         name: "FuzzingTests",
         dependencies: ["EmberCluster", "RaftConsensus", "DurableLog", "ember-fuzz"],
         swiftSettings: strict),
+    // Compares a node with redis-server; Tests/Clients/differential runs it.
+    .executableTarget(
+        name: "ember-differential", dependencies: ["CommandGrammar", "RedisTools"],
+        path: "Tests/Data/Differential", swiftSettings: strict),
     // Prints the bars of the failure detector; see its head for the names.
     .executableTarget(
         name: "gossip-bars",

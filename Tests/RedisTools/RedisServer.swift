@@ -20,9 +20,10 @@ package final class RedisServer {
     ///   - snapshot: An RDB file that it loads.
     ///   - options: More arguments of the server.
     ///   - other: The path of another server than the `redis-server` in `PATH`.
+    ///   - clock: It replaces the server's wall clock.
     package init(
         isCluster: Bool = true, snapshot: [UInt8]? = nil, options: [String] = [],
-        program other: String? = nil
+        program other: String? = nil, clock: FrozenClock? = nil
     ) throws {
         guard let program = other.map({ URL(fileURLWithPath: $0) }) ?? Self.program else {
             throw Failure(
@@ -40,6 +41,7 @@ package final class RedisServer {
         let output = Pipe()
         process.executableURL = program
         process.currentDirectoryURL = directory
+        if let clock { process.environment = clock.environment }
         process.arguments = [
             "--bind", "127.0.0.1", "--port", "\(port)", "--save", "", "--appendonly", "no",
         ]

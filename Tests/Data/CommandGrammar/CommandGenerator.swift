@@ -26,7 +26,7 @@ package struct CommandGenerator {
     package init(seed: UInt64, families: [CommandFamily] = CommandFamily.all) {
         random = SplitMix64(seed: seed)
         self.families = families
-        rows = families.flatMap(\.rows).flatMap { repeatElement($0.pattern, count: $0.weight) }
+        rows = (families + [.keys]).flatMap(\.rows).map(\.pattern)
     }
 
     package mutating func next() -> Request {
@@ -38,14 +38,14 @@ package struct CommandGenerator {
     /// Draws from a random part of the rows from now on. Values grow large only while the commands
     /// that shrink them are left out (Groce et al.: "Swarm Testing", ISSTA 2012).
     package mutating func chooseRows() {
-        var chosen: [Pattern] = []
+        var chosen: [(pattern: Pattern, weight: Int)] = []
         let favorite = below(families.count)
-        for (index, family) in families.enumerated() where index == favorite || below(3) == 0 {
-            for row in family.rows where below(3) > 0 {
-                chosen += repeatElement(row.pattern, count: row.weight)
-            }
+        for (index, family) in families.enumerated() where index == favorite || below(4) == 0 {
+            chosen += family.rows.filter { _ in below(4) > 0 }
         }
-        if !chosen.isEmpty { rows = chosen }
+        chosen += CommandFamily.keys.rows.filter { _ in below(4) == 0 }
+        guard !chosen.isEmpty else { return }
+        rows = chosen.flatMap { repeatElement($0.pattern, count: $0.weight) }
     }
 
     /// So many undamaged requests of each row.
@@ -141,6 +141,12 @@ extension [[UInt8]] {
     /// A word in lower case; empty if the request is shorter.
     package func word(_ index: Int) -> String {
         index < count ? String(decoding: self[index], as: UTF8.self).lowercased() : ""
+    }
+
+    /// Whether the command may wait for a key.
+    package var mayBlock: Bool {
+        let name = name
+        return ["bl", "br", "bz", "xread"].contains { name.hasPrefix($0) }
     }
 
     /// The request as `redis-cli` takes it.

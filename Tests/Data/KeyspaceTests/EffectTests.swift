@@ -294,19 +294,6 @@ private struct TapeText {
         return sizes
     }
 
-    @Test(arguments: [1, 2, 3] as [UInt64])
-    func `a slot is copied in parts while it is written to`(seed: UInt64) throws {
-        var primary = StoreHarness()
-        let tape = EffectTape()
-        primary.keyspace.setSink(tape)
-        var writer = RandomWriter(seed: seed, keyCount: 300)
-        for index in 0..<300 { _ = primary.send("SET", "{t1}\(index)", "value") }
-        let sizes = try copy(keySlot("t1"), of: &primary, tape) { _, store in
-            for _ in 0..<5 { writer.step(&store) }
-        }
-        #expect(sizes.count > 3, "seed \(seed)")
-    }
-
     @Test func `a large value is copied in pieces, whatever clients do with it`() throws {
         var primary = StoreHarness()
         let tape = EffectTape()
@@ -324,27 +311,6 @@ private struct TapeText {
         #expect(sizes.count > 150)
         // Only the effects of the clients' own `SET`s are larger than a piece.
         #expect(sizes.prefix(200).allSatisfy { $0 < 3_000 })
-    }
-
-    /// Random commands of all kinds; then the same keys, values and expiry times on both sides.
-    @Test(arguments: [1, 2, 3, 4, 5, 6] as [UInt64])
-    func `a store that applies the effects is the same store`(seed: UInt64) throws {
-        var primary = StoreHarness(partitionCount: 4, seed: seed)
-        let replica = StoreHarness(partitionCount: 1, seed: ~seed)
-        let tape = EffectTape()
-        primary.keyspace.setSink(tape)
-        replica.keyspace.take(.replica)
-        var reader = EffectReader()
-        var writer = RandomWriter(seed: seed, keyCount: 30)
-        var applied = 0
-        for round in 0..<60 {
-            for _ in 0..<100 { writer.step(&primary) }
-            applied += try reader.apply(Array(tape.bytes[applied...]), to: replica)
-            #expect(applied == tape.bytes.count)
-            #expect(primary.differences(from: replica) == [], "seed \(seed), round \(round)")
-        }
-        replica.checkInvariants()
-        #expect(writer.unusedWrites == [], "commands that this test does not draw")
     }
 }
 

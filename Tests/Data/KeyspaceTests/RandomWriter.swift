@@ -1,115 +1,74 @@
+import CommandGrammar
 import EmberCluster
 import Keyspace
 import RESPCodec
 
-/// Sends random commands of all kinds that change keys, some of them in units, and lets time pass.
+/// Sends random commands of the grammar, some of them in units, and lets time pass.
 struct RandomWriter {
-    private var generator: TestGenerator
-    private let keyCount: Int
-    private var used: Set<String> = []
-
-    init(seed: UInt64, keyCount: Int) {
-        generator = TestGenerator(seed: seed)
-        self.keyCount = keyCount
-    }
-
-    /// Names of commands that change keys and were never sent.
-    var unusedWrites: [String] {
-        CommandTable.standard.all
-            .filter { $0.flags.contains(.write) && $0.id.isExecutedByKeyspace }
-            .filter { !used.contains($0.name.description) }
-            .map(\.name.description)
-    }
-
-    mutating func step(_ store: inout StoreHarness) {
-        switch generator.below(60) {
-        case 0: store.now += Int64(generator.below(3_000))
-        case 1: _ = store.keyspace.expireSome(now: store.now, limit: 3)
-        case 2: _ = store.send("RANDOMKEY")
-        case 3, 4, 5:
-            let tag = tag()
-            let commands = (0...generator.below(4)).map { _ in command(tag) }
-            _ = store.unit(.slot(keySlot(tag)), commands)
-        case 6:
-            let commands = (0...generator.below(4)).map { _ in command(tag()) }
-            let end = generator.below(9) == 0 ? [[Array("FLUSHALL".utf8)]] : []
-            _ = store.unit(.allSlots, commands + end)
-        case 7 where generator.below(10) == 0:
-            let name = generator.below(2) == 0 ? "FLUSHALL" : "FLUSHDB"
-            used.insert(name.lowercased())
-            _ = store.send(name)
-        default: _ = store.send(bytes: command(tag()))
-        }
-    }
-
     /// Of all keys that it writes to.
-    static let slots = (0..<3).map { keySlot("t\($0)") }
+    static let slots = tags.map { keySlot($0) }
+    private static let tags = ["{t0}", "{t1}", "{t2}"]
 
-    private mutating func tag() -> String { "{t\(generator.below(3))}" }
+    /// All requests so far.
+    private(set) var history: [Request] = []
+    private var generator: CommandGenerator
 
-    private mutating func key(_ tag: String) -> String { tag + "\(generator.below(keyCount))" }
-
-    private mutating func value() -> String {
-        switch generator.below(3) {
-        case 0: "\(generator.below(1_000) - 500)"
-        case 1: String(repeating: "x", count: generator.below(100))
-        default: ""
-        }
+    /// - Parameter families: Nil means all, with large values.
+    init(seed: UInt64, families: [CommandFamily]? = nil) {
+        generator = CommandGenerator(
+            seed: seed, families: families ?? CommandFamily.all + [.largeValues])
+        generator.chooseRows()
     }
 
-    private mutating func time() -> String { "\(generator.below(4_000) - 100)" }
+    mutating func below(_ bound: Int) -> Int { generator.below(bound) }
 
-    /// A command on keys with the tag.
-    private mutating func command(_ tag: String) -> [[UInt8]] {
-        let key = key(tag)
-        let words: [String] =
-            switch generator.below(20) {
-            case 0, 1, 2: ["set", key, value()] + setOptions()
-            case 3: ["setex", key, "\(1 + generator.below(5))", value()]
-            case 4: ["psetex", key, time(), value()]
-            case 5: ["setnx", key, value()]
-            case 6: ["getset", key, value()]
-            case 7: [generator.below(2) == 0 ? "getdel" : "get", key]
-            case 8: ["append", key, value()]
-            case 9: [generator.below(2) == 0 ? "incr" : "decr", key]
-            case 10: [generator.below(2) == 0 ? "incrby" : "decrby", key, time()]
-            case 11: ["mset", key, value(), self.key(tag), value()]
-            case 12:
-                [generator.below(2) == 0 ? "del" : "unlink", key, self.key(tag), self.key(tag)]
-            case 13: ["persist", key]
-            case 14: ["expire", key, "\(generator.below(6) - 1)"]
-            case 15: ["pexpire", key, time()]
-            case 16: ["expireat", key, "1700000\(100 + generator.below(900))"]
-            case 17: ["pexpireat", key, "1700000\(100_000 + generator.below(900_000))"]
-            case 18: restore(key, lifetime: generator.below(4_000))
-            default: ["mget", key, self.key(tag)]
+    /// - Parameter slot: Gets most of the commands, if it is one of ``slots``.
+    mutating func step(_ store: inout StoreHarness, favoring slot: HashSlot? = nil) {
+        generator.now = store.now
+        let index = slot.flatMap { below(4) > 0 ? Self.slots.firstIndex(of: $0) : nil } ?? below(3)
+        generator.tag = Self.tags[index]
+        switch below(80) {
+        case 0: store.now += Int64(below(3_000))
+        case 1: _ = store.keyspace.expireSome(now: store.now, limit: 3)
+        case 2: generator.chooseRows()
+        case 3, 4, 5, 6:
+            let slot = Self.slots[index]
+            let requests = (0...below(4)).map { _ in next() }
+            _ = store.unit(.slot(slot), requests.filter { Self.routing($0) == .slot(slot) })
+        case 7, 8:
+            let requests = (0...below(4)).map { _ in
+                generator.tag = Self.tags[below(3)]
+                return next()
             }
-        used.insert(words[0])
-        return words.map { $0 == Self.payload ? payload() : Array($0.utf8) }
-    }
-
-    private func restore(_ key: String, lifetime: Int) -> [String] {
-        let name = lifetime % 2 == 0 ? "restore" : "restore-asking"
-        return [name, key, "\(lifetime)", Self.payload, "REPLACE"]
-    }
-
-    private mutating func setOptions() -> [String] {
-        var options: [String] = []
-        switch generator.below(6) {
-        case 0: options += ["PX", "\(1 + generator.below(4_000))"]
-        case 1: options += ["EXAT", "1700000\(100 + generator.below(900))"]
-        case 2: options.append("KEEPTTL")
-        default: break
+            _ = store.unit(.allSlots, requests)
+        default: send(next(), to: store)
         }
-        if generator.below(4) == 0 { options.append(generator.below(2) == 0 ? "NX" : "XX") }
-        if generator.below(4) == 0 { options.append("GET") }
-        return options
     }
 
-    /// Stands for the result of ``payload()``, which is no text.
-    private static let payload = "PAYLOAD"
+    private mutating func send(_ request: Request, to store: borrowing StoreHarness) {
+        var reader = ReplyReader(
+            request.mayBlock ? store.unitReplies(.allSlots, [request]) : store.reply(to: request))
+        guard request.name == "dump", let payload = try? reader.next().strings.first else { return }
+        generator.remember(payload: payload)
+    }
 
-    private mutating func payload() -> [UInt8] {
-        Array(value().utf8).withUnsafeBytes { ValuePayload.dump($0) }
+    /// A damaged request may name a key without the tag. It is drawn again then.
+    private mutating func next() -> Request {
+        while true {
+            let request = generator.next()
+            if case .slot(let slot)? = Self.routing(request), !Self.slots.contains(slot) {
+                continue
+            }
+            history.append(request)
+            return request
+        }
+    }
+
+    private static func routing(_ request: Request) -> KeyRouting? {
+        var reply = ReplyWriter(capacity: 256)
+        return withCommandFrame(request) { frame in
+            CommandTable.standard.resolve(frame, into: &reply)
+                .map { CommandTable.standard.routing(of: frame, for: $0) }
+        }
     }
 }

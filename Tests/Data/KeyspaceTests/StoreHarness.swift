@@ -40,9 +40,13 @@ struct StoreHarness: ~Copyable {
     func send(_ words: [String]) -> String { send(bytes: words.map { Array($0.utf8) }) }
 
     func send(bytes words: [[UInt8]]) -> String {
+        String(decoding: reply(to: words), as: UTF8.self)
+    }
+
+    func reply(to words: [[UInt8]]) -> [UInt8] {
         var reply = ReplyWriter(version: version)
         withCommandFrame(words) { execute($0, into: &reply) }
-        return String(decoding: reply.bytes, as: UTF8.self)
+        return Array(reply.bytes)
     }
 
     /// The replies of the commands, executed as one unit.
@@ -51,6 +55,10 @@ struct StoreHarness: ~Copyable {
     }
 
     func unit(_ scope: UnitScope, _ commands: [[[UInt8]]]) -> String {
+        String(decoding: unitReplies(scope, commands), as: UTF8.self)
+    }
+
+    func unitReplies(_ scope: UnitScope, _ commands: [[[UInt8]]]) -> [UInt8] {
         var reply = ReplyWriter(version: version)
         keyspace.withUnit(scope) { unit in
             for words in commands {
@@ -60,7 +68,7 @@ struct StoreHarness: ~Copyable {
                 }
             }
         }
-        return String(decoding: reply.bytes, as: UTF8.self)
+        return Array(reply.bytes)
     }
 
     private func execute(_ frame: CommandFrame, into reply: inout ReplyWriter) {
@@ -77,7 +85,7 @@ struct StoreHarness: ~Copyable {
         case .slot(let found): slot = found
         case .crossSlot where usesOneSlot: break
         case .crossSlot:
-            reply.error("CROSSSLOT")
+            reply.error("CROSSSLOT Keys in request don't hash to the same slot")
             return nil
         }
         if usesOneSlot { slot = HashSlot(0)! }

@@ -1,0 +1,93 @@
+/// How two replies may differ although both servers are right. Errors never may.
+struct AllowedDifference: Sendable {
+    /// Names of commands; a subcommand is `object|encoding`.
+    let commands: String
+    let agree: @Sendable (Request, Reply, Reply) -> Bool
+
+    /// This is the whole list. Each row says why.
+    private static let all: [AllowedDifference] = [
+        // The order is that of a hash table.
+        .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
+        .init("hgetall") { $0.sorted(stride: 2) },
+        // The server chooses at random. `Comparison` removes the same members on both sides.
+        .init("randomkey spop srandmember hrandfield zrandmember") { $0.shape },
+        // A cursor means something only to its server. Scans that end in one step are compared.
+        .init(commands: "scan sscan hscan zscan") { request, one, other in
+            let cursor = request.word(request.name == "scan" ? 1 : 2)
+            guard one.elements.count == 2, other.elements.count == 2 else { return false }
+            guard cursor == "0", one.elements[0].text == "0", other.elements[0].text == "0" else {
+                return true
+            }
+            let hasPairs = ["hscan", "zscan"].contains(request.name) && !request.has("novalues")
+            let stride = hasPairs ? 2 : 1
+            return one.elements[1].sorted(stride: stride)
+                == other.elements[1].sorted(stride: stride)
+        },
+        // They count expired keys until the server removes them in the background.
+        .init("dbsize cluster|countkeysinslot") { $0.shape },
+        .init(commands: "cluster|getkeysinslot") { _, one, other in one.marker == other.marker },
+        // They show how a value is stored. Each server restores the payloads of the other.
+        .init("dump memory|usage object|encoding object|refcount") { $0.shape },
+        .init("xinfo|stream") { $0.without(["radix-tree-keys", "radix-tree-nodes"]) },
+        // Redis reads the clock for it ten times a second, and shares it among small integers.
+        .init("object|idletime") { $0.shape },
+        // `BY` leaves a set in the order of its hash table.
+        .init(commands: "sort sort_ro") { request, one, other in
+            request.has("by") && one.shape == other.shape
+        },
+    ]
+
+    private static let byCommand = Dictionary(
+        uniqueKeysWithValues: all.flatMap { row in
+            row.commands.split(separator: " ").map { (String($0), row) }
+        })
+
+    /// Whether the replies are equal, or differ only as the list allows.
+    static func permits(_ one: Reply, _ other: Reply, to request: Request) -> Bool {
+        if one == other { return true }
+        let row = byCommand[request.name] ?? byCommand["\(request.name)|\(request.word(1))"]
+        guard let row, !one.isError, !other.isError else { return false }
+        return row.agree(request, one, other)
+    }
+}
+
+extension AllowedDifference {
+    /// The replies must be equal in their normal form.
+    fileprivate init(_ commands: String, normalForm: @escaping @Sendable (Reply) -> Reply) {
+        self.init(commands: commands) { _, one, other in normalForm(one) == normalForm(other) }
+    }
+}
+
+extension [[UInt8]] {
+    fileprivate func has(_ option: String) -> Bool { indices.contains { word($0) == option } }
+}
+
+extension Reply {
+    /// Sorts the elements, in groups of `stride`.
+    package func sorted(stride: Int = 1) -> Reply {
+        let groups = Swift.stride(from: 0, to: elements.count, by: stride)
+            .map { elements[$0...].prefix(stride) }
+            .sorted { ($0.first?.bytes ?? []).lexicographicallyPrecedes($1.first?.bytes ?? []) }
+        return Reply(marker: marker, bytes: bytes, elements: Array(groups.joined()))
+    }
+
+    /// Keeps types, nulls and the numbers of elements.
+    fileprivate var shape: Reply {
+        guard "$:,".unicodeScalars.contains(marker) else {
+            return Reply(marker: marker, bytes: bytes, elements: elements.map(\.shape))
+        }
+        return Reply(marker: marker, bytes: bytes.map { _ in [] })
+    }
+
+    /// Blanks the numbers that follow these names, at any depth.
+    package func without(_ names: Set<String>) -> Reply {
+        var reply = self
+        for (index, element) in elements.enumerated() {
+            let isNamed =
+                element.marker == ":" && index > 0
+                && names.contains(elements[index - 1].text)
+            reply.elements[index] = isNamed ? element.shape : element.without(names)
+        }
+        return reply
+    }
+}

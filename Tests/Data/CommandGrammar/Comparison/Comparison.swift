@@ -1,0 +1,119 @@
+/// Sends the same random requests to two servers, and compares their replies and their data.
+///
+/// Both wall clocks stand still during a batch, so that expiry times, stream ids and idle times
+/// are compared exactly. `AllowedDifferences.swift` lists all that may differ.
+package struct Comparison {
+    /// The settings that rounds use in turn. Small values cross the second ones.
+    private static var limits: [(name: String, values: [Int])] {
+        [
+            ("hash-max-listpack-entries", [128, 4]), ("hash-max-listpack-value", [64, 8]),
+            ("set-max-intset-entries", [512, 4]), ("zset-max-listpack-entries", [128, 4]),
+            ("zset-max-listpack-value", [64, 8]), ("list-max-listpack-size", [-2, 3]),
+            ("stream-node-max-entries", [100, 3]), ("hll-sparse-max-bytes", [3_000, 60]),
+            // `XTRIM ~` removes whole nodes, and the two servers need different bytes for an entry.
+            ("stream-node-max-bytes", [0, 0]),
+        ]
+    }
+
+    /// At most one for each command, since a command that has differed is not drawn again.
+    package private(set) var differences: [Difference] = []
+    package private(set) var requestCount = 0
+    /// The requests that were answered without an error.
+    package private(set) var validCount = 0
+
+    private let ours: any ComparedServer
+    private let theirs: any ComparedServer
+    private let setClocks: (Int64) throws -> Void
+    private var generator: CommandGenerator
+    private var isDrawn: [String: Bool] = [:]
+    /// The requests since both servers were empty.
+    private var history: [Request] = []
+
+    /// - Parameter setClocks: Sets the wall clocks of both servers, in Unix milliseconds.
+    package init(
+        _ ours: any ComparedServer, with theirs: any ComparedServer, generator: CommandGenerator,
+        setClocks: @escaping (Int64) throws -> Void
+    ) {
+        self.ours = ours
+        self.theirs = theirs
+        self.generator = generator
+        self.setClocks = setClocks
+    }
+
+    /// Empties both servers, sends so many batches of 50 requests, and compares the data.
+    ///
+    /// - Parameter number: Chooses the version of the protocol and the limits.
+    package mutating func runRound(_ number: Int, batchCount: Int) throws {
+        let setup =
+            [Request(words: "HELLO", "\(2 + number % 2)"), Request(words: "FLUSHALL")]
+            + Self.limits.map {
+                Request(words: "CONFIG", "SET", $0.name, "\($0.values[number / 2 % 2])")
+            }
+        let replies = try ours.replies(to: setup) + theirs.replies(to: setup)
+        if let error = replies.first(where: \.isError) {
+            throw ComparisonFailure(description: "a server refuses the setup: \(error)")
+        }
+        history = []
+        for index in 0..<batchCount {
+            if index == 0 || generator.below(4) == 0 { generator.chooseRows() }
+            generator.now += Int64([0, 1, 1_000, generator.below(3_000)][generator.below(4)])
+            try setClocks(generator.now)
+            guard try compare(batch()) else { return }
+        }
+        if let difference = try ours.firstDifference(from: theirs) {
+            differences.append(difference.after(history))
+        }
+    }
+
+    /// Leaves out commands that the other server does not know.
+    private mutating func batch() throws -> [Request] {
+        try (0..<50).map { _ in generator.next() }.filter { request in
+            let name = request.name
+            if isDrawn[name] == nil {
+                let info = try theirs.replies(to: [Request(words: "COMMAND", "INFO", name)])[0]
+                isDrawn[name] = info.elements.first?.elements.isEmpty == false
+            }
+            return isDrawn[name] == true
+        }
+    }
+
+    /// - Returns: False after a difference, since the data may differ from then on.
+    private mutating func compare(_ requests: [Request]) throws -> Bool {
+        let ourReplies = try ours.replies(to: requests)
+        let steps = zip(requests, ourReplies).map(Self.steps)
+        var theirReplies = try theirs.replies(to: steps.flatMap { $0 })[...]
+        for (index, request) in requests.enumerated() {
+            let (our, replies) = (ourReplies[index], Array(theirReplies.prefix(steps[index].count)))
+            theirReplies = theirReplies.dropFirst(replies.count)
+            let their = replies[replies.count == 1 ? 0 : 1]
+            var difference = Difference(request, our, their)
+            if replies.count > 1, difference == nil {
+                let count = Reply(marker: ":", bytes: Array("\(our.strings.count)".utf8))
+                difference = Difference(steps[index][4], count, replies[4])
+            }
+            if let difference {
+                differences.append(difference.after(history))
+                isDrawn[request.name] = false
+                return false
+            }
+            history.append(request)
+            requestCount += 1
+            if !our.isError { validCount += 1 }
+            guard request.name == "dump" else { continue }
+            for payload in our.strings + their.strings { generator.remember(payload: payload) }
+        }
+        return true
+    }
+
+    /// What the other server gets for a request. It answers `SPOP` and takes that back. Then it
+    /// removes the members that ours has chosen, which it must all have.
+    private static func steps(for request: Request, answered reply: Reply) -> [Request] {
+        guard request.name == "spop", !reply.strings.isEmpty else { return [request] }
+        let key = request[1]
+        let saved = key.contains(UInt8(ascii: "}")) ? key + [0x27] : [0x7B] + key + [0x7D]
+        return [
+            Request(words: "COPY") + [key, saved], request, Request(words: "DEL") + [key],
+            Request(words: "RENAME") + [saved, key], Request(words: "SREM") + [key] + reply.strings,
+        ]
+    }
+}
