@@ -83,6 +83,7 @@ struct EffectFilter: Sendable {
             isVoid = true
             return .skip
         }
+        if Mutant.moveSendsEffectsTwice.isPlanted { return .pass }
         return copied.contains(slot) ? .pass : .skip
     }
 

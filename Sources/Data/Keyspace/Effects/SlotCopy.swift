@@ -13,7 +13,7 @@
 // The second time repairs the first, because the effects of that level overwrite one key each. Only
 // `APPEND` does not, so the last part brings its keys again.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 import RESPCodec
 
 /// How far the keys of one slot are copied. A copy may be given up at any time.
@@ -109,6 +109,7 @@ extension StorePartition {
         let pieces = nextPieces(of: snapshot)
         cursor.isCatchingUp = snapshot.isAtEnd
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
+        if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
         let isMarked = withGeneration && allowsAllTypes && (cursor.hasBegun || !cursor.isAtEnd)
         for piece in pieces where isMarked || !piece.isEmpty {
             stream.addUnit(isMarked ? .copyPart : .commands, in: slot, piece)

@@ -170,6 +170,7 @@ extension StorePartition {
 
     @inline(never)
     mutating func preserve(_ entry: Entry, isNew: Bool) {
+        if isNew ? Mutant.newKeysCopied.isPlanted : Mutant.keysNotSaved.isPlanted { return }
         sweepSnapshots()
         for snapshot in snapshots where snapshot.slot.rawValue == entry.slot {
             guard let position = snapshot.position, entry.hash.bitReversed >= position,
@@ -289,7 +290,9 @@ extension StorePartition {
             if snapshot.form == .rdb, !value.hasBegun {
                 value.appendHead(output.rdbType, to: &bytes)
             }
-            if snapshot.form == .commands, !hasMore, let expiry = value.expiry {
+            if snapshot.form == .commands, !hasMore, let expiry = value.expiry,
+                !Mutant.collectionLosesExpiry.isPlanted
+            {
                 output.command("PEXPIREAT") { $0.add(expiry) }
             }
             if snapshot.form == .digest, !hasMore {

@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import RESPCodec
 
 /// The role of a store. It decides who removes expired keys, and keys of slots that change hands.
@@ -168,7 +168,9 @@ extension StorePartition {
         _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, isOfCopy: Bool = false,
         into reply: inout ReplyWriter
     ) {
-        guard partialSlot != slot || isOfCopy else { return }
+        guard partialSlot != slot || isOfCopy || Mutant.partialSlotTakesEffects.isPlanted else {
+            return
+        }
         // The primary may hear of the feature level first.
         if !allowsAllTypes, command.needsAllTypes { setAllowsAllTypes(true) }
         dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)

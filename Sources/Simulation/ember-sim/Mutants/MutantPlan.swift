@@ -50,6 +50,10 @@ enum MutantPlan {
             ["migration-steps", "migrations"]
         case .moveIgnoresFlush, .moveMissesWideUnits, .watchIgnored: ["busy-copies"]
         case .piecesMix, .piecesLoseExpiry, .replicaShowsExpired: ["busy-copies"]
+        case .keysNotSaved, .newKeysCopied, .partialSlotTakesEffects, .moveSendsEffectsTwice,
+            .catchUpCut, .collectionLosesExpiry, .randomPopRepeated, .streamIDRepeated,
+            .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
+            ["collections"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
         case .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
