@@ -16,6 +16,8 @@ public struct KeyspaceCall {
     public let slot: HashSlot
     /// Wall clock in Unix milliseconds, read once for a batch of commands.
     public let time: Int64
+    /// Set if the client can wait for keys. The caller keeps it alive.
+    public var waiter: Unmanaged<Waiter>?
 
     /// Checks nothing: the caller has resolved and routed the request.
     ///
@@ -28,6 +30,7 @@ public struct KeyspaceCall {
         self.arguments = arguments
         self.slot = slot
         time = now
+        waiter = nil
     }
 
     /// Whether the command comes from another store or from the disk. Such a call has no time.

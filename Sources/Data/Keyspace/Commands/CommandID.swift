@@ -1,6 +1,6 @@
 /// Names a command of ``CommandTable``. A subcommand is a command of its own.
 public struct CommandID: Hashable, Sendable {
-    /// Bits 0-10 are the place in the table. The others say what each request needs to know.
+    /// Bits 0-9 are the place in the table. The others say what each request needs to know.
     public let rawValue: UInt16
 
     @usableFromInline static let keyedBit: UInt16 = 1 << 15
@@ -8,22 +8,24 @@ public struct CommandID: Hashable, Sendable {
     @usableFromInline static let writeBit: UInt16 = 1 << 13
     private static let serverBit: UInt16 = 1 << 12
     private static let serverWriteBit: UInt16 = 1 << 11
+    @usableFromInline static let blockingBit: UInt16 = 1 << 10
 
     package init(rawValue: UInt16) { self.rawValue = rawValue }
 
     init(_ spec: CommandSpec, place: Int, isOfServer: Bool) {
-        precondition(place < Int(Self.serverWriteBit), "command \(place) has no id")
+        precondition(place < Int(Self.blockingBit), "command \(place) has no id")
         let isWrite = spec.flags.contains(.write)
         var bits = isOfServer ? Self.serverBit : 0
         if isWrite { bits |= isOfServer ? Self.serverWriteBit : Self.writeBit }
         if !isOfServer, !spec.keys.isEmpty { bits |= Self.keyedBit }
         if spec.mayTakeLong { bits |= Self.longBit }
+        if spec.flags.contains(.blocking) { bits |= Self.blockingBit }
         rawValue = UInt16(place) | bits
     }
 
     /// The index of the command in its table.
     public var place: Int {
-        @inlinable @inline(__always) get { Int(rawValue & 0x7FF) }
+        @inlinable @inline(__always) get { Int(rawValue & 0x3FF) }
     }
 
     /// Whether the keyspace executes the command on the keys it names, which are all in one slot;
@@ -35,6 +37,11 @@ public struct CommandID: Hashable, Sendable {
     /// Whether the keyspace executes the command, and it may change keys.
     public var isKeyspaceWrite: Bool {
         @inlinable @inline(__always) get { rawValue & Self.writeBit != 0 }
+    }
+
+    /// Whether the command may wait for keys, if its call has a ``KeyspaceCall/waiter``.
+    public var mayBlock: Bool {
+        @inlinable @inline(__always) get { rawValue & Self.blockingBit != 0 }
     }
 
     /// Whether the command sometimes takes long although its request and its reply are short.

@@ -14,10 +14,12 @@ extension KeyspaceUnit {
                 held[index].partition!.pointee.effects = shared
             }
         }
+        for index in held.indices { held[index].partition?.pointee.deferServing() }
         output?.beginUnit(original: original)
     }
 
     func end() {
+        for index in held.indices { held[index].partition?.pointee.resumeServing() }
         switch scope {
         case .slot(let slot): output?.endUnit(slot: slot)
         case .allSlots:

@@ -30,6 +30,7 @@ extension StorePartition {
     package mutating func take(_ role: StoreRole) {
         guard role != self.role else { return }
         self.role = role
+        suspendWaiters()
         if !role.isReadable { loadCount += 1 }
         if role == .primary {
             cancelArrivals()
@@ -64,6 +65,7 @@ extension StorePartition {
             Self.refuseBelowFeatureLevel(into: &reply)
             return false
         }
+        if hasWaiters { beginSignalling(for: call) }
         changesBefore = changes
         effectsBefore = effects?.count ?? 0
         return true
@@ -92,17 +94,18 @@ extension StorePartition {
             """)
     }
 
-    /// Hands the effects of the command over.
+    /// Hands the effects of the command over, with those of the waiters that it serves.
     @inline(never)
     mutating func endObserved(_ call: KeyspaceCall) {
-        guard let effects else { return }
-        precondition(
-            (changes == changesBefore) == (effects.count == effectsBefore),
-            """
-            \(call.command) made \(changes &- changesBefore) changes \
-            and propagated \(effects.count - effectsBefore)
-            """)
-        endCommand(in: call.slot)
+        if let effects {
+            precondition(
+                (changes == changesBefore) == (effects.count == effectsBefore),
+                """
+                \(call.command) made \(changes &- changesBefore) changes \
+                and propagated \(effects.count - effectsBefore)
+                """)
+        }
+        if hasWaiters { endSignalling(in: call.slot) } else { endCommand(in: call.slot) }
     }
 
     /// Hands the effects since the last call to running copies, and to the sink unless they are

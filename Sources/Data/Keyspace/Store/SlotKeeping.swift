@@ -231,6 +231,7 @@ extension StorePartition {
     mutating func drop(_ place: Int) {
         changeWatches(in: layout.slot(partition: index, place: place))
         emptySnapshots(of: layout.slot(partition: index, place: place))
+        suspendWaiters(at: place)
         contents.drop(place)
     }
 

@@ -27,6 +27,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var keeping: SlotKeeping
     var openSlots: [HashSlot: OpenSlotRules] = [:]
     var watches = WatchedKeys()
+    var waiters = Waiters()
+    var hasWaiters = false { didSet { isObserved = mustBeObserved } }
     var memory = MemoryShare()
     var traffic: SlotTraffic
     /// Slots that are being read in pieces. Almost always empty.
@@ -47,7 +49,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     /// Set while a write needs a replica in sync and there is none.
     var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
     private var mustBeObserved: Bool {
-        effects != nil || role != .primary || lacksReplicas || !allowsAllTypes
+        effects != nil || role != .primary || lacksReplicas || !allowsAllTypes || hasWaiters
     }
     /// Whether a command needs checks or effects beside its execution. Otherwise it costs one
     /// branch.
@@ -149,6 +151,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         keeping.forgetArriving()
         changes += UInt64(contents.count)
         changeWatchesOfStoredKeys()
+        suspendWaiters { $0.streamCount > 0 }
         emptySnapshots(of: nil)
         partialSlot = nil
         var detached = PartitionContents(slotCount: layout.slotsPerPartition)
@@ -237,12 +240,13 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         UInt32(truncatingIfNeeded: SipHash.hash(key, seed: context.seed))
     }
 
-    /// Counts a change of the key, and marks its watches as changed.
+    /// Counts a change of the key, marks its watches as changed, and signals its waiters.
     @inline(__always)
     mutating func noteChange(
         of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, isRemoved: Bool = false
     ) {
         changes &+= 1
+        if hasWaiters { signalWaiters(of: key, hash: hash, in: slot) }
         guard !watches.isEmpty else { return }
         watches.change(key, hash: hash, in: slot, isRemoved: isRemoved)
     }

@@ -1,0 +1,275 @@
+// A write that changes a key serves the key's waiters at the end of its unit: their handlers run
+// again, in the order in which they blocked. The routing and the lease that admitted the write
+// cover these commands too, because all their keys are in its slot.
+//
+// Every other change suspends the waiters, and their clients route the requests again. So it is
+// with expiry, the effects of a primary, a flush, a new role, and any write in an open slot, where
+// each key has its own rules.
+
+import EmberCluster
+import RESPCodec
+
+/// The blocked clients of one partition.
+struct Waiters {
+    /// The queues of each slot of the partition; empty before the first waiter.
+    fileprivate var queues: [[WaitQueue.Key: WaitQueue]] = []
+    fileprivate var count = 0
+    fileprivate var lastTicket: UInt64 = 0
+    /// Keys that the present unit has changed, in that order.
+    fileprivate var ready: [(queue: WaitQueue, slot: HashSlot, time: Int64)] = []
+    /// The time of the client's write that is being executed; nil outside of one.
+    fileprivate var writeTime: Int64?
+    /// While a waiter is served: the position of the ready key in its request.
+    fileprivate var readyPosition: Int?
+    /// Units that have begun and not ended.
+    fileprivate var unitDepth = 0
+}
+
+/// Reads the timeout of a blocking command; writes Redis' error and returns nil when it is none.
+///
+/// - Returns: The deadline in Unix milliseconds; `Int64.max` for a timeout of 0.
+func timeoutArgument(
+    _ call: KeyspaceCall, _ position: Int, unit: TimeUnit, into reply: inout ReplyWriter
+) -> Int64? {
+    let text = call.arguments[position]
+    // As in Redis, a number of seconds that is too large counts as negative.
+    let timeout =
+        unit == .seconds
+        ? parseDouble(text).map { Int64(exactly: ($0 * 1_000).rounded(.up)) ?? -1 }
+        : parseDecimal(text)
+    guard let timeout else {
+        reply.error(
+            unit == .seconds
+                ? "ERR timeout is not a float or out of range"
+                : "ERR timeout is not an integer or out of range")
+        return nil
+    }
+    guard timeout >= 0 else {
+        reply.error("ERR timeout is negative")
+        return nil
+    }
+    let (deadline, overflows) = call.time.addingReportingOverflow(timeout)
+    return timeout == 0 || overflows ? .max : deadline
+}
+
+extension StorePartition {
+    /// Memory of one key's place in a queue, and of the queue, without the key.
+    private static let queueByteCount = 256
+    /// When the replies to the waiters of one unit exceed this size, those who only read compose
+    /// their replies themselves. Otherwise one large entry would be copied for each of them at once.
+    private static let servedByteLimit = 16 << 20
+
+    /// For tests: the number of clients that are in the queues.
+    package var waiterCount: Int { waiters.count }
+
+    // MARK: For handlers
+
+    /// Makes the client wait for the keys at these positions, and writes no reply. A client that
+    /// cannot wait, as within `EXEC`, gets the reply of a timeout.
+    ///
+    /// The handler runs again when one of the keys has a value of this type. For a stream it runs
+    /// after every change of the key, also after its removal.
+    ///
+    /// - Parameter rewritten: The request to run again, with its keys at the same positions.
+    mutating func block(
+        _ call: KeyspaceCall, on keys: Range<Int>, for type: ValueType, until deadline: Int64,
+        retrying rewritten: [[UInt8]]? = nil, into reply: inout ReplyWriter
+    ) {
+        guard let waiter = call.waiter?.takeUnretainedValue() else { return reply.nullArray() }
+        if waiter.request == nil {
+            let byteCount = 2 * call.arguments.byteCount + keys.count * Self.queueByteCount
+            guard byteCount <= waiter.byteLimit else {
+                return reply.error(
+                    text: "ERR a blocked command may take \(waiter.byteLimit) bytes, "
+                        + "and this one needs \(byteCount)")
+            }
+            waiters.lastTicket += 1
+            waiter.request = Waiter.Request(
+                command: call.command, slot: call.slot, deadline: deadline, byteCount: byteCount,
+                arguments: rewritten.map { withCommandFrame($0, StoredFrame.init) }
+                    ?? StoredFrame(call.arguments),
+                keys: keys, type: type, version: reply.version, replyByteLimit: reply.byteLimit,
+                ticket: waiters.lastTicket)
+            enqueue(waiter)
+        }
+        waiter.state = .waiting
+    }
+
+    /// The positions of the keys that a blocking pop looks at. A waiter that is being served looks
+    /// only at the key whose turn it has, so that it overtakes nobody at another key.
+    func readyKeys(among keys: Range<Int>) -> Range<Int> {
+        waiters.readyPosition.map { $0..<$0 + 1 } ?? keys
+    }
+
+    // MARK: Queues
+
+    private func queueKey(_ key: UnsafeRawBufferPointer) -> WaitQueue.Key {
+        WaitQueue.Key(bytes: key, hash: hash(of: key))
+    }
+
+    private mutating func enqueue(_ waiter: Waiter) {
+        guard let request = waiter.request else { return }
+        if waiters.queues.isEmpty {
+            waiters.queues = Array(repeating: [:], count: layout.slotsPerPartition)
+        }
+        let place = layout.place(of: request.slot)
+        request.withFrame { frame in
+            for position in request.keys {
+                let key = queueKey(frame[position])
+                let queue = waiters.queues[place][key] ?? WaitQueue(key)
+                if queue.count == 0 { waiters.queues[place][queue.key] = queue }
+                queue.append(waiter, request, position: position)
+            }
+        }
+        waiters.count += 1
+        hasWaiters = true
+    }
+
+    mutating func dequeue(_ waiter: Waiter) {
+        guard let request = waiter.request else { return }
+        let place = layout.place(of: request.slot)
+        request.withFrame { frame in
+            for position in request.keys {
+                let key = queueKey(frame[position])
+                guard let queue = waiters.queues[place][key] else { continue }
+                queue.remove(request)
+                // The key in the table refers to the memory of the queue.
+                withExtendedLifetime(queue) {
+                    if queue.count == 0 { waiters.queues[place][key] = nil }
+                }
+            }
+        }
+        if waiters.queues[place].isEmpty { waiters.queues[place] = [:] }
+        waiters.count -= 1
+        hasWaiters = waiters.count > 0
+    }
+
+    // MARK: Changes
+
+    /// A key has changed, or is about to. The partition must have waiters.
+    @inline(never)
+    mutating func signalWaiters(of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot) {
+        let key = WaitQueue.Key(bytes: key, hash: hash)
+        guard let queue = waiters.queues[layout.place(of: slot)][key], !queue.isReady else {
+            return
+        }
+        guard let time = waiters.writeTime, openSlots[slot] == nil else {
+            return queue.suspendAll()
+        }
+        queue.isReady = true
+        waiters.ready.append((queue, slot, time))
+    }
+
+    /// - Parameter place: Of one slot; nil for all.
+    func suspendWaiters(at place: Int? = nil, where isAffected: (WaitQueue) -> Bool = { _ in true })
+    {
+        guard hasWaiters else { return }
+        for queues in place.map({ waiters.queues[$0...$0] }) ?? waiters.queues[...] {
+            for queue in queues.values where isAffected(queue) { queue.suspendAll() }
+        }
+    }
+
+    // MARK: Serving
+
+    /// Called before a client's command if the partition has waiters.
+    mutating func beginSignalling(for call: KeyspaceCall) {
+        if call.command.isWrite { waiters.writeTime = call.time }
+    }
+
+    /// Ends that command. Its effects and those of the waiters that it serves are one unit.
+    mutating func endSignalling(in slot: HashSlot) {
+        waiters.writeTime = nil
+        guard waiters.unitDepth == 0, !waiters.ready.isEmpty else { return endCommand(in: slot) }
+        effects?.beginUnit()
+        endCommand(in: slot)
+        serveWaiters()
+        effects?.endUnit(slot: slot)
+    }
+
+    /// No waiter sees a state between two commands of a unit.
+    mutating func deferServing() { waiters.unitDepth += 1 }
+
+    /// Called at the end of a unit, before its effects are handed over.
+    mutating func resumeServing() {
+        waiters.unitDepth -= 1
+        if waiters.unitDepth == 0, !waiters.ready.isEmpty { serveWaiters() }
+    }
+
+    /// A waiter that is served can make further keys ready, as `BLMOVE` does. The loop ends, because
+    /// each waiter is served once.
+    private mutating func serveWaiters() {
+        var reply = ReplyWriter(capacity: 256)
+        var servedByteCount = 0
+        var next = 0
+        while next < waiters.ready.count {
+            let (queue, slot, time) = waiters.ready[next]
+            next += 1
+            waiters.writeTime = time
+            serve(queue, in: slot, at: time, servedByteCount: &servedByteCount, using: &reply)
+        }
+        waiters.writeTime = nil
+        waiters.ready = []
+    }
+
+    private mutating func serve(
+        _ queue: WaitQueue, in slot: HashSlot, at time: Int64, servedByteCount: inout Int,
+        using reply: inout ReplyWriter
+    ) {
+        defer { queue.isReady = false }
+        var type = storedType(of: queue, in: slot, at: time)
+        var ticket: UInt64 = 0
+        while type != nil || queue.streamCount > 0, let member = queue.first(from: ticket) {
+            ticket = member.ticket + 1
+            guard let waiter = member.waiter, let request = waiter.request,
+                waiter.state == .waiting, request.type == type || request.type == .stream
+            else { continue }
+            guard
+                request.command.isWrite
+                    ? waiter.isConnected() : servedByteCount < Self.servedByteLimit
+            else {
+                waiter.suspendAndWake()
+                continue
+            }
+            waiters.readyPosition = member.position
+            run(request, of: waiter, at: time, using: &reply)
+            waiters.readyPosition = nil
+            servedByteCount += reply.count
+            type = storedType(of: queue, in: slot, at: time)
+        }
+    }
+
+    /// Removes the key if it has expired.
+    private mutating func storedType(
+        of queue: WaitQueue, in slot: HashSlot, at time: Int64
+    ) -> ValueType? {
+        defer { endCommand(in: slot) }
+        return find(queue.key.bytes, in: slot, now: time, isRead: true).entry?.type
+    }
+
+    private mutating func run(
+        _ request: Waiter.Request, of waiter: Waiter, at time: Int64, using reply: inout ReplyWriter
+    ) {
+        reply.removeAll()
+        (reply.version, reply.byteLimit) = (request.version, request.replyByteLimit)
+        let readyCount = waiters.ready.count
+        request.withFrame { frame in
+            var call = KeyspaceCall(request.command, frame, slot: request.slot, now: time)
+            call.waiter = .passUnretained(waiter)
+            dispatch(call, into: &reply)
+        }
+        endCommand(in: request.slot)
+        if reply.hasOverflowed {
+            reply.replaceOverflow(since: 0, isOfWrite: request.command.isWrite)
+        }
+        guard !reply.isEmpty else {
+            // A command that has blocked again has brought nothing for others.
+            while waiters.ready.count > readyCount {
+                waiters.ready.removeLast().queue.isReady = false
+            }
+            return
+        }
+        dequeue(waiter)
+        waiter.state = .served(Array(reply.bytes))
+        waiter.wake()
+    }
+}
