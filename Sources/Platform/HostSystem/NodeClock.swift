@@ -1,7 +1,7 @@
 package import EmberCluster
 internal import Glibc
 
-/// The two clocks of a node.
+/// The clocks of a node.
 package enum NodeClock {
     /// `CLOCK_BOOTTIME`: the clock of leases. It is monotonic and includes the time in suspend,
     /// because a lease must also expire while the machine sleeps.
@@ -19,6 +19,13 @@ package enum NodeClock {
     package static func wallMicroseconds() -> Int64 {
         let time = read(CLOCK_REALTIME)
         return Int64(time.tv_sec) &* 1_000_000 &+ Int64(time.tv_nsec) / 1_000
+    }
+
+    /// The processor time that the calling thread has used. Each call is a system call.
+    @inline(never)
+    package static func threadNanoseconds() -> Int64 {
+        let time = read(CLOCK_THREAD_CPUTIME_ID)
+        return Int64(time.tv_sec) &* 1_000_000_000 &+ Int64(time.tv_nsec)
     }
 
     /// Does not convert to nanoseconds first: 64 bits of them end in 2262. A machine with an empty

@@ -214,7 +214,8 @@ struct Node: Service {
     private func makeKeyspace() -> NodeKeyspace {
         var generator = SystemRandomNumberGenerator()
         let seed = HashSeed(low: generator.next(), high: generator.next())
-        return NodeKeyspace(LockedPartitions(seed: seed))
+        return NodeKeyspace(
+            LockedPartitions(seed: seed, measuresHolds: settings.resp.measuresPartitionHolds))
     }
 
     /// Divides the file descriptors. Each client needs one, and the log, the bus and the probes

@@ -15,6 +15,7 @@ enum ConfigCommands {
 
     static func resetStatistics(_ request: Request, into reply: inout ReplyWriter) {
         request.server.statistics.reset(request.server)
+        request.server.keyspace.partitions.resetLongestHold()
         reply.ok()
     }
 

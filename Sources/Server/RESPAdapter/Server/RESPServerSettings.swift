@@ -69,6 +69,9 @@ package struct RESPServerSettings: Sendable {
     /// `LATENCY` records the events that keep an I/O thread for so long; zero: none. Lower: short
     /// events displace older ones. Higher: fewer are seen.
     package var latencyThreshold = Duration.zero
+    /// Whether `INFO stats` shows the longest hold of a partition of the store. That costs each
+    /// command two system calls.
+    package var measuresPartitionHolds = false
     /// The product's version, for `INFO`.
     package var version = "dev"
     /// Connections that wait to be accepted; Redis' `tcp-backlog`.

@@ -35,6 +35,9 @@ struct StatisticsInfo {
         count("total_error_replies", \.errorReplies)
         count("total_reads_processed", \.reads)
         count("total_writes_processed", \.writes)
+        let partitions = server.keyspace.partitions
+        guard partitions.measuresHolds else { return }
+        info.field("partition_hold_max_usec", partitions.longestHoldMicroseconds)
     }
 
     /// Counts of things that a node never has.

@@ -1,4 +1,5 @@
 import EmberCluster
+import HostSystem
 package import Keyspace
 import NIOPosix
 import Synchronization
@@ -13,10 +14,16 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
     /// Immutable after `init`; what each cell holds is guarded by the cell. (Unchecked only because
     /// a raw pointer says nothing about that.)
     private let cells: UnsafeMutablePointer<Mutex<StorePartition>>
+    let measuresHolds: Bool
+    /// In nanoseconds of the holding thread's processor time.
+    private let longestHold = Atomic<Int64>(0)
 
-    /// - Parameter partitionCount: A power of two. More: fewer collisions between I/O threads.
-    ///   Fewer: less to visit for what spans all keys (`DBSIZE`, expiry).
-    package init(partitionCount: Int = 16, seed: HashSeed) {
+    /// - Parameters:
+    ///   - partitionCount: A power of two. More: fewer collisions between I/O threads. Fewer: less
+    ///     to visit for what spans all keys (`DBSIZE`, expiry).
+    ///   - measuresHolds: See ``RESPServerSettings/measuresPartitionHolds``.
+    package init(partitionCount: Int = 16, seed: HashSeed, measuresHolds: Bool = false) {
+        self.measuresHolds = measuresHolds
         layout = PartitionLayout(partitionCount: partitionCount)
         cells = .allocate(capacity: partitionCount)
         for index in 0..<partitionCount {
@@ -46,8 +53,22 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
     package func withPartition<Result: ~Copyable>(
         _ index: Int, _ body: (inout StorePartition) -> sending Result
     ) -> sending Result {
-        cells[index].withLock { body(&$0) }
+        cells[index].withLock { partition in
+            let start = _slowPath(measuresHolds) ? NodeClock.threadNanoseconds() : nil
+            defer { if let start { noteHold(since: start) } }
+            return body(&partition)
+        }
     }
+
+    @inline(never)
+    private func noteHold(since start: Int64) {
+        longestHold.max(NodeClock.threadNanoseconds() - start, ordering: .relaxed)
+    }
+
+    /// The longest time for which a thread has worked under the lock of a partition.
+    var longestHoldMicroseconds: Int { Int(longestHold.load(ordering: .relaxed) / 1_000) }
+
+    func resetLongestHold() { longestHold.store(0, ordering: .relaxed) }
 }
 
 /// The embedded store as the node runs it.

@@ -223,6 +223,10 @@ extension Setting {
                 .milliseconds(0...3_600_000),
                 help: "LATENCY records what keeps an I/O thread for so long, and nothing with 0; "
                     + "CONFIG SET latency-monitor-threshold changes it until the next start"),
+            Setting(
+                "measure-partition-holds", \.resp.measuresPartitionHolds, .flag,
+                help: "INFO stats shows partition_hold_max_usec, the most processor time that one "
+                    + "step has used under a lock of the store; commands become slower"),
         ]
     }
 
