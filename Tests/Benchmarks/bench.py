@@ -5,6 +5,7 @@ pid. A ratio says how ember-node does beside the other program: above 1 it is th
 """
 
 import argparse
+import itertools
 import json
 import os
 import pathlib
@@ -129,6 +130,24 @@ def ask(port, *words):
         return connection.recv(4_096)
 
 
+def load(port, requests, batch=1_000):
+    """Sends requests, which are lists of bytes, in pipelines. None may be refused."""
+    requests = iter(requests)
+    with socket.create_connection(("127.0.0.1", port), timeout=120) as connection:
+        while some := list(itertools.islice(requests, batch)):
+            connection.sendall(b"".join(
+                b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+                for words in some) + b"PING\r\n")
+            replies = b"\n"
+            while not replies.endswith(b"+PONG\r\n"):
+                if not (more := connection.recv(65_536)):
+                    raise Trouble(f"port {port} has closed the connection")
+                replies += more
+            if b"\n-" in replies:
+                error = replies.partition(b"\n-")[2].splitlines()[0]
+                raise Trouble(f"port {port} answers {error}")
+
+
 def secret_file(path):
     """Writes a cluster secret or a bootstrap token, and returns the path."""
     path.touch(0o600)
@@ -183,6 +202,7 @@ class Table:
         if aim is not None:
             limit += f", aim {aim:g}"
             verdict += ", aim met" if ratio >= aim else ", aim missed"
+            limit, verdict = limit.removeprefix(", "), verdict.removeprefix(", ")
         self.rows.append((
             what, number(statistics.median(ours)), number(statistics.median(theirs)),
             f"{ratio:.2f}", " ".join(f"{each:.2f}" for each in ratios), limit, verdict))
@@ -278,7 +298,7 @@ class Cluster:
         prefix = str(self.directory / f"node-{node + 1}")
         subprocess.run(
             ["sh", "-c", start, "sh", *self.commands[node]], cwd=self.directory, check=True,
-            env={**os.environ, "PREFIX": prefix})
+            env={**os.environ, **self.environment, "PREFIX": prefix})
 
     def get(self, path, node=0):
         """The JSON that a node answers."""
