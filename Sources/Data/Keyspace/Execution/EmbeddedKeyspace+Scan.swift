@@ -11,9 +11,11 @@ import RESPCodec
 
 extension EmbeddedKeyspace {
     func scan(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        guard var options = ScanOptions(call.arguments, into: &reply) else { return }
+        guard let cursor = ScanOptions.cursor(call.arguments[1], into: &reply),
+            var options = ScanOptions(call.arguments, over: nil, into: &reply)
+        else { return }
         let mark = reply.count
-        var position = ScanPosition(cursor: options.cursor)
+        var position = ScanPosition(cursor: cursor)
         var budget = ScanBudget(keys: options.count)
         var written = 0
         while !budget.isSpent, position.rank < HashSlot.count {
@@ -23,15 +25,7 @@ extension EmbeddedKeyspace {
                     from: &position, budget: &budget, &options, now: call.time, into: &reply)
             }
         }
-        guard !options.matcher.isExhausted else {
-            reply.truncate(to: mark)
-            return GlobMatcher.refuse(into: &reply)
-        }
-        let end = reply.count
-        reply.array(2)
-        reply.bulk(decimal: position.cursor)
-        reply.array(written)
-        reply.bringForward(from: end, to: mark)
+        options.finishReply(since: mark, cursor: position.cursor, count: written, into: &reply)
     }
 }
 
@@ -74,27 +68,42 @@ extension ScanPosition {
     }
 }
 
-/// The arguments of `SCAN cursor [MATCH pattern] [COUNT count] [TYPE type]`.
+/// The options of the SCAN family: `[MATCH pattern] [COUNT count]`, with `[TYPE type]` for `SCAN`
+/// and `[NOVALUES]` for `HSCAN`.
 struct ScanOptions {
-    let cursor: UInt64
     private(set) var count = 10
-    private(set) var matcher = GlobMatcher()
+    private(set) var includesValues: Bool
+    private let isOverKeys: Bool
+    private var matcher = GlobMatcher()
     private var pattern: UnsafeRawBufferPointer?
     private var type: UnsafeRawBufferPointer?
 
+    /// Reads a cursor; writes the error and returns nil when it is none.
+    static func cursor(_ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter) -> UInt64? {
+        let cursor = parseDigits(text)
+        if cursor == nil { reply.error("ERR invalid cursor") }
+        return cursor
+    }
+
     /// Writes the error and is nil when the arguments are wrong.
-    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
-        guard let cursor = parseDigits(frame[1]) else {
-            reply.error("ERR invalid cursor")
-            return nil
-        }
-        self.cursor = cursor
-        for position in stride(from: 2, to: frame.count, by: 2) {
+    ///
+    /// - Parameter scanned: The type of the value whose elements are scanned; nil for keys.
+    init?(_ frame: CommandFrame, over scanned: ValueType?, into reply: inout ReplyWriter) {
+        isOverKeys = scanned == nil
+        includesValues = scanned != .set
+        var position = isOverKeys ? 2 : 3
+        while position < frame.count {
+            if scanned == .hash, equalsIgnoringCase(frame[position], "novalues") {
+                includesValues = false
+                position += 1
+                continue
+            }
             guard position + 1 < frame.count else {
                 reply.error("ERR syntax error")
                 return nil
             }
             guard take(frame[position], frame[position + 1], into: &reply) else { return nil }
+            position += 2
         }
     }
 
@@ -104,7 +113,7 @@ struct ScanOptions {
     ) -> Bool {
         if equalsIgnoringCase(option, "match") {
             pattern = value
-        } else if equalsIgnoringCase(option, "type") {
+        } else if isOverKeys, equalsIgnoringCase(option, "type") {
             type = value
         } else if equalsIgnoringCase(option, "count") {
             guard let asked = integerArgument(value, into: &reply) else { return false }
@@ -122,8 +131,25 @@ struct ScanOptions {
 
     mutating func allow(_ entry: Entry) -> Bool {
         if let type, !equalsIgnoringCase(type, entry.type.name) { return false }
+        return matches(entry.key)
+    }
+
+    mutating func matches(_ name: UnsafeRawBufferPointer) -> Bool {
         guard let pattern else { return true }
-        return matcher.matches(pattern, entry.key)
+        return matcher.matches(pattern, name)
+    }
+
+    /// Puts the cursor and the header before the `count` strings that were written since `mark`.
+    func finishReply(since mark: Int, cursor: UInt64, count: Int, into reply: inout ReplyWriter) {
+        guard !matcher.isExhausted else {
+            reply.truncate(to: mark)
+            return GlobMatcher.refuse(into: &reply)
+        }
+        let end = reply.count
+        reply.array(2)
+        reply.bulk(decimal: cursor)
+        reply.array(count)
+        reply.bringForward(from: end, to: mark)
     }
 }
 

@@ -1,0 +1,122 @@
+// What `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER` share.
+
+import RESPCodec
+
+/// A collection that random elements are drawn from. No two of its names begin at one address.
+protocol ElementSource {
+    var count: Int { get }
+    func forEach(_ body: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Void)
+    func random(using generator: inout some RandomNumberGenerator) -> ElementPair
+}
+
+extension ElementTable: ElementSource {}
+
+/// The elements of a packed value, listed for one command.
+struct ListedElements: ElementSource {
+    var pairs: [ElementPair] = []
+
+    var count: Int { pairs.count }
+
+    func forEach(_ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void) {
+        for pair in pairs { body(pair.name, pair.value) }
+    }
+
+    func random(using generator: inout some RandomNumberGenerator) -> ElementPair {
+        pairs.randomElement(using: &generator)!
+    }
+}
+
+extension ElementSource {
+    /// Calls `body` with this many different elements, or with all if there are no more.
+    func sample(
+        _ wanted: Int, using generator: inout some RandomNumberGenerator,
+        _ body: (ElementPair) -> Void
+    ) {
+        guard wanted > count / 3 else {
+            var seen = Set<UnsafeRawPointer?>(minimumCapacity: wanted)
+            while seen.count < wanted {
+                let pair = random(using: &generator)
+                if seen.insert(pair.name.baseAddress).inserted { body(pair) }
+            }
+            return
+        }
+        // Selection sampling (Knuth, TAOCP 3.4.2, algorithm S).
+        var (missing, left) = (wanted, count)
+        forEach { name, value in
+            if missing >= left || Int.random(in: 0..<left, using: &generator) < missing {
+                body((name, value))
+                missing -= 1
+            }
+            left -= 1
+        }
+    }
+}
+
+/// The arguments `[count [WITHVALUES]]` behind the key of a request for random elements.
+struct RandomRequest {
+    /// Nil for one element without an array around it. A negative count allows repetitions.
+    private var count: Int?
+    private var includesValues = false
+
+    /// Writes the error and is nil when the arguments are wrong.
+    ///
+    /// - Parameter option: The word that asks for values, in lower case; nil for sets.
+    init?(_ frame: CommandFrame, option: StaticString?, into reply: inout ReplyWriter) {
+        guard frame.count > 2 else { return }
+        guard option != nil || frame.count == 3 else {
+            reply.error("ERR syntax error")
+            return nil
+        }
+        guard let asked = integerArgument(frame[2], into: &reply) else { return nil }
+        guard asked != .min else {
+            reply.error(
+                text: "ERR value is out of range, value must between \(-Int.max) and \(Int.max)")
+            return nil
+        }
+        count = Int(asked)
+        guard frame.count > 3, let option else { return }
+        guard frame.count == 4, equalsIgnoringCase(frame[3], option) else {
+            reply.error("ERR syntax error")
+            return nil
+        }
+        guard abs(asked) <= Int64.max / 2 else {
+            reply.error("ERR value is out of range")
+            return nil
+        }
+        includesValues = true
+    }
+
+    /// The reply for a missing key.
+    func writeNothing(into reply: inout ReplyWriter) {
+        if count == nil { reply.null() } else { reply.array(0) }
+    }
+
+    /// Writes the whole reply. The source must not be empty.
+    ///
+    /// - Parameters:
+    ///   - name: Writes the name of an element.
+    ///   - value: Writes its value, if the request asks for values.
+    func write(
+        from source: some ElementSource, using generator: inout some RandomNumberGenerator,
+        into reply: inout ReplyWriter,
+        name: (UnsafeRawBufferPointer, inout ReplyWriter) -> Void = { $1.bulk($0) },
+        value: (UnsafeRawBufferPointer, inout ReplyWriter) -> Void = { $1.bulk($0) }
+    ) {
+        guard let count else { return name(source.random(using: &generator).name, &reply) }
+        let total = count < 0 ? -count : min(count, source.count)
+        let isNested = includesValues && reply.version == .three
+        reply.array(includesValues && !isNested ? 2 * total : total)
+        func write(_ pair: ElementPair, into reply: inout ReplyWriter) {
+            if isNested { reply.array(2) }
+            name(pair.name, &reply)
+            if includesValues { value(pair.value, &reply) }
+        }
+        guard count < 0 else {
+            return source.sample(total, using: &generator) { write($0, into: &reply) }
+        }
+        for _ in 0..<total {
+            write(source.random(using: &generator), into: &reply)
+            if reply.hasOverflowed { break }
+        }
+    }
+}
