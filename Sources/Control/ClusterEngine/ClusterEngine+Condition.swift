@@ -83,6 +83,7 @@ extension ClusterEngine {
         condition.notFormed = formingObstacle
         condition.knowsPast = recovery.isComplete
         condition.secondLeader = splitBrain.secondLeader
+        condition.sealAwaitingKeyCheck = sealAwaitingKeyCheck
         return condition
     }
 }

@@ -237,8 +237,10 @@ extension Introduction: WireCodable {
         writer.bool(canAdmit)
         writer.bool(isInviting)
         writer.list(others)
-        if credentials != 0 || isClosedByFile { writer.uint64(credentials) }
-        if isClosedByFile { writer.uint64(1) }
+        if credentials != 0 || isClosedByFile || hasAllTypes { writer.uint64(credentials) }
+        if isClosedByFile || hasAllTypes { writer.uint64(isClosedByFile ? 1 : 0) }
+        // Version 0.4 refuses an unknown bit in the flags above.
+        if hasAllTypes { writer.uint64(1) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -256,7 +258,13 @@ extension Introduction: WireCodable {
         }
         let flags = try reader.uint64("flags")
         isClosedByFile = flags & 1 != 0
-        try reader.refuseDefaults("flags", flags != 1)
+        guard reader.remaining >= 8 else {
+            try reader.refuseDefaults("flags", flags != 1)
+            return
+        }
+        let features = try reader.uint64("features")
+        hasAllTypes = features & 1 != 0
+        try reader.refuseDefaults("features", features != 1 || flags > 1)
     }
 }
 

@@ -136,6 +136,8 @@ package struct Introduction: Hashable, Sendable {
     package var credentials: UInt64 = 0
     /// Whether the sender has a bootstrap token file, and lets no anonymous client begin a meeting.
     package var isClosedByFile = false
+    /// Whether the cluster has feature level 5 or a later one, so that its keys have all types.
+    package var hasAllTypes = false
 
     /// The number of members that may fail at the same time, plus one.
     package static let otherLimit = 3

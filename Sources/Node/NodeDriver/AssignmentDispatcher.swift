@@ -48,6 +48,8 @@ package struct AssignmentDispatcher: Sendable {
     /// role it has passed none.
     private var barrier = (number: 0, isPassed: false)
     private var resumeCount = 0
+    /// The nonce of the last seal for which the keys were checked.
+    private var checkedSeal: UInt64?
 
     package init() {}
 
@@ -80,6 +82,8 @@ package struct AssignmentDispatcher: Sendable {
         case .paused(let id, let stream): engine.quiesced(id, stream, at: now)
         case .answer(let answer, let origin): engine.queried(answer, for: origin, at: now)
         case .barrier(let number): if number == barrier.number { barrier.isPassed = true }
+        case .keysChecked(let nonce, let hasOnlyStrings):
+            engine.keysChecked(after: nonce, hasOnlyStrings: hasOnlyStrings, at: now)
         }
     }
 
@@ -117,6 +121,12 @@ package struct AssignmentDispatcher: Sendable {
         let hasOtherMoves = followMoves(view)
         if hasOtherMoves { ports.send(.migrate(migration)) }
         ports.show(view)
+        if let nonce = view.condition.sealAwaitingKeyCheck, nonce != checkedSeal,
+            ports.foundKeys != nil
+        {
+            checkedSeal = nonce
+            ports.send(afterThreadsPolled: .checkKeys(after: nonce))
+        }
         guard hasOtherMoves, let revision = migration?.barrier else { return }
         ports.send(afterThreadsPolled: .slotsQuiesced(through: revision))
     }

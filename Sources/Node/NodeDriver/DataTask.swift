@@ -27,6 +27,8 @@ package enum DataTask: Sendable {
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
+    /// No I/O thread writes any more after the seal with this nonce. Asks for the types of the keys.
+    case checkKeys(after: UInt64)
     /// The stream has effects that a link waits for.
     case effectsAppended
     case disk(KeyDiskEvent)
@@ -58,4 +60,5 @@ package enum DataReport: Sendable {
     case paused(DataPauseID, StreamReport)
     case answer(PrimaryAnswer, for: QueryOrigin)
     case barrier(Int)
+    case keysChecked(after: UInt64, hasOnlyStrings: Bool)
 }

@@ -115,8 +115,30 @@ import Testing
         let newcomer = cluster.addNode()
         cluster.run(for: .milliseconds(200))
         let answer = asked == 0 ? cluster.meet(0, newcomer) : cluster.meet(newcomer, 0)
-        #expect(answer == .failure(.joinRefused(.version(4))))
+        #expect(answer == .failure(.joinRefused(.version(5))))
         #expect(cluster.state(0)?.nodes.count == 2)
         #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(newcomer) })
+    }
+
+    @Test(arguments: [0, 1])
+    func `a node with a hash joins only a cluster that has all types`(asked: Int) {
+        let cluster = VirtualCluster.bootstrapped(2, seed: 7, old: [0, 1])
+        let newcomer = cluster.addNode()
+        cluster.nodesWithHashes = [newcomer]
+        cluster.run(for: .milliseconds(200))
+        let (first, second) = asked == 0 ? (0, newcomer) : (newcomer, 0)
+        let refusal = String(describing: cluster.meet(first, second))
+        #expect(refusal.contains("keys other than strings, which need feature level 5"))
+        cluster.run(for: .seconds(2))
+        #expect(cluster.state(0)?.nodes.count == 2)
+        #expect(cluster.state(newcomer)?.seal == nil && cluster.holdsLease(newcomer))
+
+        cluster.nodesWithHashes = []
+        #expect(cluster.meet(first, second) == .success(.met(cluster.id(second))))
+
+        let current = VirtualCluster.bootstrapped(2, seed: 7)
+        current.nodesWithHashes = [current.addNode()]
+        current.run(for: .milliseconds(200))
+        #expect(current.meet(first, second) == .success(.met(current.id(second))))
     }
 }

@@ -133,6 +133,50 @@ import Testing
         #expect(cluster.runUntilPlaced([new]))
         #expect(cluster.state(new)?.role(of: cluster.id(new)) == .replica)
     }
+
+    @Test(arguments: [JoinIntent.meet, .invite])
+    func `a stranger does not take a waiting founder away`(intent: JoinIntent) {
+        let cluster = VirtualCluster(nodes: 2, seed: 6, settings: Self.settings(2))
+        cluster.kill(1)
+        cluster.settings = .brisk
+        let stranger = cluster.addNode()
+        cluster.run(for: .seconds(1))
+        let answer = cluster.answer(stranger, .meet(Self.founder(0), intent))
+        #expect("\(String(describing: answer))".contains("waits for its --founders"))
+        #expect(cluster.state(0)?.isBlank == true && cluster.state(stranger)?.isBlank == true)
+        cluster.settings = Self.settings(2)
+        cluster.start(1)
+        #expect(cluster.runUntilPlaced(0..<2))
+        #expect(cluster.state(0)?.slots.isComplete == true)
+        #expect(cluster.meet(stranger, 0) == .success(.met(cluster.id(0))))
+    }
+
+    @Test func `a replacement that is given slots leaves its predecessor in its shard`() throws {
+        let cluster = formed(4, replicas: 1)
+        var state = try #require(cluster.state(0))
+        let former = try #require(state.nodes.first { state.role(of: $0.id) == .replica })
+        var random = SplitMix64(seed: 7)
+        let id = NodeID.random(using: &random)
+        var revision = state.revision + 1_000
+        func apply(_ command: ClusterCommand) {
+            revision += 1
+            #expect(state.apply(command, at: revision) == .changed, "\(command)")
+        }
+        let newcomer = Newcomer(
+            id: id, address: former.address, replicasPerShard: 1, predecessors: [former.id])
+        var admission = NodeAdmission(id: id, address: former.address, slots: SlotSet(), nonce: 9)
+        admission.level = FeatureLevel.highest.number
+        apply(.formation(.enroll(newcomer)))
+        apply(.admitNode(admission))
+        apply(.arriveNode(id, nonce: 9))
+        let slots = SlotSet(state.slots.slots(of: former.shard).ranges[0].start)
+        let shard = try #require(state.nodes[id]).shard
+        apply(.unassignSlots(slots, from: former.shard))
+        apply(.releaseSlots(former.shard, upTo: revision))
+        apply(.assignSlots([SlotAssignment(shard: shard, slots: slots)]))
+        let plan = NewcomerPlan(state: state, alive: Set(state.nodes.map(\.id)))
+        #expect(plan.commands == [.formation(.finish(id))])
+    }
 }
 
 extension VirtualCluster {

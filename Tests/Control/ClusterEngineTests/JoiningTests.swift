@@ -135,4 +135,23 @@ import Testing
             0, .meet(JoinTarget(host: "127.0.0.1", respPort: 9, busPort: 10_009), .meet))
         #expect(result == .failure(.notReached(bus: "127.0.0.1:10009", .refused)))
     }
+
+    @Test func `a bootstrap gives no slots to the shard of a replica`() throws {
+        let cluster = VirtualCluster(nodes: 2, seed: 31, settings: .brisk)
+        cluster.run(for: .milliseconds(200))
+        _ = cluster.meet(1, 0)
+        let shard = try #require(cluster.state(0)?.nodes[cluster.id(0)]).shard
+        _ = cluster.answer(0, .propose(.replicate(cluster.id(1), shard, expecting: nil)))
+        let targets = cluster.nodes.map(\.address).map {
+            JoinTarget(host: $0.host, respPort: $0.respPort, busPort: $0.busPort)
+        }
+        let job = Job(
+            id: JobID(high: 1, low: 1), kind: .bootstrap(BootstrapManifest(nodes: targets)),
+            createdAt: 0, createdBy: "test")
+        _ = cluster.answer(0, .propose(.createJob(job)))
+        cluster.run(for: .seconds(3))
+        let status = String(describing: cluster.state(0)?.jobs[job.id]?.status)
+        #expect(status.contains("127.0.0.1:7002 would get slots, and is a replica already"))
+        #expect(cluster.state(0)?.slots.assignedCount == 0)
+    }
 }

@@ -28,6 +28,7 @@ final class VirtualCluster {
         case durable(StoreTask)
         case quiesced(DataPauseID, StreamReport)
         case queried(PrimaryAnswer, QueryOrigin)
+        case keysChecked(after: UInt64)
         /// The connection was refused.
         case unreachable(NodeAddress)
     }
@@ -67,6 +68,8 @@ final class VirtualCluster {
     var report: (_ node: Int) -> StreamReport = { _ in .empty }
     /// Nodes whose binaries know the first feature level alone.
     var oldNodes: Set<Int>
+    /// Nodes that have keys other than strings.
+    var nodesWithHashes: Set<Int> = []
     let seed: UInt64
     var settings: EngineSettings
     private let zones: [String]
@@ -299,6 +302,9 @@ final class VirtualCluster {
             nodes[index].engine?.quiesced(id, report, at: now)
         case .queried(let answer, let origin):
             nodes[index].engine?.queried(answer, for: origin, at: now)
+        case .keysChecked(let nonce):
+            let hasOnlyStrings = !nodesWithHashes.contains(index)
+            nodes[index].engine?.keysChecked(after: nonce, hasOnlyStrings: hasOnlyStrings, at: now)
         case .durable(let task):
             nodes[index].disk.perform(task)
             nodes[index].engine?.finished([task], at: now)
@@ -386,7 +392,11 @@ final class VirtualCluster {
         var streamOffset: UInt64 { cluster.report(index).position?.offset ?? 0 }
         var publishedLease: Instant { .zero }
         func publishLease(until deadline: Instant, orWaitUntil end: Instant) {}
-        func publish(_ view: ClusterView) { cluster.onView(view, index) }
+        func publish(_ view: ClusterView) {
+            cluster.onView(view, index)
+            guard let nonce = view.condition.sealAwaitingKeyCheck else { return }
+            cluster.schedule(.keysChecked(after: nonce), on: index)
+        }
         func wake(at deadline: Instant) {}
     }
 

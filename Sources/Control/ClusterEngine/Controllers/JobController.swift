@@ -1,4 +1,4 @@
-import EmberCluster
+package import EmberCluster
 import WireCodec
 
 /// A step towards the end of a job.
@@ -129,6 +129,9 @@ struct JobController: Sendable {
         }
         let members = nodes.compactMap { state.nodes[$0] }
         let groups = manifest.placement(zones: members.map(\.zone)).map { $0.map { members[$0] } }
+        if let error = state.refusal(ofPrimaries: groups.map { $0[0] }) {
+            return [.end(.failed(error))]
+        }
         let shards = groups.map { $0[0].shard }
         if manifest.replicasPerShard > 0, let steps = replicaSteps(for: groups, in: state) {
             return steps
@@ -141,10 +144,6 @@ struct JobController: Sendable {
 
     /// Nil when each group of nodes is in the shard of its first one.
     private func replicaSteps(for groups: [[ClusterNode]], in state: ClusterState) -> [JobStep]? {
-        guard Set(groups.map { $0[0].shard }).count == groups.count else {
-            let message = "some of the nodes are replicas already; reset them with CLUSTER RESET"
-            return [.end(.failed(.invalidArgument(pointer: "/nodes", message: message)))]
-        }
         var steps: [JobStep] = []
         var trial = state
         for group in groups {
@@ -204,6 +203,16 @@ extension Job.Kind {
 }
 
 extension ClusterState {
+    /// Why a bootstrap cannot give slots to these members; nil if it can.
+    package func refusal(ofPrimaries members: [ClusterNode]) -> ClusterError? {
+        members.first { role(of: $0.id) == .replica }.map {
+            .invalidArgument(
+                pointer: "/nodes",
+                message: "\($0.address.respAuthority) would get slots, and is a replica already; "
+                    + "reset it with CLUSTER RESET")
+        }
+    }
+
     fileprivate func isReplicaBehind(_ id: NodeID) -> Bool {
         guard let shard = nodes[id].flatMap({ shards[$0.shard] }) else { return false }
         return shard.primary != id && !shard.inSync.contains { $0.node == id }

@@ -79,6 +79,15 @@ extension ClusterEngine {
         return .notReady("the node has --founders, and takes changes when they have their cluster")
     }
 
+    /// A meeting would make a waiting founder a member, and the other founders would follow it into
+    /// a cluster that they have not founded.
+    func refusalOfMeeting(at now: Instant) -> ClusterError? {
+        guard refusalWhileBlank != nil, !founders.ownPositions(local.id, at: now).isEmpty else {
+            return nil
+        }
+        return .notReady("the other node waits for its --founders, and meets nobody until then")
+    }
+
     // MARK: 1) Polling
 
     mutating func continueForming(at now: Instant) {

@@ -74,6 +74,8 @@ struct NewcomerPlan {
             guard let shard = state.shards[former.shard], isOpen(shard) else { return nil }
             return .replicate(node.id, shard.id, expecting: shard.epoch)
         }
+        // An operator has given the node another role, so it holds none of the predecessor's keys.
+        guard node.shard == former.shard else { return .formation(.finish(node.id)) }
         // Until then the predecessor's disk may come back, and be the only other copy.
         guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }
         let removable = predecessors.first { state.removalBlockers(of: $0).isEmpty }

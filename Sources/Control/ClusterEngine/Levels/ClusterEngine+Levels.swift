@@ -5,7 +5,7 @@
 // every member a question that all versions answer, and reads the level from the stream of each
 // answer.
 
-import EmberCluster
+package import EmberCluster
 import RaftConsensus
 import WireCodec
 
@@ -67,6 +67,45 @@ extension ClusterEngine {
         joiner.level < state.featureLevel.number
             ? .version(UInt8(clamping: state.featureLevel.number)) : nil
     }
+
+    /// The nonce of a seal for a cluster that may take only strings, while this node's keys may
+    /// have all types. Clients write nothing after the seal, so the data thread can check the keys.
+    var sealAwaitingKeyCheck: UInt64? {
+        guard state.featureLevel >= .fifth, joiner.targetHasAllTypes != true else { return nil }
+        return state.seal?.nonce
+    }
+
+    /// The data thread's answer to ``OwnCondition/sealAwaitingKeyCheck``.
+    package mutating func keysChecked(after nonce: UInt64, hasOnlyStrings: Bool, at now: Instant) {
+        joiner.keyCheck = (nonce, hasOnlyStrings)
+        clock.wake(by: now)
+    }
+
+    /// Whether the sealed node may ask for admission now. If it has keys that older members could
+    /// not read, it cancels the join.
+    mutating func mayBringKeys(under seal: ClusterSeal, at now: Instant) -> Bool {
+        guard sealAwaitingKeyCheck != nil else { return true }
+        guard let check = joiner.keyCheck, check.nonce == seal.nonce else { return false }
+        if check.hasOnlyStrings { return true }
+        guard joiner.targetHasAllTypes == false else {
+            takeBack(seal, .notReady("the node has restarted during its join"), at: now)
+            return false
+        }
+        // The node that has invited this one hears the reason when it asks again.
+        let end = now.advanced(by: settings.retryInterval * 4)
+        joiner.decline(seal.target, with: .joinBringsAllTypes, until: end)
+        endAllMeetings(.joinBringsAllTypes)
+        takeBack(seal, .joinBringsAllTypes, at: now)
+        return false
+    }
+}
+
+extension ClusterError {
+    /// Members at every feature level can read this in a job.
+    static let joinBringsAllTypes = ClusterError.unsupported(
+        "the joining node has keys other than strings, which need feature level "
+            + "\(FeatureLevel.fifth); raise the cluster's with PUT /v1/cluster/feature_level, or "
+            + "delete these keys")
 }
 
 extension Introduction {

@@ -21,6 +21,7 @@
 //   - the target refuses,
 //   - the operator asks for it,
 //   - it has users, and does not know that the target has the same ones,
+//   - it has keys other than strings, and does not know that the target takes them,
 //   - ``EngineSettings/sealTimeout`` has passed,
 //   - the contact has moved to another cluster; then the joiner seals itself for that cluster,
 //   - the contact is sealed too, and the joiner's cluster id is smaller than the target's. In a
@@ -50,6 +51,7 @@ extension ClusterEngine {
             others: someOthers)
         introduction.credentials = state.credentialDigest
         introduction.isClosedByFile = posture == .closedByFile
+        introduction.hasAllTypes = state.featureLevel >= .fifth
         return introduction
     }
 
@@ -90,9 +92,10 @@ extension ClusterEngine {
             return .notReady("the node that asks does not know its own cluster yet")
         }
         if introduction.intent != .confirm,
-            joiner.hasDeclined(introduction.identity.cluster, at: now)
+            let refusal = joiner.refusal(of: introduction.identity.cluster, at: now)
+                ?? refusalOfMeeting(at: now)
         {
-            return .joinRefused(.withdrawn)
+            return refusal
         }
         if isBusTooOpen(for: introduction) { return .joinNeedsProtectedBus }
         guard introduction.intent == .confirm else {
@@ -165,6 +168,7 @@ extension ClusterEngine {
         let target = introduction.identity
         joiner.prepare([target.address] + introduction.others)
         joiner.targetCredentials = introduction.credentials
+        joiner.targetHasAllTypes = introduction.hasAllTypes
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
         proposeInternally(.seal(seal), at: now)
@@ -184,6 +188,7 @@ extension ClusterEngine {
         case nil: break
         case .giveUp: takeBack(seal, .unreachable(address: seal.contact.resp), at: now)
         case .ask(let contact):
+            guard mayBringKeys(under: seal, at: now) else { return }
             let request = local.nextRequestID()
             joiner.asked(as: request, at: now)
             let admission = NodeAdmission(
@@ -254,7 +259,9 @@ extension ClusterEngine {
     /// The operator cancels this node's join.
     mutating func withdrawJoin(for caller: CallID, at now: Instant) {
         guard let seal = state.seal else { return outbox.answer(caller, .failure(.notJoining)) }
-        joiner.decline(seal.target, until: now.advanced(by: settings.jobTimeout))
+        joiner.decline(
+            seal.target, with: .joinRefused(.withdrawn),
+            until: now.advanced(by: settings.jobTimeout))
         endAllMeetings(.joinRefused(.withdrawn))
         outbox.log(.joinTakenBack(seal.target, .joinRefused(.withdrawn)))
         request(.change(.unseal(nonce: seal.nonce)), for: .service(caller), at: now)

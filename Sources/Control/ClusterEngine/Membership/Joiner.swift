@@ -33,11 +33,14 @@ struct Joiner: Sendable {
     private(set) var request: UInt64 = 0
     /// When the contact first answered that it is sealed itself.
     private var blockedSince: Instant?
-    /// The operator has cancelled the join into this cluster. Until the given time it does not
-    /// begin again.
-    private var declined: (target: ClusterID, until: Instant)?
+    /// The join into this cluster was cancelled. Until the given time it does not begin again.
+    private var declined: (target: ClusterID, reason: ClusterError, until: Instant)?
     /// The ``ClusterState/credentialDigest`` that the target has confirmed; 0 after a restart.
     var targetCredentials: UInt64 = 0
+    /// Whether the target has confirmed that its keys have all types; nil after a restart.
+    var targetHasAllTypes: Bool?
+    /// What the data thread has found in the store after the seal with this nonce.
+    var keyCheck: (nonce: UInt64, hasOnlyStrings: Bool)?
 
     private static let confirmationLimit = 8
     private static let contactLimit = 8
@@ -63,10 +66,13 @@ struct Joiner: Sendable {
     /// Stores the members to ask. Call this before the seal is proposed.
     mutating func prepare(_ contacts: [NodeAddress]) { self.contacts = contacts }
 
-    mutating func decline(_ target: ClusterID, until end: Instant) { declined = (target, end) }
+    mutating func decline(_ target: ClusterID, with reason: ClusterError, until end: Instant) {
+        declined = (target, reason, end)
+    }
 
-    func hasDeclined(_ target: ClusterID, at now: Instant) -> Bool {
-        declined.map { $0.target == target && $0.until > now } ?? false
+    /// Why this node declines to join the cluster; nil if it does not.
+    func refusal(of target: ClusterID, at now: Instant) -> ClusterError? {
+        declined.flatMap { $0.target == target && $0.until > now ? $0.reason : nil }
     }
 
     // MARK: Sealed

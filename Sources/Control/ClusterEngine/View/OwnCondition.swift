@@ -20,6 +20,8 @@ package struct OwnCondition: Hashable, Sendable {
     package var knowsPast = false
     /// This node was forced to lead, and that one leads, too, with a log of its own.
     package var secondLeader: NodeID?
+    /// The nonce of a join that goes on only if this node has no keys but strings.
+    package var sealAwaitingKeyCheck: UInt64?
 
     package init() {}
 }

@@ -35,11 +35,19 @@ extension StorePartition {
 }
 
 extension EmbeddedKeyspace {
-    /// Refuses commands that may need memory when the store has none left. Called once, before
-    /// clients are served.
-    package func limitMemory(to byteCount: Int) {
-        forEachPartition { $0.memory.limitOfStore = byteCount }
+    /// Refuses commands that may need memory when the store has none left. Nil lifts the limit.
+    package func limitMemory(to byteCount: Int?) {
+        forEachPartition {
+            $0.memory.limitOfStore = byteCount ?? .max
+            $0.memory.byteCount = byteCount == nil ? .max : 0
+        }
         _ = hasMemory(for: 0)
+    }
+
+    /// In bytes; nil without a limit.
+    package var memoryLimit: Int? {
+        let limit = partitions.withPartition(0) { $0.memory.limitOfStore }
+        return limit == .max ? nil : limit
     }
 
     /// Effects of another store and of the disk are in no partition's share. Call this before
@@ -50,11 +58,13 @@ extension EmbeddedKeyspace {
 
     /// Whether so many bytes fit into the store. Divides the free memory among the partitions.
     package func hasMemory(for byteCount: Int) -> Bool {
-        let limit = partitions.withPartition(0) { $0.memory.limitOfStore }
-        guard limit != .max else { return true }
+        guard let limit = memoryLimit else { return true }
         let free = limit - bytesUsed()
         let part = free > 0 ? free / layout.partitionCount : free
-        forEachPartition { $0.memory.byteCount = $0.bytesUsed + part }
+        forEachPartition {
+            // Another thread may have changed the limit meanwhile.
+            if $0.memory.limitOfStore == limit { $0.memory.byteCount = $0.bytesUsed + part }
+        }
         return byteCount <= free
     }
 
@@ -93,8 +103,7 @@ extension EmbeddedKeyspace {
 
     private var arrivalLimit: Int? {
         if Mutant.arrivalsIgnoreMemory.isPlanted { return nil }
-        let limit = partitions.withPartition(0) { $0.memory.limitOfStore }
-        return limit == .max ? nil : limit - limit / 10
+        return memoryLimit.map { $0 - $0 / 10 }
     }
 
     @usableFromInline

@@ -21,6 +21,8 @@ final class ValueOutput {
     /// The digest of everything so far.
     private(set) var digest: UInt64 = 0
     private(set) var type = ValueType.string
+    /// As `begin` has announced it.
+    private(set) var elementCount = 0
 
     private let key: [UInt8]
     private let seed: HashSeed
@@ -66,7 +68,7 @@ final class ValueOutput {
     ///   - count: The number of elements, or of a stream's listpacks.
     ///   - firstExpiry: No field of the hash expires earlier; nil if none expires.
     func begin(_ type: ValueType, count: Int, firstExpiry: Int64? = nil) {
-        self.type = type
+        (self.type, elementCount) = (type, count)
         guard form == .rdb else { return }
         switch type {
         case .list: rdbType = .list

@@ -77,6 +77,7 @@ struct TestNode {
 let quietLog = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
 
 struct NoKeys: SlotKeys {
+    func describe(_ key: [UInt8]) -> ValueDescription? { nil }
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     { ([], 0) }

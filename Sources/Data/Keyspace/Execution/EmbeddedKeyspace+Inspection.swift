@@ -1,0 +1,43 @@
+// What operators ask about stored values. It changes no key, no counter and no access time.
+
+import EmberCluster
+
+extension EmbeddedKeyspace {
+    /// The type and the size of a value; nil if the key is absent or has expired.
+    ///
+    /// - Returns: `length` counts the bytes of a string, and the elements of any other value.
+    package func describe(
+        _ key: [UInt8], now: Int64
+    ) -> (type: ValueType, length: Int, byteCount: Int)? {
+        let slot = keySlot(key)
+        return withPartition(of: slot) { partition in
+            let table = partition.contents.tables[partition.layout.place(of: slot)]
+            let entry = key.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0))?.entry }
+            guard let entry, !partition.isExpired(entry, now: now) else { return nil }
+            return (entry.type, entry.length, entry.byteCount)
+        }
+    }
+
+    /// Visits every key, and holds a partition for one slot at a time.
+    package func hasOnlyStrings() -> Bool {
+        SlotSet.all.slots.allSatisfy { slot in
+            withPartition(of: slot) { partition in
+                var areStrings = true
+                partition.contents.tables[partition.layout.place(of: slot)].forEach {
+                    if $0.type != .string { areStrings = false }
+                }
+                return areStrings
+            }
+        }
+    }
+}
+
+extension Entry {
+    fileprivate var length: Int {
+        if isObject { return object().count }
+        guard type != .string else { return valueCount }
+        let output = ValueOutput(.digest)
+        type.codec?.write(value, output)
+        return output.elementCount
+    }
+}
