@@ -62,6 +62,12 @@ package final class ClientSession {
             OpenSlotRequest(spec, frame, in: $0, isAsking: thread.isAsking)
         }
         guard isAdmitted else { return }
+        if id.mayNeedMemory, case .slot(let slot) = route,
+            !thread.keyspace.hasMemory(for: 0, in: slot)
+        {
+            reply.error("OOM command not allowed when used memory > 'maxmemory'.")
+            return abort()
+        }
         reply.simple("QUEUED")
         // A copy of the transaction in a variable would make `append` copy all its commands.
         guard let routing = transaction?.routing, transaction?.isAborted == false else { return }

@@ -12,10 +12,10 @@ import Synchronization
 extension Node {
     /// The source of `/v1/nodes/stats`.
     func usage(_ resp: RESPServer, _ keyspace: NodeKeyspace) -> NodeUsage.Source {
-        let memoryLimit = settings.resp.memoryLimit
         return {
             var usage = NodeUsage()
-            (usage.memoryBytes, usage.memoryByteLimit) = (keyspace.bytesUsed(), memoryLimit)
+            usage.memoryBytes = keyspace.bytesUsed()
+            usage.memoryByteLimit = keyspace.memoryLimit
             (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
             return usage
         }
@@ -27,7 +27,6 @@ extension Node {
         _ keyspace: NodeKeyspace, _ replication: ReplicationService<LockedPartitions>
     ) -> [MetricsSource] {
         let keys = service.keys
-        let memoryLimit = settings.resp.memoryLimit ?? 0
         let logQueue = logQueue
         return [
             { page in RESPMetrics.write(resp, to: &page) },
@@ -48,7 +47,7 @@ extension Node {
                     keyspace.bytesUsed())
                 page.gauge(
                     "ember_keyspace_memory_limit_bytes", "The setting --max-memory; 0: no limit.",
-                    memoryLimit)
+                    keyspace.memoryLimit ?? 0)
             },
             { page in Self.write(runtime.busCounters, to: &page) },
             { page in Self.write(runtime.diskMetrics.metrics, to: &page) },

@@ -41,8 +41,8 @@ import Testing
                 "CONFIG", "SET", "cluster-migration-barrier", "2", shows: "PATCH /v1/cluster/config"
             )
             try await client.expectInline(
-                "CONFIG SET maxmemory 100",
-                begins: "-ERR CONFIG SET failed (possibly related to argument 'maxmemory')")
+                "CONFIG SET maxclients 100",
+                begins: "-ERR CONFIG SET failed (possibly related to argument 'maxclients')")
             try await client.expectInline(
                 "CONFIG SET foo bar",
                 is: "-ERR Unknown option or number of arguments for CONFIG SET - 'foo'\r\n")
@@ -76,6 +76,7 @@ import Testing
                 "COMMAND INFO cluster|nodes", begins: "*1\r\n*10\r\n$13\r\ncluster|nodes\r\n:2\r\n")
             try await client.expectInline(
                 "COMMAND GETKEYS mset a 1 b 2", is: "*2\r\n$1\r\na\r\n$1\r\nb\r\n")
+            try await client.expectInline("COMMAND GETKEYS memory usage a", is: "*1\r\n$1\r\na\r\n")
             try await client.expectInline(
                 "COMMAND GETKEYS ping a", is: "-ERR The command has no key arguments\r\n")
             try await client.expectInline(

@@ -38,7 +38,9 @@ import Testing
     @Test(arguments: [
         "AUTH secret", "AUTH user secret", "HELLO 9 AUTH user secret", "HELLO AUTH user secret",
         "CONFIG SET maxmemory 1 requirepass secret", "CONFIG SET masterauth secret",
-        "MIGRATE host 0 k 0 1 nonsense AUTH secret",
+        "MIGRATE host 0 k 0 1 nonsense AUTH secret", "CONFIG SET requirepas secret",
+        "CONFIG SET secret requirepass", "CONFIG SET maxmemory requirepass secret",
+        "COMMAND GETKEYS MIGRATE host 0 k 0 1 AUTH2 user secret", "COMMAND GETKEYS AUHT secret",
     ])
     func `no secret is logged, even from a request that fails`(line: String) async throws {
         try await withNode(configure: { $0.slowLogMicroseconds = 0 }) { _, client in

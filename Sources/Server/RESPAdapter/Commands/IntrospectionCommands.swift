@@ -68,14 +68,13 @@ enum IntrospectionCommands {
 
     /// `COMMAND GETKEYS command [arg ...]`
     static func getKeys(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        guard let id = table.command(named: request.frame[2]) else {
+        let inner = request.frame.dropFirst(2)
+        guard let spec = table.command(for: inner), spec.isListed else {
             throw .line("ERR Invalid command specified")
         }
-        let spec = table[id]
         guard !spec.keys.isEmpty else {
             throw .line("ERR The command has no key arguments")
         }
-        let inner = request.frame.dropFirst(2)
         let count = inner.count
         guard spec.arity < 0 ? count >= -spec.arity : count == spec.arity else {
             throw .line("ERR Invalid number of arguments specified for command")

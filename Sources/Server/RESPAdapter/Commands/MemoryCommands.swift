@@ -10,6 +10,8 @@ struct MemoryReport {
     let resident: Int
     let backlog: Int
     let clients: Int
+    /// Nil without one.
+    let limit: Int?
     let settings: RESPServerSettings
 
     init(_ server: ServerContext) {
@@ -18,6 +20,7 @@ struct MemoryReport {
         resident = server.residentBytes()
         backlog = server.service.replicas.status?.backlogByteCount ?? 0
         clients = server.heldBytes.load(ordering: .relaxed)
+        limit = server.keyspace.memoryLimit
         settings = server.settings
     }
 
@@ -44,8 +47,8 @@ struct MemoryReport {
         info.field("mem_replication_backlog", backlog)
         info.field("mem_clients_normal", clients)
         info.field("maxmemory_clients", settings.totalHeldInputLimit)
-        info.field("maxmemory", settings.memoryLimit ?? 0)
-        info.field("maxmemory_human", humanBytes: settings.memoryLimit ?? 0)
+        info.field("maxmemory", limit ?? 0)
+        info.field("maxmemory_human", humanBytes: limit ?? 0)
         info.field("maxmemory_policy", "noeviction")
         info.field(
             "lazyfree_pending_objects", LockedPartitions.pendingKeyCount.load(ordering: .relaxed))
@@ -92,7 +95,7 @@ enum MemoryCommands {
         let report = MemoryReport(request.server)
         let (used, settings) = (report.store.used, report.settings)
         var findings: [String] = []
-        if let limit = settings.memoryLimit, used > limit / 10 * 9 {
+        if let limit = report.limit, used > limit / 10 * 9 {
             findings.append(
                 "The keys take \(used) of the \(limit) bytes of --max-memory, and nothing is "
                     + "evicted. Raise the limit, delete keys, or move slots to another shard.")

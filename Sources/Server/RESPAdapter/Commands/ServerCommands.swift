@@ -15,6 +15,7 @@ extension ServerCommand {
         let groups: [(StaticString, [Row])] = [
             ("client", client), ("config", config), ("command", command), ("cluster", cluster),
             ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
+            ("function", function),
         ]
         return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
@@ -102,6 +103,7 @@ extension ServerCommand {
             "auth", -2, [.noScript, .always, .fast, .noAuth, .allowBusy], .fastConnection,
             inTransaction: .refused, .client(ConnectionCommands.auth)),
         Row("acl", -2, [], .slow, .container),
+        Row("function", -2, [], .slow, .container),
     ]
 
     private static let acl: [Row] = [
@@ -178,8 +180,15 @@ extension ServerCommand {
             "rewrite", 2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
             .now { $1.error("ERR The server is running without a config file") }),
         Row(
-            "set", -2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
+            "set", -4, [.admin, .noScript, .always], .slowAdmin, tips: .onAllNodes,
             .client(ConfigCommands.set)),
+    ]
+
+    private static let function: [Row] = [
+        Row(
+            "flush", -2, [.write, .noScript], [.write, .slow, .scripting],
+            tips: [.requestAllShards, .responseAllSucceeded], .now(FunctionCommands.flush)),
+        Row("help", 2, .always, [.slow, .scripting], .now(FunctionCommands.help)),
     ]
 
     private static let command: [Row] = [

@@ -23,6 +23,10 @@ final class ServerContext: Sendable {
     let slowLog: SlowLog
     let latency: LatencyMonitor
     let pause = ClientPause()
+    /// Held while one `CONFIG SET` applies its values.
+    let configChanges = Mutex(())
+    /// `CONFIG GET` shows it, and nothing else reads it.
+    let listCompressDepth = Atomic<Int>(0)
     let topology = TopologyReplies()
     let clusterInfo = PreparedText { view, published in
         Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)

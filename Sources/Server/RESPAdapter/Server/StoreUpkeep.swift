@@ -72,7 +72,9 @@ final class StoreUpkeep: @unchecked Sendable {
 
     /// Reports that little memory is left below the limit, before writes are refused.
     private func watchMemory() {
-        guard let limit = server.settings.memoryLimit else { return }
+        // A limit that was lifted ends the condition.
+        let unlimited = self.isFull == true ? Int.max : nil
+        guard let limit = server.keyspace.memoryLimit ?? unlimited else { return }
         let used = server.keyspace.bytesUsed()
         // Below the limit by a little more, so that a store at the border does not come and go.
         let isFull = used > (self.isFull == true ? limit / 100 * 97 : limit / 100 * 98)

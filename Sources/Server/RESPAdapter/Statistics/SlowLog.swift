@@ -120,9 +120,16 @@ extension SlowLog {
         case "migrate": return follows("auth", by: 1, from: 4) || follows("auth2", by: 2, from: 4)
         case "acl|setuser", "acl|getuser", "acl|deluser", "acl|dryrun": return position >= 2
         case "config|set":
-            guard position >= 3 else { return false }
-            let name = String(decoding: frame[position - 1].prefix(64), as: UTF8.self).lowercased()
-            return name.hasSuffix("pass") || name == "masterauth" || name == "masteruser"
+            // A mistyped name may be that of a password, or a password in the wrong place.
+            let name = position & ~1
+            guard name >= 2 else { return false }
+            return ConfigParameter.named(frame[name]) == nil
+                || name < position && equalsIgnoringCase(frame[name], "requirepass")
+        case "command|getkeys", "command|getkeysandflags":
+            guard position > 2 else { return false }
+            let inner = frame.dropFirst(2)
+            guard let name = ServerCommand.table.command(for: inner)?.fullName else { return true }
+            return isSecret(at: position - 2, of: inner, command: name)
         default: return false
         }
     }

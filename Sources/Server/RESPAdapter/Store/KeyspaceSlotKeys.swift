@@ -23,6 +23,12 @@ package struct KeyspaceSlotKeys: SlotKeys {
         keyspace.keys(in: slot, from: cursor, limit: limit, byteLimit: 1 << 20)
     }
 
+    package func describe(_ key: [UInt8]) -> ValueDescription? {
+        keyspace.describe(key, now: NodeClock.wallMilliseconds()).map {
+            ValueDescription(type: "\($0.type.name)", length: $0.length, memoryBytes: $0.byteCount)
+        }
+    }
+
     package var totalKeyCount: Int {
         keyspace.follow(published.routing.owned, at: NodeClock.now())
         return keyspace.totalKeyCount()

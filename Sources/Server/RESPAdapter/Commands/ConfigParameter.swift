@@ -1,0 +1,179 @@
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import Keyspace
+import RESPCodec
+import Synchronization
+import TransportSecurity
+
+/// A parameter of Redis that tools and clients ask for, and what it is here.
+struct ConfigParameter: Sendable {
+    enum Kind: Sendable {
+        /// It does not change while the node runs.
+        case fixed
+        /// A setting of the whole cluster, which only the log changes.
+        case shared
+        case password
+        case flag(@Sendable (ServerContext, Bool) -> Void)
+        /// - isMemory: Whether the number may have a unit, as in `64mb`.
+        case number(ClosedRange<Int>, isMemory: Bool, @Sendable (ServerContext, Int) -> Void)
+    }
+
+    /// The name, and perhaps that of Redis before 7.0.
+    let names: [StaticString]
+    let kind: Kind
+    let value: @Sendable (ServerContext) -> String
+
+    /// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
+    static let hiddenPassword = "(redacted)"
+
+    static let all = (node + connections + encodings).sorted { "\($0.names[0])" < "\($1.names[0])" }
+
+    /// In either case.
+    static func named(_ name: UnsafeRawBufferPointer) -> ConfigParameter? {
+        all.first { $0.names.contains { equalsIgnoringCase(name, $0) } }
+    }
+
+    private static let node: [Self] = [
+        .fixed("appendfsync") { $0.persistence?.status.flushing.rawValue ?? "no" },
+        .fixed("appendonly") { $0.persistence == nil ? "no" : "yes" },
+        .flag("cluster-allow-reads-when-down") {
+            $0.serving.allowsReadsWhenDown
+        } set: {
+            $0.serving.allowsReadsWhenDown = $1
+        },
+        Self(names: ["cluster-allow-replica-migration"], kind: .shared) {
+            $0.published.view.state.settings.migratesReplicas ? "yes" : "no"
+        },
+        .fixed("cluster-enabled") { _ in "yes" },
+        Self(names: ["cluster-migration-barrier"], kind: .shared) {
+            "\($0.published.view.state.settings.replicaMigrationBarrier)"
+        },
+        .fixed("cluster-node-timeout") { "\($0.settings.nodeTimeoutMilliseconds)" },
+        .flag("cluster-require-full-coverage") {
+            $0.published.requiresFullCoverage
+        } set: {
+            $0.published.requireFullCoverage($1)
+        },
+        .fixed("databases") { _ in "1" },
+        .fixed("io-threads") { "\($0.settings.threads)" },
+        .number(["latency-monitor-threshold"], 0...Int.max) {
+            $0.latency.milliseconds
+        } set: {
+            $0.latency.milliseconds = $1
+        },
+        .fixed("latency-tracking") { _ in "yes" },
+        .fixed("latency-tracking-info-percentiles") { _ in "50 99 99.9" },
+        .number(["maxmemory"], 0...1 << 50, isMemory: true) {
+            $0.keyspace.memoryLimit ?? 0
+        } set: {
+            $0.keyspace.limitMemory(to: $1 == 0 ? nil : $1)
+        },
+        .fixed("maxmemory-policy") { _ in "noeviction" },
+        .fixed("sanitize-dump-payload") { _ in "yes" },
+        .fixed("save") { _ in "" },
+        .number(["slowlog-log-slower-than"], -1...Int.max) {
+            $0.slowLog.microseconds
+        } set: {
+            $0.slowLog.microseconds = $1
+        },
+        .number(["slowlog-max-len"], 0...RESPServerSettings.slowLogLimitMax) {
+            $0.slowLog.limit
+        } set: {
+            $0.slowLog.limit = $1
+        },
+    ]
+
+    private static let connections: [Self] = [
+        .fixed("bind") { $0.settings.host },
+        .fixed("client-query-buffer-limit") { "\($0.settings.heldInputLimit)" },
+        .fixed("maxclients") { "\($0.settings.connectionLimit)" },
+        .fixed("maxmemory-clients") { "\($0.settings.totalHeldInputLimit)" },
+        .fixed("port") { server in
+            let port = server.port.load(ordering: .relaxed)
+            return port == server.tlsPort.load(ordering: .relaxed) ? "0" : "\(port)"
+        },
+        .fixed("proto-max-bulk-len") { "\($0.settings.requestLimits.bulkByteLimit)" },
+        Self(names: ["requirepass"], kind: .password) { server in
+            let user = server.access.gate.table.user(named: User.defaultName)
+            return user?.passwordHashes.isEmpty == false ? hiddenPassword : ""
+        },
+        .fixed("tcp-backlog") { "\($0.settings.backlog)" },
+        .fixed("tcp-keepalive") { _ in "300" },
+        .fixed("timeout") { _ in "0" },
+        .fixed("tls-auth-clients") { tls(of: $0).clientAuthentication.rawValue },
+        .fixed("tls-auth-clients-user") { tls(of: $0).userField.rawValue },
+        .fixed("tls-port") { "\($0.tlsPort.load(ordering: .relaxed))" },
+    ]
+
+    private static let encodings: [Self] = [
+        .limit(["hash-max-listpack-entries", "hash-max-ziplist-entries"], \.hashEntries),
+        .byteLimit(["hash-max-listpack-value", "hash-max-ziplist-value"], \.hashValueBytes),
+        .byteLimit(["hll-sparse-max-bytes"], \.hllSparseBytes),
+        // Lists are never compressed. Tools and configurations that set it still work.
+        .number(["list-compress-depth"], 0...Int(Int32.max)) {
+            $0.listCompressDepth.load(ordering: .relaxed)
+        } set: {
+            $0.listCompressDepth.store($1, ordering: .relaxed)
+        },
+        .limit(
+            ["list-max-listpack-size", "list-max-ziplist-size"], \.listSize,
+            in: Int(Int32.min)...Int(Int32.max)),
+        .limit(["set-max-intset-entries"], \.setIntsetEntries),
+        .limit(["set-max-listpack-entries"], \.setEntries),
+        .byteLimit(["set-max-listpack-value"], \.setValueBytes),
+        .byteLimit(["stream-node-max-bytes"], \.streamNodeBytes),
+        .limit(["stream-node-max-entries"], \.streamNodeEntries),
+        .limit(["zset-max-listpack-entries", "zset-max-ziplist-entries"], \.sortedSetEntries),
+        .byteLimit(["zset-max-listpack-value", "zset-max-ziplist-value"], \.sortedSetValueBytes),
+    ]
+
+    private static func tls(of server: ServerContext) -> TLSSettings {
+        server.settings.tls?.context.settings ?? TLSSettings()
+    }
+}
+
+// MARK: Rows
+
+extension ConfigParameter {
+    private typealias Limit = any WritableKeyPath<EncodingLimits, Int> & Sendable
+
+    private static func fixed(
+        _ name: StaticString, _ value: @escaping @Sendable (ServerContext) -> String
+    ) -> Self {
+        Self(names: [name], kind: .fixed, value: value)
+    }
+
+    private static func flag(
+        _ name: StaticString, get read: @escaping @Sendable (ServerContext) -> Bool,
+        set: @escaping @Sendable (ServerContext, Bool) -> Void
+    ) -> Self {
+        Self(names: [name], kind: .flag(set)) { read($0) ? "yes" : "no" }
+    }
+
+    private static func number(
+        _ names: [StaticString], _ range: ClosedRange<Int>, isMemory: Bool = false,
+        get read: @escaping @Sendable (ServerContext) -> Int,
+        set: @escaping @Sendable (ServerContext, Int) -> Void
+    ) -> Self {
+        Self(names: names, kind: .number(range, isMemory: isMemory, set)) { "\(read($0))" }
+    }
+
+    private static func limit(
+        _ names: [StaticString], _ limit: Limit, in range: ClosedRange<Int> = 0...Int.max,
+        isMemory: Bool = false
+    ) -> Self {
+        number(names, range, isMemory: isMemory) { server in
+            server.keyspace.encodingLimits[keyPath: limit]
+        } set: { server, value in
+            var limits = server.keyspace.encodingLimits
+            limits[keyPath: limit] = value
+            server.keyspace.setEncodingLimits(limits)
+        }
+    }
+
+    private static func byteLimit(_ names: [StaticString], _ path: Limit) -> Self {
+        limit(names, path, isMemory: true)
+    }
+}

@@ -1,0 +1,71 @@
+import Keyspace
+import Testing
+
+@testable import RESPAdapter
+
+/// The parameters that `CONFIG SET` changes while the node runs.
+@Suite struct ConfigTests {
+    private let ok = "+OK\r\n"
+
+    @Test func `the limits of encodings reach the store, under their old names too`() async throws {
+        try await withNode { node, client in
+            try await client.expectInline(
+                "CONFIG SET hash-max-ziplist-entries 1 hash-max-ziplist-value 2kb "
+                    + "set-max-intset-entries 3 set-max-listpack-entries 4 "
+                    + "set-max-listpack-value 5 zset-max-ziplist-entries 6 "
+                    + "ZSET-max-listpack-value 7k list-max-ziplist-size -3 "
+                    + "stream-node-max-entries 9 stream-node-max-bytes 10 "
+                    + "hll-sparse-max-bytes 11 list-compress-depth 12", is: ok)
+            var limits = EncodingLimits()
+            (limits.hashEntries, limits.hashValueBytes) = (1, 2_048)
+            (limits.setIntsetEntries, limits.setEntries, limits.setValueBytes) = (3, 4, 5)
+            (limits.sortedSetEntries, limits.sortedSetValueBytes, limits.listSize) = (6, 7_000, -3)
+            (limits.streamNodeEntries, limits.streamNodeBytes, limits.hllSparseBytes) = (9, 10, 11)
+            #expect(node.keyspace.encodingLimits == limits)
+            try await client.expectInline(
+                "CONFIG GET hash-max-*-value",
+                is: "*4\r\n$23\r\nhash-max-listpack-value\r\n$4\r\n2048\r\n"
+                    + "$22\r\nhash-max-ziplist-value\r\n$4\r\n2048\r\n")
+            try await client.expectInline("CONFIG GET list-compress-depth", shows: "\r\n12\r\n")
+        }
+    }
+
+    @Test(arguments: [
+        ("maxmemory bla", "must be a memory value"), ("maxmemory -1", "must be a memory value"),
+        ("maxmemory 9223372036854775807gb", "must be a memory value"),
+        ("maxmemory 9223372036854775807", "must be between 0 and"),
+        ("hash-max-ziplist-entries 1k", "couldn't be parsed into an integer"),
+        ("list-max-ziplist-size 3000000000", "between -2147483648 and 2147483647 inclusive"),
+        ("maxmemory", "syntax error"),
+    ])
+    func `one bad value changes nothing`(pair: String, error: String) async throws {
+        try await withNode { node, client in
+            try await client.expectInline(
+                "CONFIG SET set-max-intset-entries 1 \(pair)", shows: error)
+            #expect(node.keyspace.encodingLimits == EncodingLimits())
+        }
+    }
+
+    @Test func `maxmemory is set and lifted while the node runs`() async throws {
+        try await withNode { _, client in
+            try await client.run("SET a 1", "CONFIG SET maxmemory 1")
+            try await client.expectInline("SET a 2", begins: "-OOM")
+            try await client.expectInline("INFO memory", shows: "\nmaxmemory:1\r")
+            try await client.run("MULTI")
+            try await client.expectInline("SET a 3", begins: "-OOM")
+            try await client.expectInline("EXEC", begins: "-EXECABORT")
+            try await client.run("MULTI", "GET a", "CONFIG SET maxmemory 0")
+            try await client.expectInline("EXEC", is: "*2\r\n$1\r\n1\r\n+OK\r\n")
+            try await client.expectInline("SET a 4", is: ok)
+        }
+    }
+
+    @Test func `FUNCTION FLUSH has nothing to do`() async throws {
+        try await withNode { _, client in
+            try await client.expectInline("FUNCTION FLUSH", is: ok)
+            try await client.expectInline("FUNCTION FLUSH async", is: ok)
+            try await client.expectInline("FUNCTION FLUSH now", shows: "only supports SYNC|ASYNC")
+            try await client.expectInline("FUNCTION FLUSH sync now", shows: "wrong number")
+        }
+    }
+}
