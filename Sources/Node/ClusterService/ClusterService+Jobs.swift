@@ -57,9 +57,14 @@ extension ClusterService {
         return BootstrapManifest(nodes: nodes, replicasPerShard: replicas)
     }
 
+    /// Whether the node is no member, and does not answer a request for its report.
+    func isSilent(_ target: JoinTarget, in view: ClusterView) async -> Bool {
+        guard view.state.member(at: target) == nil else { return false }
+        return await reports(of: [target.address]).contains(nil)
+    }
+
     /// The zones of the manifest's nodes. A node that does not answer is left out.
     func zones(of manifest: BootstrapManifest, in view: ClusterView) async -> [JoinTarget: String] {
-        guard manifest.replicasPerShard > 0 else { return [:] }
         var zones: [JoinTarget: String] = [:]
         for target in manifest.nodes { zones[target] = view.state.member(at: target)?.zone }
         let others = manifest.nodes.filter { zones[$0] == nil }

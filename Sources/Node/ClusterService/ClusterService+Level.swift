@@ -49,7 +49,7 @@ extension ClusterService {
         let blockers = survey.membersBelow(level).map { member in
             Blocker(
                 code: .olderRelease, subject: "node:\(member.node)",
-                message: Self.reason(of: member, level, state.nodes[member.node]))
+                message: Self.reason(of: member, level, state))
         }
         if !blockers.isEmpty { plan.blockers = [.blocked(blockers)] }
         return (plan, .raiseLevel(level, seen: survey.seen))
@@ -77,9 +77,9 @@ extension ClusterService {
     }
 
     private static func reason(
-        of member: LevelSurvey.Member, _ level: FeatureLevel, _ node: ClusterNode?
+        of member: LevelSurvey.Member, _ level: FeatureLevel, _ state: ClusterState
     ) -> String {
-        let address = node?.address.resp ?? "unknown"
+        let address = state.address(of: member.node) ?? "an unknown address"
         guard member.level != nil else {
             return "the node at \(address) does not answer; start it, or remove it"
         }

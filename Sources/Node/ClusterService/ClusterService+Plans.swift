@@ -42,8 +42,8 @@ package struct ChangePlan: Hashable, Sendable {
 
     /// A remark for the author of a change. It does not stop the change.
     package enum Warning: Hashable, Sendable {
-        case targetNotAsked
-        case targetsNotAsked
+        /// So many nodes that are to join have not answered; this is the first.
+        case targetsSilent(JoinTarget, count: Int)
         case isMember(JoinTarget)
         case survivesNoFailure
         /// So many nodes have not said in which zone they are; this is the first.
@@ -106,31 +106,36 @@ package struct ChangePlan: Hashable, Sendable {
 extension ClusterService {
     /// The plan of ``startJoin(_:createdBy:idempotencyKey:)``.
     ///
+    /// - Parameter isSilent: Whether the node has not answered a request for its report.
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planJoin(
-        _ target: JoinTarget, idempotencyKey: String?, in view: ClusterView
+        _ target: JoinTarget, isSilent: Bool = false, idempotencyKey: String?, in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.join(target), idempotencyKey, in: view)
         if view.state.member(at: target) != nil {
             plan.warnings = [.isMember(target)]
         } else {
             plan.steps = [.addNode(target)]
-            plan.warnings = [.targetNotAsked]
+            if isSilent { plan.warnings = [.targetsSilent(target, count: 1)] }
         }
         return plan
     }
 
     /// The plan of ``startBootstrap(_:createdBy:idempotencyKey:)``.
     ///
+    /// - Parameter zones: Of the nodes that are members, or have answered.
     /// - Throws: What is wrong with the request itself, as the change would.
     package static func planBootstrap(
         _ manifest: BootstrapManifest, zones: [JoinTarget: String] = [:], idempotencyKey: String?,
         in view: ClusterView
     ) throws(ClusterError) -> ChangePlan {
         var plan = try plan(.bootstrap(manifest), idempotencyKey, in: view)
-        plan.steps = manifest.nodes.filter { view.state.member(at: $0) == nil }
-            .map(ChangePlan.Step.addNode)
-        if !plan.steps.isEmpty { plan.warnings.append(.targetsNotAsked) }
+        let strangers = manifest.nodes.filter { view.state.member(at: $0) == nil }
+        plan.steps = strangers.map(ChangePlan.Step.addNode)
+        let silent = strangers.filter { zones[$0] == nil }
+        if let first = silent.first {
+            plan.warnings.append(.targetsSilent(first, count: silent.count))
+        }
         if manifest.nodes.count < 3 { plan.warnings.append(.survivesNoFailure) }
         if view.state.slots.isComplete {
             plan.warnings.append(.everySlotIsAssigned)
@@ -138,7 +143,7 @@ extension ClusterService {
             // The job would find this out when it comes to the slots.
             plan.blockers.append(.slotBusy(run.range.start, owner: run.shard))
         } else {
-            plan.place(manifest, in: zones)
+            try plan.place(manifest, in: zones, view.state)
         }
         return plan
     }
@@ -229,9 +234,14 @@ extension ClusterService {
 
 extension ChangePlan {
     /// Adds the steps that make shards of the nodes.
-    fileprivate mutating func place(_ manifest: BootstrapManifest, in known: [JoinTarget: String]) {
+    fileprivate mutating func place(
+        _ manifest: BootstrapManifest, in known: [JoinTarget: String], _ state: ClusterState
+    ) throws(ClusterError) {
         let shards = manifest.placement(zones: manifest.nodes.map { known[$0] ?? "" })
             .map { $0.map { manifest.nodes[$0] } }
+        if let error = state.refusal(ofPrimaries: shards.compactMap { state.member(at: $0[0]) }) {
+            throw error
+        }
         for members in shards {
             steps += members.dropFirst().map { .addReplica($0, primary: members[0]) }
         }
@@ -268,6 +278,11 @@ extension ClusterError {
 }
 
 extension ClusterState {
+    /// The member's address for people; nil if another node has taken it over.
+    func address(of id: NodeID) -> String? {
+        nodes[id].flatMap { $0.address == .none ? nil : $0.address.respAuthority }
+    }
+
     /// By the address that the request gives.
     func member(at target: JoinTarget) -> ClusterNode? {
         nodes.first { $0.listens(at: target.host, port: target.respPort) }

@@ -35,15 +35,24 @@ extension ClusterService {
 
     /// The number of keys in the slot, and a page of them; see ``SlotKeys/keys(in:from:limit:)``.
     ///
+    /// - Parameter only: The page has this key alone, if the slot has it.
     /// - Throws: ``ClusterError/slotUnassigned(_:)``; ``ClusterError/notReady(_:)`` if another
     ///   node serves the slot.
     package func listKeys(
-        of slot: HashSlot, cursor: UInt64, limit: Int, in view: ClusterView
-    ) throws(ClusterError) -> (count: Int, keys: [[UInt8]], next: UInt64) {
+        of slot: HashSlot, only: [UInt8]? = nil, cursor: UInt64, limit: Int, in view: ClusterView
+    ) throws(ClusterError) -> (
+        count: Int, keys: [(name: [UInt8], value: ValueDescription)], next: UInt64
+    ) {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { throw Self.primaryChanged }
-        let page = keys.keys(in: slot, from: cursor, limit: limit)
-        return (keys.keyCount(in: slot), page.keys, page.next)
+        let page: (keys: [[UInt8]], next: UInt64) =
+            if let only { (keySlot(only) == slot ? [only] : [], 0) } else {
+                keys.keys(in: slot, from: cursor, limit: limit)
+            }
+        let described = page.keys.compactMap { name in
+            keys.describe(name).map { (name: name, value: $0) }
+        }
+        return (keys.keyCount(in: slot), described, page.next)
     }
 }
 

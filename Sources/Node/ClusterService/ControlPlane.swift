@@ -30,12 +30,30 @@ extension ControlPlane {
     }
 }
 
+/// The type and the size of a key's value.
+package struct ValueDescription: Hashable, Sendable {
+    /// As `TYPE` names it.
+    package let type: String
+    /// The bytes of a string, and the elements of any other value.
+    package let length: Int
+    /// Of key and value, in bytes.
+    package let memoryBytes: Int
+
+    package init(type: String, length: Int, memoryBytes: Int) {
+        self.type = type
+        self.length = length
+        self.memoryBytes = memoryBytes
+    }
+}
+
 /// The keys on this node, for the control plane. Answers cover this node's keys only.
 package protocol SlotKeys: Sendable {
     /// Keys, memory and traffic of the slot on this node, even if another node serves it.
     func load(of slot: HashSlot) -> SlotLoad
     /// A page of at most `limit` keys. `cursor` is 0 at the start, and `next` is 0 at the end.
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
+    /// Nil if this node's store lacks the key.
+    func describe(_ key: [UInt8]) -> ValueDescription?
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
 }

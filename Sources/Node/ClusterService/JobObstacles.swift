@@ -46,7 +46,7 @@ extension ClusterView {
     }
 
     private func obstacle(in shard: Shard) -> JobObstacle? {
-        let address = state.nodes[shard.primary]?.address.resp ?? "its primary"
+        let address = state.address(of: shard.primary) ?? "its primary"
         let message: String
         if !([shard.primary] + shard.replicas).contains(where: { health(of: $0).isPresent }) {
             message =

@@ -80,7 +80,9 @@ extension ClusterService {
         case .bootstrap(let manifest):
             try Self.planBootstrap(
                 manifest, zones: await zones(of: manifest, in: view), idempotencyKey: key, in: view)
-        case .join(let target): try Self.planJoin(target, idempotencyKey: key, in: view)
+        case .join(let target):
+            try Self.planJoin(
+                target, isSilent: await isSilent(target, in: view), idempotencyKey: key, in: view)
         case .failover(let order): try Self.planFailover(order, idempotencyKey: key, in: view)
         case .drain(let node): try await planDrain(of: node, idempotencyKey: key, in: view)
         case .migration(let order): try await planRequest(order, idempotencyKey: key, in: view)

@@ -145,10 +145,19 @@ public struct SlotKeyDocument: Codable, Hashable, Sendable {
     public var key: String
     /// An ``Encoding``.
     public var encoding: String
+    /// As `TYPE` names it, such as `string` or `zset`.
+    public var type: String
+    /// The bytes of a string, and the elements of any other value.
+    public var length: Int
+    /// Memory of the key with its value.
+    public var memory_bytes: Int
 
-    package init(key: String, encoding: String) {
+    package init(key: String, encoding: String, type: String, length: Int, memory_bytes: Int) {
         self.key = key
         self.encoding = encoding
+        self.type = type
+        self.length = length
+        self.memory_bytes = memory_bytes
     }
 }
 

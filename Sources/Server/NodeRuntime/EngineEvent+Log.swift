@@ -112,17 +112,22 @@ struct EventLog {
 
     // MARK: Fields
 
+    /// Nil also for a member whose address another node has taken over.
+    private func authority(of node: NodeID) -> String? {
+        address(node).flatMap { $0 == .none ? nil : $0.respAuthority }
+    }
+
     private func member(_ node: NodeID, _ others: Logger.Metadata = [:]) -> Logger.Metadata {
         var fields = others
         fields["node"] = "\(node)"
-        fields["address"] = address(node).map { "\($0.respAuthority)" }
+        fields["address"] = authority(of: node).map { "\($0)" }
         return fields
     }
 
     private func members(_ nodes: [NodeID]) -> Logger.MetadataValue {
         .array(
             nodes.map { node in
-                "\(node)\(address(node).map { " at \($0.respAuthority)" } ?? "")"
+                "\(node)\(authority(of: node).map { " at \($0)" } ?? "")"
             })
     }
 

@@ -38,4 +38,20 @@ struct FindingHistoryTests {
         #expect(control.calls.count == 2)
         #expect(report?.failures.contains { $0.check == "disk_space" } == true)
     }
+
+    @Test func `a member whose address was taken over is named without one`() {
+        var draft = ViewDraft.three(at: .highest)
+        let former = draft.state.nodes[node(3)]!
+        let newcomer = Newcomer(
+            id: node(4), address: former.address, replicasPerShard: 0, predecessors: [former.id])
+        var admission = NodeAdmission(
+            id: node(4), address: former.address, slots: SlotSet(), nonce: 2)
+        admission.level = FeatureLevel.highest.number
+        draft.apply(.formation(.enroll(newcomer)))
+        draft.apply(.admitNode(admission))
+        let view = ClusterService(ScriptedControl(draft)).view
+        let rules = FindingRules(view, ClusterSummary(view), wallTime: 0)
+        #expect(rules.name(former.id) == "node \(former.id.short)")
+        #expect(rules.name(node(4)).hasSuffix(" at \(former.address.respAuthority)"))
+    }
 }

@@ -19,7 +19,7 @@ struct PlanTests {
     @Test func `a join adds a stranger, and a member not again`() throws {
         let stranger = try ClusterService.planJoin(target(8), idempotencyKey: nil, in: view)
         #expect(stranger.steps == [.addNode(target(8))])
-        #expect(stranger.warnings == [.targetNotAsked])
+        #expect(stranger.warnings == [])
         #expect(stranger.blockers == [])
         #expect(stranger.revision == view.state.revision)
         let member = try ClusterService.planJoin(target(1), idempotencyKey: nil, in: view)
@@ -27,12 +27,24 @@ struct PlanTests {
         #expect(member.warnings == [.isMember(target(1))])
     }
 
+    @Test func `the plan of a join warns only of a node that does not answer`() async throws {
+        try await RunningAPI.run { api in
+            let silent = JoinTarget(host: "127.0.0.1", respPort: 7_017, busPort: 17_017).address
+            api.cluster.follow { $0.reports[silent] = .some(nil) }
+            for (port, count) in [(7_016, 0), (7_017, 1)] {
+                let plan = try await api.send(
+                    .post("/v1/nodes?dry_run=true", #"{"address":"127.0.0.1:\#(port)"}"#))
+                #expect(try plan.json()["warnings"]?.array?.count == count, "\(plan.text)")
+            }
+        }
+    }
+
     @Test func `a bootstrap is blocked by slots that have owners`() throws {
         let manifest = BootstrapManifest(nodes: [target(0), target(8)])
         let plan = try ClusterService.planBootstrap(manifest, idempotencyKey: nil, in: view)
         #expect(plan.steps == [.addNode(target(8))])
         #expect(plan.blockers == [.slotBusy(StubCluster.range(0, 0).start, owner: shards[0])])
-        #expect(plan.warnings == [.targetsNotAsked, .survivesNoFailure])
+        #expect(plan.warnings == [.targetsSilent(target(8), count: 1), .survivesNoFailure])
     }
 
     @Test func `a dry run asks for the zones, and shows the shards`() async throws {
@@ -64,6 +76,28 @@ struct PlanTests {
             #expect(crowded.contains("not named their zone, such as 127.0.0.1:7017"))
             #expect(try await api.send(request([7_011, 7_012, 7_013])).status == 400)
         }
+    }
+
+    @Test func `a bootstrap that would give slots to a replica has no plan`() throws {
+        var state = ClusterState(id: ClusterID(high: 1, middle: 2, low: 3))
+        _ = state.apply(
+            .found(founder: nodes[0], address: StubCluster.address(0), at: .highest), at: 1)
+        var admission = NodeAdmission(
+            id: nodes[1], address: StubCluster.address(1), slots: SlotSet(), nonce: 1)
+        admission.level = FeatureLevel.highest.number
+        _ = state.apply(.admitNode(admission), at: 2)
+        _ = state.apply(.arriveNode(nodes[1], nonce: 1), at: 3)
+        let shard = try #require(state.nodes[nodes[0]]).shard
+        #expect(state.apply(.replicate(nodes[1], shard, expecting: nil), at: 4) == .changed)
+        let view = StubCluster.view(state, applied: 4)
+        func plan(_ positions: [Int], replicas: Int) throws -> ChangePlan {
+            let manifest = BootstrapManifest(
+                nodes: positions.map(target), replicasPerShard: replicas)
+            return try ClusterService.planBootstrap(manifest, idempotencyKey: nil, in: view)
+        }
+        #expect(try plan([0, 1], replicas: 1).blockers == [])
+        #expect(throws: ClusterError.self) { try plan([1, 0], replicas: 1) }
+        #expect(throws: ClusterError.self) { try plan([0, 1], replicas: 0) }
     }
 
     @Test func `a bootstrap of a new cluster spreads the slots`() throws {

@@ -74,7 +74,7 @@ package struct FindingRules: Sendable {
     }
 
     func name(_ node: NodeID) -> String {
-        "node \(node.short)" + (state.nodes[node].map { " at \($0.address.respAuthority)" } ?? "")
+        "node \(node.short)" + (state.address(of: node).map { " at \($0)" } ?? "")
     }
 
     /// When gossip gave the node its present health.

@@ -52,8 +52,9 @@ extension PlanStepDocument {
 extension ChangePlan.Warning {
     fileprivate var message: String {
         switch self {
-        case .targetNotAsked: "the node was not asked; it may refuse, or bring slots along"
-        case .targetsNotAsked: "the nodes were not asked to join; they may refuse"
+        case .targetsSilent(let first, let count):
+            "\(first.respAuthority)\(count > 1 ? " and \(count - 1) more have" : " has") not "
+                + "answered on the bus; the operation waits for a while, and then fails"
         case .zonesUnknown(let first, let count):
             "\(count) nodes have not named their zone, such as \(first.respAuthority); the "
                 + "operation may place the nodes differently"

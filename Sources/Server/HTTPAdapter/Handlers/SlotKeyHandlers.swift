@@ -9,15 +9,16 @@ import JSONCoding
 
 extension ControlHandlers {
     func listSlotKeys(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
-        _ = try request.listQuery()
+        let only = try request.listQuery("key").bytes("key")
         let (limit, cursor) = (try request.pageSize, try request.pageStart?.number ?? 0)
         let slot = try slot(in: request)
         let reading = localReading
         let found = try value(
-            of: service.listKeys(of: slot, cursor: cursor, limit: limit, in: reading.view))
+            of: service.listKeys(
+                of: slot, only: only, cursor: cursor, limit: limit, in: reading.view))
         let document = SlotKeyListDocument(
             slot: slot.index, node_id: reading.view.selfID.description, key_count: found.count,
-            keys: found.keys.map(SlotKeyDocument.init),
+            keys: found.keys.map { SlotKeyDocument($0.name, $0.value) },
             next_page_token: found.next == 0 ? nil : request.pageToken(PageKey(found.next)))
         return try reply(document, from: reading)
     }
@@ -79,12 +80,12 @@ extension SlotStatisticsDocument {
 }
 
 extension SlotKeyDocument {
-    fileprivate init(_ bytes: [UInt8]) {
+    fileprivate init(_ bytes: [UInt8], _ value: ValueDescription) {
         // NUL is valid UTF-8, but no string of C and few JSON parsers survive it.
-        if let text = String(validating: bytes, as: UTF8.self), !bytes.contains(0) {
-            self.init(key: text, encoding: Encoding.text.rawValue)
-        } else {
-            self.init(key: Base64.string(bytes), encoding: Encoding.base64.rawValue)
-        }
+        let text = bytes.contains(0) ? nil : String(validating: bytes, as: UTF8.self)
+        self.init(
+            key: text ?? Base64.string(bytes),
+            encoding: (text == nil ? Encoding.base64 : .text).rawValue, type: value.type,
+            length: value.length, memory_bytes: value.memoryBytes)
     }
 }

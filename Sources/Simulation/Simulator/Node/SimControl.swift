@@ -51,6 +51,12 @@ package struct SimKeys: SlotKeys, @unchecked Sendable {
         process.keyspace.keys(in: slot, from: cursor, limit: limit, byteLimit: .max)
     }
 
+    package func describe(_ key: [UInt8]) -> ValueDescription? {
+        process.keyspace.describe(key, now: .min).map {
+            ValueDescription(type: "\($0.type.name)", length: $0.length, memoryBytes: $0.byteCount)
+        }
+    }
+
     package var totalKeyCount: Int {
         process.keyspace.follow(process.published.routing.owned, at: .zero)
         return process.keyspace.totalKeyCount()

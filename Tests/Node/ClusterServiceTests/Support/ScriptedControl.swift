@@ -121,6 +121,7 @@ func ticking<Value: Sendable>(
 struct StubKeys: SlotKeys {
     var totalKeyCount = 0
 
+    func describe(_ key: [UInt8]) -> ValueDescription? { nil }
     func load(of slot: HashSlot) -> SlotLoad { SlotLoad() }
     func keys(in slot: HashSlot, from cursor: UInt64, limit: Int) -> (keys: [[UInt8]], next: UInt64)
     { ([], 0) }
