@@ -173,25 +173,45 @@ def back_up(arguments, table, directory, count):
     table.limit("keys that the backup lacks", [abs(count - summary["key_count"])], "", 0)
 
 
-def used_mb(port):
-    return int(re.search(rb"used_memory_dataset:(\d+)", ask(port, "INFO", "memory"))[1]) / 1e6
+def memory_mb(port):
+    info = ask(port, "INFO", "memory").decode()
+    return {name: int(value) / 1e6 for name, value in re.findall(r"(\w+):(\d+)\r", info)}
 
 
-def restore(arguments, table, directory, count):
-    """Restores into two shards of two. A node's keys are what `INFO` counts in the end."""
+def fill(arguments, directory, work):
+    """Lets `work` fill two shards of two. Returns its seconds, the number of keys, and the fields of
+    `INFO memory` of each node, with the highest `growth` of its resident memory."""
     with Cluster(arguments.program, directory, shards=2, replicas=1) as cluster:
         before = [resident_mb(pid) for pid in cluster.pids()]
         start = time.monotonic()
         with peaks(cluster.pids()) as highest:
-            run(*emberctl(cluster), "restore", directory / "ours", "--yes")
+            work(cluster)
             seconds = time.monotonic() - start
             run(*emberctl(cluster), "wait", "--healthy")
-        keys = [used_mb(port) for port in cluster.ports]
+        nodes = [memory_mb(port) | {"growth": peak - idle}
+                 for port, peak, idle in zip(cluster.ports, highest, before)]
         sizes = [int(ask(port, "DBSIZE")[1:]) for port in set(owners(cluster.base_port))]
-    extra = [peak - idle - used for peak, idle, used in zip(highest, before, keys)]
+    return seconds, sum(sizes), nodes
+
+
+def restore(arguments, table, directory, count):
+    """A node's keys cost what the same node takes when clients write them. That includes their
+    tables, the replication backlog and the allocator's share. The bar is for the rest."""
+    _, _, written = fill(
+        arguments, directory, lambda cluster: Writer(cluster.base_port).fill(count))
+    seconds, key_count, restored = fill(
+        arguments, directory,
+        lambda cluster: run(*emberctl(cluster), "restore", directory / "ours", "--yes"))
     table.limit("restore into two shards", [seconds], " s", None)
-    table.limit("memory of a node for the restore", extra, " MB", EXTRA_MB_MAX)
-    table.limit("keys that the restore lacks", [abs(count - sum(sizes))], "", 0)
+    parts = {"names and values": "used_memory_dataset", "headers and tables": "used_memory_overhead",
+             "replication backlog": "mem_replication_backlog"}
+    for title, field in parts.items():
+        table.limit(f"after SET: {title}", [node[field] for node in written], " MB", None)
+    rest = [node["growth"] - sum(node[field] for field in parts.values()) for node in written]
+    table.limit("after SET: allocator and buffers", rest, " MB", None)
+    extra = max(ours["growth"] - theirs["growth"] for ours, theirs in zip(restored, written))
+    table.limit("most memory of a node for the restore", [extra], " MB", EXTRA_MB_MAX)
+    table.limit("keys that the restore lacks", [abs(count - key_count)], "", 0)
 
 
 def measure(arguments, table, directory):

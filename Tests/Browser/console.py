@@ -198,6 +198,18 @@ def check_move(page, cluster):
     page.wait("!!$('.plan .bad') && $('dialog .primary').disabled")
     page.press("Escape")
     page.wait("!$('dialog')")
+    # A plan is not applied to a cluster that has changed since.
+    page.click("Move slots")
+    page.type("[name=target]", target["id"])
+    page.type("[name=slots]", "0-9")
+    page.see("Move 10 slots", ".steps")
+    zone = cluster.node("self")["zone"]
+    for label in ("elsewhere", zone):
+        cluster.api("/v1/nodes/self", {"zone": label}, "PATCH")
+    page.click("Move slots", "dialog")
+    page.see("so nothing was done", "dialog")
+    page.press("Escape")
+    page.wait("!$('dialog')")
     page.act("Move slots", "Move 3,000 slots", slots="1000-3999", target=target["id"], rate="100kB",
              reason="größer")
     page.see("running", ".title")
@@ -274,6 +286,7 @@ def check_hostile_text(page, cluster):
                  f"/slots/{slot_of(ATTACK)}", f"/key?name={ATTACK}"):
         page.open(path, ATTACK)
         assert page.run("!$('main img') && document.title !== 'run'"), path
+    page.see("string, ")
     page.portraits("slot")
     cluster.api("/v1/nodes/self", {"zone": node["zone"]}, "PATCH")
 

@@ -89,6 +89,7 @@ export function moveSlots(ranges = []) {
       nodeName(cluster.shards.get(target)?.primary_id ?? target),
       ...option("--rate", rate),
     ],
+    pin: ifUnchanged,
   };
 }
 

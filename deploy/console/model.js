@@ -1,5 +1,6 @@
 // The cluster as all pages see it: the replies of the API, joined, and the recent load.
 
+import { shortID } from "./format.js";
 import { pace, read, readSummary } from "./live.js";
 
 export const SLOT_COUNT = 16_384;
@@ -51,6 +52,8 @@ function joinNodes(nodes, usages) {
   );
   return new Map(
     nodes
+      // A member has no host when another node has taken its address over.
+      .map((node) => (node.host ? node : { ...node, address: shortID(node.id) }))
       .toSorted((a, b) => compareText(a.address, b.address))
       .map((node) => [node.id, { ...node, usage: usages.get(node.id), link: links.get(node.id) }]),
   );

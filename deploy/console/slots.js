@@ -3,7 +3,7 @@
 import { actionButton, moveSlots } from "./actions.js";
 import { withQuery } from "./api.js";
 import { el } from "./dom.js";
-import { plural } from "./format.js";
+import { bytes, plural } from "./format.js";
 import { read } from "./live.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
@@ -43,11 +43,29 @@ function details({ slot, shard_id, primary_id }, key) {
       "section.card",
       facts(
         key != null && ["Slot of the key", el("code", key)],
+        key != null && shard_id && valueFact(slot, key),
         ["Shard", shardLink(shard_id)],
         ["Primary", nodeLink(primary_id)],
       ),
     ),
     shard_id && keysCard(slot),
+  ];
+}
+
+/** What the `length` of a value counts. */
+const UNITS = { string: "byte", hash: "field", set: "member", zset: "member" };
+const size = ({ type, length }) => plural(length, UNITS[type] ?? "item");
+
+function valueFact(slot, key) {
+  if (!hasRole("admin")) return null;
+  const list = read(`/v1/slots/${slot}/keys?key=${encodeURIComponent(key)}`, { every: 10_000 });
+  if (!list.value) return null;
+  const [found] = list.value.keys;
+  return [
+    "Value",
+    found
+      ? `${found.type}, ${size(found)}, ${bytes(found.memory_bytes)} of memory`
+      : muted("The key does not exist."),
   ];
 }
 
@@ -61,10 +79,16 @@ function keysCard(slot) {
     " ",
     encoding !== "text" && badge(encoding),
   ];
+  const columns = [
+    { title: "Name", kind: "text", cell },
+    { title: "Type", cell: (row) => row.type },
+    { title: "Size", kind: "number", cell: size },
+    { title: "Memory", kind: "number.minor", cell: (row) => bytes(row.memory_bytes) },
+  ];
   return card(
     "Keys",
     { tools: muted(plural(list.value.key_count, "key")) },
-    table([{ title: "Name", kind: "text", cell }], list.value.keys, {
+    table(columns, list.value.keys, {
       key: (row) => row.key,
       none: "The slot has no keys.",
     }),

@@ -38,6 +38,8 @@ struct CommandError: Error, CustomStringConvertible {
     var hint: String?
     /// The refusal of a node, for a caller that branches on its code.
     var problem: ProblemDocument?
+    /// An earlier attempt has lost its reply, and may be the cause of this refusal.
+    var mayBeApplied = false
 
     init(
         _ message: String, details: [String] = [], hint: String? = nil,

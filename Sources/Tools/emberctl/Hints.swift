@@ -5,7 +5,9 @@ import APIDocuments
 extension ProblemCode {
     var hint: String? {
         switch self {
-        case .unauthenticated: "give a valid token with --token-file, EMBER_TOKEN or a context"
+        case .unauthenticated:
+            "give a valid token with --token-file, EMBER_TOKEN or a context, or a client "
+                + "certificate with --cert-file"
         case .forbidden: "use the token of a user with that role"
         case .hostNotAllowed: "give a token, or name the node by its address"
         case .noQuorum: "start the voters that are down; 'emberctl status' shows them"

@@ -113,4 +113,32 @@ import Testing
         let counts = ["0", "20MB", "1kib", "1x"].map { ByteCount(argument: $0)?.bytes }
         #expect(counts == [0, 20_000_000, 1_024, nil])
     }
+
+    @Test func `a node that has lost its disk does not end a request with its 401`() throws {
+        let denial = refusal(401, "unauthenticated", retryable: false)
+        var (first, later) = (retry("GET"), retry("GET"))
+        #expect(throws: CommandError.self) { try first.record(denial) }
+        later.wasAdmitted = true
+        try later.record(denial)
+        // No other node has done better.
+        let error = try #require(throws: CommandError.self) { try later.endRound() }
+        #expect(error.status == .denied)
+        #expect(KeyCollector.isOfNode(error))
+        let forbidden = try refusal(403, "forbidden", retryable: false).decode(ProblemDocument.self)
+        #expect(!KeyCollector.isOfNode(CommandError(forbidden)))
+    }
+
+    @Test func `the percentage of a migration does not go back`() throws {
+        let json = """
+            {"id": "1", "kind": "rebalance", "state": "running", "phase": "copying", "subject": "",
+             "created_by": "", "created_at": "", "revision": 1, "is_cancellable": true,
+             "blockers": [], "migration": {"slots_total": 100, "slots_moved": 25, "percent": 25,
+             "keys_moved": 0, "is_paused": false, "moves": [], "options": {}}}
+            """
+        let operation: OperationDocument = try reply(200, json).decode()
+        let fractions = [nil, 0.1, 0.4].map {
+            operation.progress(after: OperationProgress(label: "", fraction: $0)).fraction
+        }
+        #expect(fractions == [0.25, 0.25, 0.4])
+    }
 }

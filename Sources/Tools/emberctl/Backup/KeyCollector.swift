@@ -109,10 +109,12 @@ struct KeyCollector {
         }
     }
 
-    /// Whether another attempt, or another node, may do better.
-    private static func isOfNode(_ error: any Error) -> Bool {
+    /// Whether another attempt, or another node, may do better. A node that has lost its disk
+    /// knows no token. If the token is revoked, the next request for the topology fails too.
+    static func isOfNode(_ error: any Error) -> Bool {
         guard let error = error as? CommandError else { return error is DamagedStream }
-        return error.status == .unavailable || error.status == .failure && error.problem != nil
+        return error.status == .unavailable || error.code == .unauthenticated
+            || error.status == .failure && error.problem != nil
     }
 
     private var timeoutError: CommandError {

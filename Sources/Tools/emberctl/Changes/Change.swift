@@ -46,6 +46,7 @@ struct Change {
         // The lines shorten long lists of slots, so two plans can look the same.
         var confirmedSlots: [[SlotRangeDocument]] = []
         var clusterID: String?
+        var mayBeApplied = false
         for _ in 0..<Self.planLimit {
             let topology = try client.topology()
             guard clusterID == nil || clusterID == topology.cluster_id else {
@@ -54,7 +55,13 @@ struct Change {
                     hint: "check the outcome at another node, with 'emberctl status -e HOST:PORT'")
             }
             clusterID = topology.cluster_id
-            let plan = try dryRun(with: client)
+            let plan: PlanDocument
+            do {
+                plan = try dryRun(with: client)
+            } catch var error as CommandError {
+                error.mayBeApplied = mayBeApplied
+                throw error
+            }
             let lines = try self.lines(of: plan, in: topology)
             let slots = plan.plan.map(\.slots)
             if lines != confirmed || slots != confirmedSlots {
@@ -72,12 +79,28 @@ struct Change {
                 error.hint = ProblemCode.outcomeUnknown.hint
                 throw error
             } catch let error as CommandError where error.code == .preconditionFailed {
-                continue
+                mayBeApplied = mayBeApplied || error.mayBeApplied
             }
         }
         throw CommandError(
             "the cluster changes faster than this can be planned",
             hint: "wait for what runs; 'emberctl operation list' shows it")
+    }
+
+    /// Applies the deletion of a user or a token, and prints its result.
+    func revoke(
+        saying done: StyledText, with client: APIClient, _ options: ChangeOptions,
+        output: OutputFormat
+    ) throws {
+        var result = RevocationDocument(pending_node_ids: [])
+        do {
+            guard let reply = try apply(with: client, options, output: output) else { return }
+            result = try reply.decode()
+        } catch let error as CommandError where error.code == .notFound && error.mayBeApplied {
+            // An attempt whose reply was lost has deleted it.
+        }
+        try output.print(result) { [done] }
+        warnOfPendingNodes(result.pending_node_ids)
     }
 
     func dryRun(with client: APIClient) throws -> PlanDocument {

@@ -85,6 +85,7 @@ struct OperationFollower {
         let bar = ProgressBar()
         defer { bar.clear() }
         var operation = first
+        var shown: OperationProgress?
         var (lastNote, lastNoteTime) = ("", start)
         while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver) {
             if let timeout, ContinuousClock.now - start >= timeout {
@@ -92,7 +93,8 @@ struct OperationFollower {
                     "the \(operation.kind) has not ended within \(Format.duration(timeout))",
                     status: .timedOut)
             }
-            let progress = operation.progress
+            let progress = operation.progress(after: shown)
+            shown = progress
             bar.show(progress.label, fraction: progress.fraction, details: progress.details)
             // A log gets a line now and then, in place of the bar.
             if !Terminal.isInteractive(STDERR_FILENO), progress.summary != lastNote,

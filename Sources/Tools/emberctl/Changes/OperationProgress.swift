@@ -53,6 +53,16 @@ extension OperationDocument {
         return progress
     }
 
+    /// The progress for somebody who has seen `earlier`. The fraction of a migration is an estimate
+    /// from bytes, which changes when a move begins or ends. It does not go back.
+    func progress(after earlier: OperationProgress?) -> OperationProgress {
+        var progress = progress
+        if migration != nil, let shown = earlier?.fraction {
+            progress.fraction = max(shown, progress.fraction ?? 0)
+        }
+        return progress
+    }
+
     /// The last words of a command about an operation that runs, or has succeeded.
     func outcome(in topology: TopologyDocument? = nil) -> [StyledText] {
         if awaitsCutOver {

@@ -135,6 +135,8 @@ final class APIClient: Sendable {
             request.headers["Idempotency-Key"] = "emberctl-" + parts.joined()
         }
         var retry = RetryState(for: request, until: .now + retryTimeout)
+        retry.hasToken = credentials.token != nil
+        retry.wasAdmitted = state.withLock { $0.clusterID != nil }
         while true {
             for endpoint in state.withLock({ $0.endpoints }) {
                 var hasBegun = false
@@ -148,11 +150,7 @@ final class APIClient: Sendable {
                 do {
                     let response = try attempt(request, at: endpoint, download: watched)
                     if response.isSuccess { return response }
-                    guard response.status != 401 || credentials.token != nil else {
-                        throw CommandError(
-                            "the cluster wants a token", hint: ProblemCode.unauthenticated.hint,
-                            status: .denied)
-                    }
+                    if response.status == 401 { demote(endpoint) }
                     try retry.record(response)
                 } catch let error as TransportError {
                     demote(endpoint)

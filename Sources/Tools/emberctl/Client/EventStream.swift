@@ -24,7 +24,7 @@ final class EventStream {
     init(_ client: APIClient) throws {
         self.client = client
         topology = try client.topology()
-        for node in topology.nodes { addresses[node.id] = node.address }
+        for node in topology.nodes { addresses[node.id] = topology.name(ofNode: node.id) }
     }
 
     /// The last events that the node has, the oldest first.

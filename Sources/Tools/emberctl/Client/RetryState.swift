@@ -12,6 +12,13 @@ struct RetryState {
     private var failures: [(endpoint: Endpoint, error: TransportError)] = []
     /// A node has got the change, and its outcome is not known.
     private var mayBeApplied = false
+    /// The first 401 of this round.
+    private var denial: CommandError?
+
+    var hasToken = true
+    /// The cluster has accepted the credentials before. A node that refuses them now may have lost
+    /// its disk, so the others are asked.
+    var wasAdmitted = false
 
     init(for request: APIRequest, until deadline: ContinuousClock.Instant) {
         self.deadline = deadline
@@ -30,6 +37,14 @@ struct RetryState {
             return try record(error, at: response.endpoint)
         }
         var error = CommandError(problem)
+        error.mayBeApplied = mayBeApplied
+        if problem.status == 401 {
+            if !hasToken { error.message = "the cluster wants a token" }
+            if mayBeApplied { error.hint = ProblemCode.outcomeUnknown.hint }
+            guard wasAdmitted else { throw error }
+            denial = denial ?? error
+            return
+        }
         guard problem.retryable, isRetried, problem.status != 424, ContinuousClock.now < deadline
         else {
             // The first attempt of a change without a key may be the cause of this refusal.
@@ -44,20 +59,21 @@ struct RetryState {
     mutating func record(_ error: TransportError, at endpoint: Endpoint) throws {
         failures.append((endpoint, error))
         if isChange, error.wasSent { mayBeApplied = true }
-        if ContinuousClock.now >= deadline { throw refusal ?? noAnswer }
+        if ContinuousClock.now >= deadline { throw refusal ?? denial ?? noAnswer }
     }
 
     /// Returns the pause before the next round, and throws if there is none. When no node answers
     /// at all, only a change with an unknown outcome is worth waiting for.
     mutating func endRound() throws -> Duration {
-        guard refusal != nil || mayBeApplied, ContinuousClock.now + pause < deadline else {
-            throw refusal ?? noAnswer
+        let isWorthWaiting = refusal != nil || mayBeApplied && denial == nil
+        guard isWorthWaiting, ContinuousClock.now + pause < deadline else {
+            throw refusal ?? denial ?? noAnswer
         }
         let asked = Duration.milliseconds(min(refusal?.problem?.retry_after_ms ?? 0, 2_000))
         if let refusal { Terminal.showTransientLine("\(refusal.message); trying again") }
         defer {
             pause = min(pause * 2, .seconds(1))
-            refusal = nil
+            (refusal, denial) = (nil, nil)
             failures = []
         }
         return max(pause, asked)

@@ -43,7 +43,13 @@ struct NodeCommand: ParsableCommand {
     struct Add: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Adds a new node, as a replica or as a shard without slots.",
-            discussion: "'emberctl rebalance' then gives a new shard its share of the slots.")
+            discussion: """
+                'emberctl rebalance' then gives a new shard its share of the slots. Only a member \
+                can become a replica, so --replica-of with --no-wait gives the join two seconds.
+                """)
+
+        /// A node that runs joins within a fraction of this.
+        private static let joinTimeout = Duration.seconds(2)
 
         @Argument(help: "Its Redis address; @PORT after it names another bus port.")
         var address: NodeAddressArgument
@@ -95,8 +101,9 @@ struct NodeCommand: ParsableCommand {
             }
             guard let response = try join.apply(with: client, change, output: options.output)
             else { return }
+            let timeout = follow.timeout?.duration ?? (follow.noWait ? Self.joinTimeout : nil)
             let follower = OperationFollower(
-                client: client, output: options.output, timeout: follow.timeout?.duration)
+                client: client, output: options.output, timeout: timeout)
             do {
                 let operation = try follower.follow(response.decode())
                 guard operation.state == "succeeded" else { return try follower.report(operation) }

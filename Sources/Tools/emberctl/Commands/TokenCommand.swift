@@ -118,13 +118,9 @@ struct TokenCommand: ParsableCommand {
         func run() throws {
             var deletion = Change(APIRequest("DELETE", "/v1/tokens/" + APIRequest.escape(name)))
             deletion.describe = { _, _ in ["revoke the token \(name)"] }
-            guard
-                let reply = try deletion.apply(
-                    with: options.client(), change, output: options.output)
-            else { return }
-            let result: RevocationDocument = try reply.decode()
-            try options.output.print(result) { ["Revoked the token \(name)."] }
-            warnOfPendingNodes(result.pending_node_ids)
+            try deletion.revoke(
+                saying: "Revoked the token \(name).", with: options.client(), change,
+                output: options.output)
         }
     }
 }

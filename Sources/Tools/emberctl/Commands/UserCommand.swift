@@ -118,11 +118,8 @@ struct UserCommand: ParsableCommand {
             deletion.describe = { _, _ in
                 ["delete the user \(name)"] + tokens.map { "revoke its token \($0.name)" }
             }
-            guard let reply = try deletion.apply(with: client, change, output: options.output)
-            else { return }
-            let result: RevocationDocument = try reply.decode()
-            try options.output.print(result) { ["Deleted the user \(name)."] }
-            warnOfPendingNodes(result.pending_node_ids)
+            try deletion.revoke(
+                saying: "Deleted the user \(name).", with: client, change, output: options.output)
         }
     }
 

@@ -112,12 +112,20 @@ struct DevCommand: ParsableCommand {
             let (first, url) = (cluster.nodes[0], cluster.url(of: cluster.nodes[0]))
             let (trust, token) = ("--cacert \(cluster.file("node.crt"))", cluster.file("token"))
             let isSecure = cluster.shape.isSecure
-            let login = isSecure ? " --tls \(trust) --user bootstrap --pass $(cat \(token))" : ""
-            let bearer = isSecure ? " \(trust) --oauth2-bearer $(cat \(token))" : ""
+            // Every user of the machine can read the arguments of a process.
+            let (password, header) =
+                isSecure
+                ? (
+                    "REDISCLI_AUTH=$(cat \(token)) ",
+                    "sed 's/^/Authorization: Bearer /' \(token) | "
+                )
+                : ("", "")
+            let login = isSecure ? " --tls \(trust) --user bootstrap" : ""
+            let bearer = isSecure ? " \(trust) -H @-" : ""
             let commands = [
                 noContext ? nil : "emberctl status",
-                "redis-cli -c -p \(first.port)\(login) set foo bar",
-                "curl -s\(bearer) \(url)/v1/cluster",
+                "\(password)redis-cli -c -p \(first.port)\(login) set foo bar",
+                "\(header)curl -s\(bearer) \(url)/v1/cluster",
                 place.command("kill \(cluster.shape.shardCount)"),
                 place.command("down"),
             ]
