@@ -11,7 +11,53 @@
 
 import RESPCodec
 
+/// A string as a file, a listpack or a ziplist holds it. It points into the bytes that are read.
 package enum RDBString {
+    case bytes(UnsafeRawBufferPointer)
+    /// Stands for its decimal digits.
+    case integer(Int64)
+    case compressed(UnsafeRawBufferPointer, byteCount: Int)
+
+    /// The longest string that Redis accepts, 512 MiB.
+    static let byteLimit = 512 << 20
+
+    /// The number that the string spells; nil for any other string.
+    var integer: Int64? {
+        switch self {
+        case .bytes(let bytes): parseDecimal(bytes)
+        case .integer(let number): number
+        case .compressed: nil
+        }
+    }
+
+    /// Calls `body` with the content. Only a compressed string is copied.
+    @inline(__always)
+    func withBytes<Value>(
+        _ body: (UnsafeRawBufferPointer) throws(ValuePayloadError) -> Value
+    ) throws(ValuePayloadError) -> Value {
+        switch self {
+        case .bytes(let bytes): return try body(bytes)
+        case .integer(let number):
+            var room: (UInt64, UInt64, UInt64) = (0, 0, 0)
+            return try withUnsafeMutablePointer(to: &room) { start throws(ValuePayloadError) in
+                let count = writeDecimal(number, to: start)
+                return try body(UnsafeRawBufferPointer(start: start, count: count))
+            }
+        case .compressed(let bytes, let count):
+            return try LZF.decompress(bytes, byteCount: count).withUnsafeBufferPointer {
+                content throws(ValuePayloadError) in try body(UnsafeRawBufferPointer(content))
+            }
+        }
+    }
+
+    /// A copy of the content.
+    func array() throws(ValuePayloadError) -> [UInt8] {
+        guard case .compressed(let bytes, let count) = self else {
+            return try withBytes { Array($0) }
+        }
+        return try LZF.decompress(bytes, byteCount: count)
+    }
+
     /// - Parameter encoded: The whole string, and nothing else.
     package static func decode(
         _ encoded: UnsafeRawBufferPointer
@@ -52,6 +98,11 @@ package enum RDBString {
     }
 
     static func appendLength(_ length: Int, to bytes: inout [UInt8]) {
+        appendNumber(UInt64(length), to: &bytes)
+    }
+
+    /// Writes any number in the form of a length, as streams do with their ids.
+    static func appendNumber(_ length: UInt64, to bytes: inout [UInt8]) {
         if length < 1 << 6 {
             bytes.append(UInt8(length))
         } else if length < 1 << 14 {
@@ -62,77 +113,12 @@ package enum RDBString {
             withUnsafeBytes(of: length.bigEndian) { bytes += $0 }
         } else {
             bytes.append(0x81)
-            withUnsafeBytes(of: UInt64(length).bigEndian) { bytes += $0 }
-        }
-    }
-}
-
-/// Reads the encoded parts of a value and never reads beyond its bytes.
-struct RDBReader {
-    /// The longest string that Redis accepts, 512 MiB. A length is checked before memory is
-    /// allocated.
-    private static let stringByteLimit: UInt64 = 512 << 20
-
-    private let bytes: UnsafeRawBufferPointer
-    private var position = 0
-
-    init(_ bytes: UnsafeRawBufferPointer) { self.bytes = bytes }
-
-    var isAtEnd: Bool { position == bytes.count }
-
-    mutating func string() throws(ValuePayloadError) -> [UInt8] {
-        let head = try byte()
-        switch head {
-        case 0xC0: return digits(of: Int8(bitPattern: try byte()))
-        case 0xC1: return digits(of: Int16(littleEndian: try number()))
-        case 0xC2: return digits(of: Int32(littleEndian: try number()))
-        case 0xC3:
-            let compressed = try length(after: try byte())
-            let length = try length(after: try byte())
-            return try LZF.decompress(try take(compressed), byteCount: length)
-        default: return Array(try take(try length(after: head)))
+            withUnsafeBytes(of: length.bigEndian) { bytes += $0 }
         }
     }
 
-    /// Reads the head of a compressed string. Throws for any other string.
-    mutating func uncompressedByteCount() throws(ValuePayloadError) -> Int {
-        guard try byte() == 0xC3 else { throw .badFormat }
-        let compressed = try length(after: try byte())
-        let length = try length(after: try byte())
-        guard compressed <= bytes.count, length <= compressed * LZF.ratioLimit else {
-            throw .badFormat
-        }
-        return length
-    }
-
-    private func digits(of value: some BinaryInteger) -> [UInt8] { Array("\(value)".utf8) }
-
-    private mutating func length(after head: UInt8) throws(ValuePayloadError) -> Int {
-        let length: UInt64
-        switch head {
-        case 0..<0x40: length = UInt64(head)
-        case 0x40..<0x80: length = UInt64(head & 0x3F) << 8 | UInt64(try byte())
-        case 0x80: length = UInt64(UInt32(bigEndian: try number()))
-        case 0x81: length = UInt64(bigEndian: try number())
-        default: throw .badFormat
-        }
-        guard length <= Self.stringByteLimit else { throw .badFormat }
-        return Int(length)
-    }
-
-    private mutating func byte() throws(ValuePayloadError) -> UInt8 { try take(1)[0] }
-
-    private mutating func number<Number: FixedWidthInteger & BitwiseCopyable>()
-        throws(ValuePayloadError) -> Number
-    {
-        try take(MemoryLayout<Number>.size).loadUnaligned(as: Number.self)
-    }
-
-    private mutating func take(
-        _ count: Int
-    ) throws(ValuePayloadError) -> UnsafeRawBufferPointer {
-        guard count <= bytes.count - position else { throw .badFormat }
-        defer { position += count }
-        return UnsafeRawBufferPointer(rebasing: bytes[position..<position + count])
+    /// - Parameter time: Unix milliseconds.
+    static func appendTime(_ time: Int64, to bytes: inout [UInt8]) {
+        withUnsafeBytes(of: time.littleEndian) { bytes += $0 }
     }
 }
