@@ -143,8 +143,8 @@ import Testing
         for body in bodies {
             #expect(throws: ValuePayloadError.badFormat, "\(body)") { try string(in: sealed(body)) }
         }
-        #expect(throws: ValuePayloadError.unsupportedType(.hash)) {
-            try string(in: sealed([16, 0]))
+        #expect(throws: ValuePayloadError.unsupportedType(.array)) {
+            try string(in: sealed([28, 0]))
         }
     }
 

@@ -1,3 +1,5 @@
+import Keyspace
+
 /// Finds the end of a value while its bytes arrive.
 struct RDBWalk: Sendable {
     private struct Level: Sendable {

@@ -135,11 +135,11 @@ extension KeyspaceCall {
 }
 
 extension CommandFrame {
-    /// The size in bytes of a compressed value that `RESTORE` stores; 0 for any other request.
+    /// The size in bytes of the compressed strings that `RESTORE` stores; 0 for any other request.
     package var uncompressedByteCount: Int {
-        guard count > 3, let byteCount = ValuePayload.uncompressedByteCount(of: self[3]),
+        guard count > 3,
             equalsIgnoringCase(self[0], "restore") || equalsIgnoringCase(self[0], "restore-asking")
         else { return 0 }
-        return byteCount
+        return ValuePayload.uncompressedByteCount(of: self[3])
     }
 }

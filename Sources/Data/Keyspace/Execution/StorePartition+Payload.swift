@@ -85,9 +85,14 @@ extension StorePartition {
         switch error {
         case .versionOrChecksum: reply.error("ERR DUMP payload version or checksum are wrong")
         case .badFormat: reply.error("ERR Bad data format")
+        case .moduleType(let name):
+            reply.error(
+                text: "ERR the payload holds a value of the module type \(name), which this server "
+                    + "does not store")
         case .unsupportedType(let type):
             reply.error(
-                text: "ERR the payload holds a \(type.name), which this server does not store")
+                text: "ERR the payload holds a value of type \(type.name), which this server "
+                    + "does not store")
         }
     }
 }

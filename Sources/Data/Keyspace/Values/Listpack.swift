@@ -16,7 +16,7 @@
 import RESPCodec
 
 /// Reads the items of a listpack, and checks every byte of it on the way.
-struct Listpack {
+struct Listpack: PackedItems {
     private var reader: RDBReader
     /// Items that the header promises and that are not read yet; nil if it states no count.
     private var unreadCount: Int?
@@ -25,12 +25,11 @@ struct Listpack {
     fileprivate static let end: UInt8 = 0xFF
 
     init(_ bytes: UnsafeRawBufferPointer) throws(ValuePayloadError) {
-        guard bytes.count > Self.headerByteCount, bytes.last == Self.end else { throw .badFormat }
-        reader = RDBReader(UnsafeRawBufferPointer(rebasing: bytes.dropLast()))
+        reader = try RDBReader(terminated: bytes)
         guard try reader.littleEndian(UInt32.self) == bytes.count else { throw .badFormat }
         let count = try reader.littleEndian(UInt16.self)
         unreadCount = count == .max ? nil : Int(count)
-        try checkCount()
+        try reader.checkEnd(unreadCount: unreadCount)
     }
 
     var isAtEnd: Bool { reader.isAtEnd }
@@ -41,7 +40,7 @@ struct Listpack {
         let item = try readItem()
         try checkSize(reader.position - start)
         unreadCount? -= 1
-        try checkCount()
+        try reader.checkEnd(unreadCount: unreadCount)
         return item
     }
 
@@ -59,7 +58,7 @@ struct Listpack {
         case 0x80..<0xC0: count = head & 0x3F
         case 0xC0..<0xE0:
             let bits = Int64(head << 8 | Int(try reader.byte()))
-            return .integer(bits << 51 >> 51)
+            return .integer((bits << 51) >> 51)
         case 0xE0..<0xF0: count = (head & 0x0F) << 8 | Int(try reader.byte())
         case 0xF0: count = Int(try reader.littleEndian(UInt32.self))
         case 0xF1...0xF3: return .integer(try reader.integer(byteCount: head - 0xEF))
@@ -79,10 +78,6 @@ struct Listpack {
             stated = stated << 7 | byte & 0x7F
         }
         guard stated == size else { throw .badFormat }
-    }
-
-    private func checkCount() throws(ValuePayloadError) {
-        if let unreadCount, (unreadCount == 0) != isAtEnd { throw .badFormat }
     }
 }
 

@@ -43,7 +43,7 @@ struct RDBReader {
     mutating func integer(byteCount: Int) throws(ValuePayloadError) -> Int64 {
         let value = try take(byteCount).reversed().reduce(Int64(0)) { $0 << 8 | Int64($1) }
         let unused = 64 - 8 * byteCount
-        return value << unused >> unused
+        return (value << unused) >> unused
     }
 
     /// Unix milliseconds.
@@ -89,11 +89,5 @@ struct RDBReader {
             throw .badFormat
         }
         return .compressed(try take(compressed), byteCount: Int(byteCount))
-    }
-
-    /// Reads the head of a compressed string. Throws for any other string.
-    mutating func uncompressedByteCount() throws(ValuePayloadError) -> Int {
-        guard case .compressed(_, let count) = try encodedString() else { throw .badFormat }
-        return count
     }
 }

@@ -10,15 +10,17 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
     case badFormat
     /// The store does not keep values of this type.
     case unsupportedType(ValueType)
+    /// The value belongs to a module, which gives its type this name. Vector sets are such values.
+    case moduleType(String)
 }
 
 /// Writes and reads the payloads of `DUMP` and `RESTORE`.
 package enum ValuePayload {
     /// The version that Redis 7.0 writes. Every later server reads it.
     static let version: UInt16 = 10
-    /// The versions of Redis up to 8.8 and of Valkey 9. Strings have one format in all of them.
+    /// The versions of Redis up to 8.8 and of Valkey 9.
     package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
-    private static let trailerByteCount = 10
+    fileprivate static let trailerByteCount = 10
 
     /// The payload of a string.
     package static func dump(_ string: UnsafeRawBufferPointer) -> [UInt8] {
@@ -75,6 +77,17 @@ package enum ValuePayload {
     static func decode(
         _ payload: UnsafeRawBufferPointer, _ context: ValueContext
     ) throws(ValuePayloadError) -> StoredValue {
+        let type = try validatedType(of: payload)
+        var reader = RDBReader(valueOf: payload)
+        let value = try type.valueType.codec!.decode(type, &reader, context)
+        guard reader.isAtEnd else { throw .badFormat }
+        return value
+    }
+
+    /// Checks version and checksum, and that this store keeps the type.
+    static func validatedType(
+        of payload: UnsafeRawBufferPointer
+    ) throws(ValuePayloadError) -> RDBType {
         let body = payload.count - trailerByteCount
         guard body >= 0 else { throw .versionOrChecksum }
         let version = UInt16(
@@ -85,11 +98,17 @@ package enum ValuePayload {
             checksum == CRC64(of: UnsafeRawBufferPointer(rebasing: payload[..<(body + 2)])).value
         else { throw .versionOrChecksum }
         guard body > 0, let type = RDBType(payload[0], version: version) else { throw .badFormat }
-        guard let codec = type.valueType.codec else { throw .unsupportedType(type.valueType) }
-        var reader = RDBReader(UnsafeRawBufferPointer(rebasing: payload[1..<body]))
-        let value = try codec.decode(type, &reader, context)
-        guard reader.isAtEnd else { throw .badFormat }
-        return value
+        guard !type.valueType.isStored else { return type }
+        if let name = moduleTypeName(in: payload) { throw .moduleType(name) }
+        throw .unsupportedType(type.valueType)
+    }
+
+    /// Nil unless the payload holds a value of a module.
+    package static func moduleTypeName(in payload: UnsafeRawBufferPointer) -> String? {
+        guard payload.count > trailerByteCount, RDBType(rawValue: payload[0])?.valueType == .module
+        else { return nil }
+        var reader = RDBReader(valueOf: payload)
+        return (try? reader.length()).map(RDBType.name(ofModuleType:))
     }
 
     /// The version that a payload states; nil if it is too short for one.
@@ -99,13 +118,26 @@ package enum ValuePayload {
         return UInt16(payload[start]) | UInt16(payload[start + 1]) << 8
     }
 
-    /// The size in bytes that the string in a payload claims to have. Nothing is decompressed.
-    ///
-    /// - Returns: Nil unless the payload begins like a compressed string.
-    package static func uncompressedByteCount(of payload: UnsafeRawBufferPointer) -> Int? {
-        guard payload.first == RDBType.string.rawValue else { return nil }
-        var reader = RDBReader(UnsafeRawBufferPointer(rebasing: payload.dropFirst()))
-        return try? reader.uncompressedByteCount()
+    /// The sum of the sizes that the compressed strings in a payload claim to have, in bytes.
+    /// Nothing is decompressed.
+    package static func uncompressedByteCount(of payload: UnsafeRawBufferPointer) -> Int {
+        guard payload.count > trailerByteCount else { return 0 }
+        var (reader, byteCount) = (RDBReader(valueOf: payload), 0)
+        guard let type = RDBType(payload[0], version: reader.version) else { return 0 }
+        // The strings before a fault are decompressed too.
+        try? reader.skip(type.parts(version: reader.version), uncompressed: &byteCount)
+        return byteCount
+    }
+}
+
+extension RDBReader {
+    /// Reads what lies between the type and the version of a payload, which must have both.
+    init(valueOf payload: UnsafeRawBufferPointer) {
+        let end = payload.count - ValuePayload.trailerByteCount
+        let version = payload.loadUnaligned(fromByteOffset: end, as: UInt16.self)
+        self.init(
+            UnsafeRawBufferPointer(rebasing: payload[1..<end]),
+            version: UInt16(littleEndian: version))
     }
 }
 
@@ -120,11 +152,27 @@ package enum RDBType: UInt8, Sendable {
     case hashExpiring, hashExpiringListpack, hashExpiring2, hashExpiringListpack2
     case stream4, stream5, array
 
+    package static let firstValkeyVersion: UInt16 = 80
+
     /// Nil for a number that the writer of this RDB version gives to no known type. Valkey has
     /// numbers of its own from 22 on.
     package init?(_ code: UInt8, version: UInt16) {
-        guard version < 80 || code <= Self.hashExpiring.rawValue else { return nil }
+        guard version < Self.firstValkeyVersion || code <= Self.hashExpiring.rawValue else {
+            return nil
+        }
         self.init(rawValue: code)
+    }
+
+    /// The value of a module begins with this id: nine characters of 6 bits, and 10 bits of
+    /// version.
+    package static func name(ofModuleType id: UInt64) -> String {
+        let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_")
+        return String((0..<9).map { alphabet[Int(id >> UInt64(58 - 6 * $0) & 63)] })
+    }
+
+    /// Whether it is one of the encodings for hashes whose fields may expire.
+    package var hasExpiringFields: Bool {
+        Self.hashExpiring.rawValue...Self.hashExpiringListpack2.rawValue ~= rawValue
     }
 
     package var valueType: ValueType {

@@ -1,8 +1,6 @@
-import Keyspace
-
-/// One part of a value in an RDB file. The parts of each type say how many bytes to skip when the
-/// type is not stored here.
-enum RDBPart: Sendable {
+/// One part of a value in an RDB file. The parts of a type say where a value ends, without decoding
+/// it.
+package enum RDBPart: Sendable {
     /// See `RDBString`.
     case string
     /// A number, written like the length of a string.
@@ -23,13 +21,13 @@ enum RDBPart: Sendable {
 
 extension RDBPart {
     /// What modules attach to the next key, from Redis 8.6 on: each has a name of four bytes.
-    static let keyMetadata: [RDBPart] = [.each([.bytes(4), .moduleParts])]
+    package static let keyMetadata: [RDBPart] = [.each([.bytes(4), .moduleParts])]
 }
 
 extension RDBType {
     /// - Parameter version: Of the file. Valkey gives numbers from 22 on to other types.
-    func parts(version: UInt16) -> [RDBPart] {
-        if version >= 80, self == .hashExpiring {
+    package func parts(version: UInt16) -> [RDBPart] {
+        if version >= Self.firstValkeyVersion, self == .hashExpiring {
             return [.each([.string, .string, .bytes(8)])]
         }
         return switch self {
@@ -74,5 +72,27 @@ extension RDBType {
             + [.each([.bytes(24), .length]), .each(consumer)] + groupEnd
         return [.each([.string, .string])] + Array(repeating: .length, count: counters)
             + [.each(group)]
+    }
+}
+
+extension RDBReader {
+    /// Skips parts of a type that this store keeps. Nothing is decompressed.
+    ///
+    /// - Parameter uncompressed: Grows by the sizes that compressed strings claim.
+    mutating func skip(_ parts: [RDBPart], uncompressed: inout Int) throws(ValuePayloadError) {
+        for part in parts {
+            switch part {
+            case .string:
+                if case .compressed(_, let count) = try encodedString() { uncompressed += count }
+            case .length: _ = try length()
+            case .bytes(let count): _ = try take(count)
+            case .digits:
+                let count = Int(try byte())
+                _ = try take(count < 253 ? count : 0)
+            case .each(let parts):
+                for _ in 0..<(try count()) { try skip(parts, uncompressed: &uncompressed) }
+            case .moduleParts, .element, .array: throw .badFormat
+            }
+        }
     }
 }

@@ -1,0 +1,144 @@
+// Lists, sets, hashes and sorted sets in every encoding of Redis 2.6 to 8.8 and of Valkey 9. A
+// value is a row of parts. A part is one element, or one string with packed elements.
+// `RDBType.parts(version:)` has the layouts.
+
+import RESPCodec
+
+/// Reads the elements of one value, part by part.
+struct ElementDecoder {
+    typealias Visitor = (Element) throws(ValuePayloadError) -> Void
+
+    private let type: RDBType
+    private var unreadPartCount = 1
+    /// Redis 7.4 and later state the expiry of a field from this time on, counting from 1.
+    private var firstExpiry: Int64 = 1
+
+    /// Reads the head of the value.
+    init(_ type: RDBType, _ reader: inout RDBReader) throws(ValuePayloadError) {
+        self.type = type
+        if type == .hashExpiring2 || type == .hashExpiringListpack2 {
+            firstExpiry = try reader.time()
+        }
+        switch type {
+        case .list, .set, .hash, .sortedSet, .sortedSet2, .listQuicklist, .listQuicklist2,
+            .hashExpiring, .hashExpiring2:
+            unreadPartCount = try reader.count()
+        default: break
+        }
+    }
+
+    var isAtEnd: Bool { unreadPartCount == 0 }
+
+    /// Calls `visit` with each element of the next part.
+    mutating func readPart(_ reader: inout RDBReader, _ visit: Visitor) throws(ValuePayloadError) {
+        unreadPartCount -= 1
+        switch type {
+        case .list, .set: try show(reader.encodedString(), to: visit)
+        case .hash: try show(reader.encodedString(), value: reader.encodedString(), to: visit)
+        case .sortedSet, .sortedSet2:
+            try show(reader.encodedString(), score: score(&reader), to: visit)
+        case .hashExpiring, .hashExpiring2: try readExpiringField(&reader, visit)
+        case .hashZipmap: try read(Zipmap.self, &reader, visit)
+        case .setIntset: try read(RDBIntset.self, &reader, visit)
+        case .listZiplist, .listQuicklist, .sortedSetZiplist, .hashZiplist:
+            try read(Ziplist.self, &reader, visit)
+        case .hashListpack, .sortedSetListpack, .setListpack, .hashExpiringListpack,
+            .hashExpiringListpack2:
+            try read(Listpack.self, &reader, visit)
+        case .listQuicklist2:
+            // A node holds one large item, or a listpack.
+            switch try reader.length() {
+            case 1: try show(reader.encodedString(), to: visit)
+            case 2: try read(Listpack.self, &reader, visit)
+            default: throw .badFormat
+            }
+        case .string, .module, .module2, .array, .stream, .stream2, .stream3, .stream4, .stream5:
+            preconditionFailure("a \(type) has no elements")
+        }
+    }
+
+    private func readExpiringField(
+        _ reader: inout RDBReader, _ visit: Visitor
+    ) throws(ValuePayloadError) {
+        guard reader.version < RDBType.firstValkeyVersion else {
+            let (name, value) = (try reader.encodedString(), try reader.encodedString())
+            let time = try reader.time()
+            guard time >= -1 else { throw .badFormat }
+            return try show(name, value: value, expiry: time < 0 ? nil : max(1, time), to: visit)
+        }
+        guard let distance = Int64(exactly: try reader.length()) else { throw .badFormat }
+        let (time, overflow) = firstExpiry.addingReportingOverflow(distance - 1)
+        guard distance == 0 || !overflow && time > 0 else { throw .badFormat }
+        try show(
+            reader.encodedString(), value: reader.encodedString(),
+            expiry: distance == 0 ? nil : time, to: visit)
+    }
+
+    private func read<Items: PackedItems>(
+        _: Items.Type, _ reader: inout RDBReader, _ visit: Visitor
+    ) throws(ValuePayloadError) {
+        try reader.encodedString().withBytes { bytes throws(ValuePayloadError) in
+            var items = try Items(bytes)
+            while !items.isAtEnd { try readElement(&items, visit) }
+        }
+    }
+
+    private func readElement(
+        _ items: inout some PackedItems, _ visit: Visitor
+    ) throws(ValuePayloadError) {
+        let name = try items.next()
+        switch type.valueType {
+        case .sortedSet: try show(name, score: Self.score(items.next()), to: visit)
+        case .hash where type.hasExpiringFields:
+            let value = try items.next()
+            guard let time = try items.next().integer, time >= 0 else { throw .badFormat }
+            try show(name, value: value, expiry: time == 0 ? nil : time, to: visit)
+        case .hash: try show(name, value: items.next(), to: visit)
+        default: try show(name, to: visit)
+        }
+    }
+
+    private func score(_ reader: inout RDBReader) throws(ValuePayloadError) -> Double {
+        if type == .sortedSet2 { return Double(bitPattern: try reader.littleEndian(UInt64.self)) }
+        switch try reader.byte() {
+        case 253: return .nan
+        case 254: return .infinity
+        case 255: return -.infinity
+        case let count: return try Self.score(.bytes(reader.take(Int(count))))
+        }
+    }
+
+    private static func score(_ item: RDBString) throws(ValuePayloadError) -> Double {
+        if case .integer(let number) = item { return Double(number) }
+        return try item.withBytes { parseDouble($0) } ?? .nan
+    }
+
+    private func show(
+        _ name: RDBString, value: RDBString = .bytes(UnsafeRawBufferPointer(start: nil, count: 0)),
+        score: Double = 0, expiry: Int64? = nil, to visit: Visitor
+    ) throws(ValuePayloadError) {
+        guard !score.isNaN else { throw .badFormat }
+        try name.withBytes { name throws(ValuePayloadError) in
+            try value.withBytes { value throws(ValuePayloadError) in
+                try visit(Element(name, value: value, score: score, expiry: expiry))
+            }
+        }
+    }
+}
+
+extension ValueBuilder {
+    /// Reads a whole value. It must have elements, and no name twice.
+    static func decode(
+        _ type: RDBType, _ reader: inout RDBReader, _ context: ValueContext
+    ) throws(ValuePayloadError) -> StoredValue {
+        var builder = Self(context)
+        var decoder = try ElementDecoder(type, &reader)
+        while !decoder.isAtEnd {
+            try decoder.readPart(&reader) { element throws(ValuePayloadError) in
+                guard builder.add(element) else { throw .badFormat }
+            }
+        }
+        guard let value = builder.finish() else { throw .badFormat }
+        return value
+    }
+}
