@@ -18,19 +18,24 @@ public struct KeyspaceCall {
     public let time: Int64
     /// Set if the client can wait for keys. The caller keeps it alive.
     public var waiter: Unmanaged<Waiter>?
+    /// The disk has room for fewer bytes than this. It concerns commands that store more than their
+    /// request has; the caller checks the size of the request itself.
+    public let diskByteLimit: Int
 
     /// Checks nothing: the caller has resolved and routed the request.
     ///
     /// - Parameter now: Unix milliseconds. Keys that expire before it count as missing.
     @inlinable @inline(__always)
     public init(
-        _ command: CommandID, _ arguments: CommandFrame, slot: HashSlot, now: Int64
+        _ command: CommandID, _ arguments: CommandFrame, slot: HashSlot, now: Int64,
+        diskByteLimit: Int = .max
     ) {
         self.command = command
         self.arguments = arguments
         self.slot = slot
         time = now
         waiter = nil
+        self.diskByteLimit = diskByteLimit
     }
 
     /// Whether the command comes from another store or from the disk. Such a call has no time.

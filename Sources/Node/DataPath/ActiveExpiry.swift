@@ -48,6 +48,7 @@ package struct ActiveExpiry {
         clock: () -> Instant
     ) -> Duration {
         let since = interruptedAt.take() ?? gate.refreshedAt
+        keyspace.tickAccessClock(at: now)
         guard let oldest = keyspace.nextExpiry() else { return Self.idleInterval }
         // Removals need room on the disk, as deletions do.
         guard oldest < now, gate.disk.admitsDeletions else { return Self.interval }

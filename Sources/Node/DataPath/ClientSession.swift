@@ -195,7 +195,8 @@ package final class ClientSession {
         guard case .slot(let slot) = transaction.routing else {
             return thread.keyspace.hasMemory(for: byteCount)
         }
-        return thread.keyspace.hasMemory(for: byteCount, in: slot)
+        return thread.keyspace.hasMemory(
+            for: byteCount, in: slot, mayNeedMore: transaction.mayOutgrowRequest)
     }
 
     /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.

@@ -37,7 +37,9 @@ extension ServingGate {
         guard room != .afterRewrite else { return .postponed }
         let hasMemory =
             !call.command.mayNeedMemory
-            || keyspace.hasMemory(for: call.arguments.byteCount, in: call.slot)
+            || keyspace.hasMemory(
+                for: call.arguments.byteCount + call.arguments.uncompressedByteCount, in: call.slot,
+                mayNeedMore: call.command.mayOutgrowRequest)
         return keyspace.withUnit(.slot(call.slot)) { unit in
             let admission = admit(request, by: route, in: unit, now: call.time, into: &reply)
             guard admission == .admitted else { return admission }
@@ -46,7 +48,7 @@ extension ServingGate {
                 return .refused
             }
             guard hasMemory else {
-                reply.error("OOM command not allowed when used memory > 'maxmemory'.")
+                reply.refuseForFullMemory()
                 return .refused
             }
             unit.execute(call, into: &reply)

@@ -201,7 +201,7 @@ package struct ServingGate {
 
     /// Writes the error for a full disk.
     package func refuseWrite(into reply: inout ReplyWriter) {
-        reply.error("MISCONF Errors writing to the AOF file: No space left on device")
+        reply.refuseForFullDisk()
     }
 
     /// This node serves nothing now.

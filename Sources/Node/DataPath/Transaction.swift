@@ -32,6 +32,7 @@ package struct Transaction {
     package private(set) var writesAllKeys = false
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
+    private(set) var mayOutgrowRequest = false
     /// Bytes of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0
 
@@ -119,6 +120,7 @@ package struct Transaction {
         hasWrites = hasWrites || id.isWrite
         if id.isWrite, !id.isDeletion { onlyDeletes = false }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
+        mayOutgrowRequest = mayOutgrowRequest || id.mayOutgrowRequest
         uncompressedByteCount += frame.uncompressedByteCount
         spansSlots = spansSlots || id.isExecutedByKeyspace && !id.isKeyed
     }

@@ -30,6 +30,7 @@ struct TransactionRun {
     ) {
         defer { reply.byteLimit = byteLimit }
         let (now, routing) = (thread.wallMilliseconds, transaction.routing)
+        let diskByteLimit = thread.gate.mayServe ? thread.gate.writeByteLimit : 0
         var gaps: [Int] = []
         reply.array(transaction.count)
         transaction.forEach { id, frame in
@@ -42,7 +43,8 @@ struct TransactionRun {
             guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
-            unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+            let call = KeyspaceCall(id, frame, slot: slot, now: now, diskByteLimit: diskByteLimit)
+            unit.execute(call, into: &reply)
             Self.checkSize(of: id, since: mark, &reply)
         }
         self.gaps = gaps

@@ -51,6 +51,8 @@ import Testing
             let id = withCommandFrame(request) { CommandTable.standard.resolve($0, into: &reply) }
             if let id { missing.remove(CommandTable.standard[id].fullName) }
         }
+        // Redis takes seconds for it.
+        missing.remove("pfselftest")
         #expect(missing.sorted().filter { !$0.hasSuffix("|help") } == [])
     }
 

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RESPCodec
 import Testing
 
 /// `maxmemory` with `noeviction`.
@@ -76,6 +77,43 @@ import Testing
                 layout.partition(of: keySlot("\($0)")) != layout.partition(of: keySlot("a"))
             })
         #expect(fill(replica) { _ in "{\(other)}" } == 0)
+    }
+
+    /// Each stores about a megabyte, if `{a}` has that size.
+    private static let growing = [
+        "SETRANGE {a}new 1000000 x", "SETBIT {a}new 8000000 1", "BITOP NOT {a}new {a}",
+        "BITFIELD {a}new SET u8 8000000 1", "COPY {a} {a}new",
+    ]
+
+    @Test(arguments: growing, [900_000, 1_200_000])
+    func `a short request with a large result counts with that`(line: String, room: Int) {
+        for isInUnit in [false, true] {
+            let store = StoreHarness()
+            _ = store.send(line: "SETRANGE {a} 1000000 x")
+            let limit = store.keyspace.bytesUsed() + room
+            store.keyspace.limitMemory(to: limit)
+            let words = line.split(separator: " ").map(String.init)
+            let reply = isInUnit ? store.unit(.slot(keySlot("a")), words) : store.send(words)
+            #expect((reply == refusal) == (room < 1_000_000), "\(reply)")
+            #expect(!reply.dropFirst().contains("OOM ") || reply == refusal)
+            #expect(store.send("EXISTS", "{a}new") == (room < 1_000_000 ? ":0\r\n" : ":1\r\n"))
+            #expect(store.keyspace.bytesUsed() <= limit)
+            #expect(store.send(line: "SETBIT {a} 8000000 1") == ":0\r\n")
+        }
+    }
+
+    @Test(arguments: growing) func `such a result must fit on the disk too`(line: String) {
+        let store = StoreHarness()
+        _ = store.send(line: "SETRANGE {a} 1000000 x")
+        var reply = ReplyWriter()
+        withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }) { frame in
+            let id = CommandTable.standard.resolve(frame, into: &reply)!
+            #expect(id.mayOutgrowRequest)
+            let call = KeyspaceCall(id, frame, slot: keySlot("a"), now: 1, diskByteLimit: 900_000)
+            store.keyspace.execute(call, into: &reply)
+        }
+        #expect(String(decoding: reply.bytes, as: UTF8.self).hasPrefix("-MISCONF"))
+        #expect(store.send("EXISTS", "{a}new") == ":0\r\n")
     }
 
     @Test func `a store without a limit has none`() {

@@ -65,6 +65,7 @@ extension KeySpec {
         case .index(let index): describe("index", [("index", index)], into: &reply)
         case .keyword(let word, let from):
             describe("keyword", word: word, [("startfrom", from)], into: &reply)
+        case .unknown: describe("unknown", [], into: &reply)
         }
         reply.bulk("find_keys")
         switch extent {
@@ -75,6 +76,7 @@ extension KeySpec {
             describe(
                 "keynum", [("keynumidx", count), ("firstkey", first), ("keystep", step)],
                 into: &reply)
+        case .unknown: describe("unknown", [], into: &reply)
         }
     }
 

@@ -10,6 +10,7 @@ package struct CommandTable: @unchecked Sendable {
     package static let standard = CommandTable(
         serverCommands: [
             CommandSpec("cluster", -2, [], [.slow]), CommandSpec("memory", -2, [], [.slow]),
+            CommandSpec("object", -2, [], [.slow]),
         ])
 
     static let keyspaceCount = Command.families.joined().count
@@ -33,7 +34,7 @@ package struct CommandTable: @unchecked Sendable {
 
     /// The memory of a table is never freed, so keep it in a global constant.
     ///
-    /// - Parameter serverCommands: They must include the containers `cluster` and `memory`.
+    /// - Parameter serverCommands: They must include the containers of ``standard``.
     package init(serverCommands: [CommandSpec]) {
         var commands: [Command?] = Command.families.joined().map { $0 }
         commands += serverCommands.map { _ in nil }

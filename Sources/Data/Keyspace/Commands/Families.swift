@@ -11,6 +11,10 @@ extension Command {
         keys,
         keyspace,
         // The writes of the following families need feature level 5.
+        moreStrings,
+        moreKeys,
+        bitmaps,
+        hyperLogLogs,
     ]
 
     /// The number of commands that all binaries know.

@@ -9,9 +9,11 @@ package struct KeySpec: Sendable {
         /// Behind this word in either case. It is searched from a position on; from a negative
         /// one, which counts from the end, backwards.
         case keyword(StaticString, from: Int)
+        /// Only the ``KeySpec/finder`` knows the keys. Without one there are none.
+        case unknown
     }
 
-    package enum Extent: Sendable {
+    package enum Extent: Equatable, Sendable {
         /// Through the argument `last`, counted from the first key, or from the end when negative.
         /// With a limit of 2, only the first half of the arguments behind the first key are keys; 0
         /// and 1 mean no limit.
@@ -19,6 +21,7 @@ package struct KeySpec: Sendable {
         /// As many as the argument `count` says; `first` is the first of them. Both are counted
         /// from the start.
         case counted(count: Int, first: Int, step: Int)
+        case unknown
     }
 
     /// The keys of one request, and what it does with them.
@@ -66,7 +69,8 @@ package struct KeySpec: Sendable {
     /// The positions of the keys; nil if the request names their number wrongly.
     package func positions(in frame: CommandFrame) -> StrideThrough<Int>? {
         guard let start = start.position(in: frame) else {
-            return stride(from: 1, through: 0, by: 1)
+            let found = extent == .unknown ? finder?(frame).positions : nil
+            return stride(from: found?.first ?? 1, through: found?.last ?? 0, by: 1)
         }
         let first: Int
         let last: Int
@@ -85,16 +89,18 @@ package struct KeySpec: Sendable {
             else { return nil }
             (first, step) = (start + firstKey, countedStep)
             last = first + (Int(number) - 1) * step
+        case .unknown: return nil
         }
         return last < frame.count ? stride(from: first, through: last, by: step) : nil
     }
 }
 
 extension KeySpec.Start {
-    /// Nil when the keyword is missing.
+    /// Nil when the keyword is missing, or the start is unknown.
     fileprivate func position(in frame: CommandFrame) -> Int? {
         switch self {
         case .index(let index): return index
+        case .unknown: return nil
         case .keyword(let word, let from):
             let places =
                 from > 0

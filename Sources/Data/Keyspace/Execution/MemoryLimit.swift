@@ -4,6 +4,9 @@
 // command checks its own partition only. When it does not fit into the share, the free memory is
 // divided anew, and the command is refused if the whole store has no room for it.
 //
+// Most commands need about the size of their request, which is checked before they run. Others,
+// such as `SETRANGE`, `COPY` and `ZUNIONSTORE`, call `admitGrowth` when they know their need.
+//
 // Only commands of clients are checked. Effects from a primary or from the disk are always
 // executed. The target of a migration asks for room before it executes what arrives.
 
@@ -14,6 +17,13 @@ public import RESPCodec
 struct MemoryShare {
     var limitOfStore = Int.max
     var byteCount = Int.max
+    /// The share, and all memory that was free for other partitions at the last division. It is the
+    /// limit for a command that runs after a division.
+    var ceiling = Int.max
+    /// Set while a command must stay within the share.
+    fileprivate var isStrict = false
+    /// Whether such a command has needed more, and has changed nothing.
+    fileprivate var isExceeded = false
 }
 
 extension StorePartition {
@@ -23,14 +33,40 @@ extension StorePartition {
     public mutating func executeWithinShare(
         _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Bool {
-        if memory.byteCount != .max, !hasRoom(for: call) { return false }
+        guard memory.byteCount == .max else { return executeWithinLimit(call, into: &reply) }
         execute(call, into: &reply)
         return true
     }
 
     @inline(never)
-    private func hasRoom(for call: KeyspaceCall) -> Bool {
-        call.neededByteCount <= memory.byteCount &- bytesUsed || !call.command.mayNeedMemory
+    private mutating func executeWithinLimit(
+        _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard call.neededByteCount <= memory.byteCount &- bytesUsed || !call.command.mayNeedMemory
+        else { return false }
+        let mark = reply.count
+        (memory.isStrict, memory.isExceeded) = (true, false)
+        execute(call, into: &reply)
+        memory.isStrict = false
+        if memory.isExceeded { reply.truncate(to: mark) }
+        return !memory.isExceeded
+    }
+
+    /// Whether memory and disk have room for so many more bytes. Otherwise writes the error, and
+    /// the command must end without a change. It may then run again with a larger share.
+    mutating func admitGrowth(
+        _ byteCount: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard !call.isEffect, byteCount > 0 else { return true }
+        if byteCount >= call.diskByteLimit {
+            reply.refuseForFullDisk()
+        } else if byteCount > (memory.isStrict ? memory.byteCount : memory.ceiling) - bytesUsed {
+            memory.isExceeded = true
+            reply.refuseForFullMemory()
+        } else {
+            return true
+        }
+        return false
     }
 }
 
@@ -63,14 +99,19 @@ extension EmbeddedKeyspace {
         let part = free > 0 ? free / layout.partitionCount : free
         forEachPartition {
             // Another thread may have changed the limit meanwhile.
-            if $0.memory.limitOfStore == limit { $0.memory.byteCount = $0.bytesUsed + part }
+            guard $0.memory.limitOfStore == limit else { return }
+            $0.memory.byteCount = $0.bytesUsed + part
+            $0.memory.ceiling = $0.bytesUsed + free
         }
         return byteCount <= free
     }
 
     /// Whether so many bytes fit for a key of the slot. Usually its partition's share is enough,
     /// and no other partition is locked.
-    package func hasMemory(for byteCount: Int, in slot: HashSlot) -> Bool {
+    ///
+    /// - Parameter mayNeedMore: See ``CommandID/mayOutgrowRequest``.
+    package func hasMemory(for byteCount: Int, in slot: HashSlot, mayNeedMore: Bool) -> Bool {
+        if mayNeedMore { return hasMemory(for: byteCount) }
         let hasShare = partitions.withPartition(layout.partition(of: slot)) {
             byteCount <= $0.memory.byteCount &- $0.bytesUsed
         }
@@ -109,9 +150,7 @@ extension EmbeddedKeyspace {
     @usableFromInline
     func executeBeyondShare(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         if Mutant.memoryLimitIgnored.isPlanted { return executeKeyed(call, into: &reply) }
-        guard hasMemory(for: call.neededByteCount) else {
-            return reply.error("OOM command not allowed when used memory > 'maxmemory'.")
-        }
+        guard hasMemory(for: call.neededByteCount) else { return reply.refuseForFullMemory() }
         executeKeyed(call, into: &reply)
     }
 
@@ -127,6 +166,20 @@ extension CommandID {
     /// Whether the command may add to what the store keeps.
     package var mayNeedMemory: Bool {
         isExecutedByKeyspace && CommandTable.standard[self].flags.contains(.denyOOM)
+    }
+
+    /// Whether the command may store much more than its request has. A unit cannot divide the
+    /// memory, so that must happen before a unit with such a command.
+    package var mayOutgrowRequest: Bool { mayTakeLong && mayNeedMemory }
+}
+
+extension ReplyWriter {
+    package mutating func refuseForFullMemory() {
+        error("OOM command not allowed when used memory > 'maxmemory'.")
+    }
+
+    package mutating func refuseForFullDisk() {
+        error("MISCONF Errors writing to the AOF file: No space left on device")
     }
 }
 

@@ -5,6 +5,7 @@ extension StorePartition {
     /// (Redis 7.0's, to the byte).
     public mutating func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let start = reply.count
+        clock.set(to: call.time)
         if !isObserved {
             dispatch(call, into: &reply)
         } else if beginObserved(call, into: &reply) {
@@ -21,9 +22,17 @@ extension StorePartition {
         handlers[call.command.place].execute(&self, call, &reply)
     }
 
-    /// Looks up the key at a position of the request. For a read, that is a hit or a miss.
+    /// Looks up the key at a position of the request, and ends its idle time.
     @inline(__always)
     mutating func find(_ call: KeyspaceCall, _ position: Int) -> Place {
+        let place = peek(call, position)
+        place.entry?.clock = clock.now
+        return place
+    }
+
+    /// Looks up the key at a position of the request. For a read, that is a hit or a miss.
+    @inline(__always)
+    mutating func peek(_ call: KeyspaceCall, _ position: Int) -> Place {
         let isRead = !call.command.isKeyspaceWrite
         let place = find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
         if isRead { countRead(at: place) }

@@ -11,20 +11,24 @@ extension StorePartition {
         reply.integer(removed)
     }
 
-    mutating func exists(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+    /// `EXISTS`, and `TOUCH`.
+    mutating func exists(
+        _ call: KeyspaceCall, touches: Bool = false, into reply: inout ReplyWriter
+    ) {
         var present = 0
-        for position in 1..<call.arguments.count where find(call, position).entry != nil {
-            present += 1
+        for position in 1..<call.arguments.count {
+            let place = touches ? find(call, position) : peek(call, position)
+            if place.entry != nil { present += 1 }
         }
         reply.integer(present)
     }
 
     mutating func type(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        reply.simple(find(call, 1).entry?.type.name ?? "none")
+        reply.simple(peek(call, 1).entry?.type.name ?? "none")
     }
 
-    /// `MEMORY USAGE key [SAMPLES count]`: the block of the key, and its place among the expiry
-    /// times. As in Redis, it is neither a hit nor a miss.
+    /// `MEMORY USAGE key [SAMPLES count]`: the block of the key, its object, and its place among
+    /// the expiry times. As in Redis, it is neither a hit nor a miss.
     mutating func memoryUsage(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         for position in stride(from: 3, to: frame.count, by: 2) {
@@ -42,10 +46,13 @@ extension StorePartition {
 
     // MARK: Expiry
 
-    mutating func ttl(_ call: KeyspaceCall, unit: TimeUnit, into reply: inout ReplyWriter) {
-        guard let entry = find(call, 1).entry else { return reply.integer(-2) }
+    mutating func ttl(
+        _ call: KeyspaceCall, unit: TimeUnit, isAbsolute: Bool = false,
+        into reply: inout ReplyWriter
+    ) {
+        guard let entry = peek(call, 1).entry else { return reply.integer(-2) }
         guard let when = contents.expiries.when(entry) else { return reply.integer(-1) }
-        let (left, overflow) = when.subtractingReportingOverflow(call.time)
+        let (left, overflow) = when.subtractingReportingOverflow(isAbsolute ? 0 : call.time)
         let milliseconds = overflow ? Int64.max : max(left, 0)
         switch unit {
         case .milliseconds: reply.integer(milliseconds)
@@ -74,14 +81,16 @@ extension StorePartition {
         guard let entry = find(call, 1).entry,
             conditions.allow(when, current: contents.expiries.when(entry))
         else { return reply.integer(0) }
-        if when <= call.time {
-            remove(entry)
-        } else {
-            setExpiry(of: entry, to: when)
-            noteChange(of: entry)
-            propagateExpiry(of: entry, at: when)
-        }
+        expire(entry, at: when, now: call.time)
         reply.integer(1)
+    }
+
+    /// Sets the expiry, or removes the key if that time has come, and propagates that.
+    mutating func expire(_ entry: Entry, at when: Int64, now: Int64) {
+        guard when > now else { return remove(entry) }
+        setExpiry(of: entry, to: when)
+        noteChange(of: entry)
+        propagateExpiry(of: entry, at: when)
     }
 }
 

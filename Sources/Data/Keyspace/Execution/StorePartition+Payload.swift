@@ -4,9 +4,10 @@ import RESPCodec
 private struct RestoreOptions {
     var replaces = false
     var isAbsolute = false
+    var idleSeconds: Int64 = 0
 
-    /// Writes an error and returns nil if the options are wrong. Idle time and frequency are
-    /// checked but not stored, because this store has no eviction.
+    /// Writes an error and returns nil if the options are wrong. The frequency is checked but not
+    /// stored, because this store has no eviction.
     init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         var position = 4
         var hasHint = false
@@ -23,7 +24,7 @@ private struct RestoreOptions {
                     reply.error("ERR Invalid IDLETIME value, must be >= 0")
                     return nil
                 }
-                hasHint = true
+                (hasHint, idleSeconds) = (true, value)
                 position += 1
             } else if equalsIgnoringCase(option, "freq"), !hasHint, let following {
                 guard let value = integerArgument(following, into: &reply) else { return nil }
@@ -76,6 +77,7 @@ extension StorePartition {
         }
         let entry = put(value, of: call.arguments[1], in: call.slot)
         if time > 0 { setExpiry(of: entry, to: when) }
+        clock.setIdleSeconds(of: entry, to: options.idleSeconds)
         effects?.add(
             payload: call.arguments[3], of: entry.key, expiry: contents.expiries.when(entry))
         reply.ok()

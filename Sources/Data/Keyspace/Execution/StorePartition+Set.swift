@@ -1,6 +1,6 @@
 import RESPCodec
 
-/// The options of `SET`.
+/// The options of `SET` and `GETEX`.
 private struct SetOptions {
     enum Condition {
         case always
@@ -18,21 +18,30 @@ private struct SetOptions {
     var expiry: Expiry?
     var keepsExpiry = false
     var returnsOld = false
+    /// `PERSIST` of `GETEX`.
+    var dropsExpiry = false
 
     /// Nil is a syntax error: an unknown option, or two that exclude each other.
-    init?(_ frame: CommandFrame) {
-        var position = 3
+    init?(_ frame: CommandFrame, isOfSet: Bool = true) {
+        var position = isOfSet ? 3 : 2
         while position < frame.count {
             let following = position + 1 < frame.count ? frame[position + 1] : nil
-            guard let used = take(frame[position], following) else { return nil }
-            position += used
+            if isOfSet ? takeFlag(frame[position]) : takePersist(frame[position]) {
+                position += 1
+            } else {
+                guard let following, takeExpiry(frame[position], following) else { return nil }
+                position += 2
+            }
         }
     }
 
-    /// Takes one option; the number of arguments it used.
-    private mutating func take(
-        _ option: UnsafeRawBufferPointer, _ following: UnsafeRawBufferPointer?
-    ) -> Int? {
+    private mutating func takePersist(_ option: UnsafeRawBufferPointer) -> Bool {
+        guard equalsIgnoringCase(option, "persist"), expiry == nil else { return false }
+        dropsExpiry = true
+        return true
+    }
+
+    private mutating func takeFlag(_ option: UnsafeRawBufferPointer) -> Bool {
         if equalsIgnoringCase(option, "nx"), condition != .ifPresent {
             condition = .ifAbsent
         } else if equalsIgnoringCase(option, "xx"), condition != .ifAbsent {
@@ -41,15 +50,20 @@ private struct SetOptions {
             returnsOld = true
         } else if equalsIgnoringCase(option, "keepttl"), expiry == nil {
             keepsExpiry = true
-        } else if let following, let (unit, isAbsolute) = expiryOption(option), !keepsExpiry,
-            expiry == nil || expiry?.unit == unit && expiry?.isAbsolute == isAbsolute
-        {
-            expiry = Expiry(text: following, unit: unit, isAbsolute: isAbsolute)
-            return 2
         } else {
-            return nil
+            return false
         }
-        return 1
+        return true
+    }
+
+    private mutating func takeExpiry(
+        _ option: UnsafeRawBufferPointer, _ time: UnsafeRawBufferPointer
+    ) -> Bool {
+        guard let (unit, isAbsolute) = expiryOption(option), !keepsExpiry, !dropsExpiry,
+            expiry == nil || expiry?.unit == unit && expiry?.isAbsolute == isAbsolute
+        else { return false }
+        expiry = Expiry(text: time, unit: unit, isAbsolute: isAbsolute)
+        return true
     }
 
     private func expiryOption(
@@ -124,6 +138,29 @@ extension StorePartition {
         setExpiry(of: entry, to: when)
         propagateString(of: entry)
         reply.ok()
+    }
+
+    /// `GETEX key [EX seconds | PX milliseconds | EXAT time | PXAT time | PERSIST]`
+    mutating func getex(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let options = SetOptions(call.arguments, isOfSet: false) else {
+            return reply.error("ERR syntax error")
+        }
+        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        countRead(at: place)
+        guard let entry = place.entry else { return reply.null() }
+        if let asked = options.expiry {
+            guard
+                let when = expiryTime(
+                    asked.text, unit: asked.unit, isAbsolute: asked.isAbsolute, call, into: &reply)
+            else { return }
+            reply.bulk(entry.value)
+            return expire(entry, at: when, now: call.time)
+        }
+        reply.bulk(entry.value)
+        guard options.dropsExpiry, entry.expires else { return }
+        removeExpiry(of: entry)
+        noteChange(of: entry)
+        propagate("PERSIST", entry.key)
     }
 
     /// The Unix milliseconds that an expiry argument of the SET family means, which must be

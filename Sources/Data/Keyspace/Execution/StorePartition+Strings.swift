@@ -2,7 +2,14 @@ import RESPCodec
 
 extension StorePartition {
     /// The longest value there may be; Redis' default `proto-max-bulk-len`.
-    private static let valueByteLimit = 512 << 20
+    static let valueByteLimit = 512 << 20
+
+    /// Whether a string may have so many bytes. Otherwise writes the error.
+    func fitsString(_ byteCount: Int, into reply: inout ReplyWriter) -> Bool {
+        if byteCount <= Self.valueByteLimit { return true }
+        reply.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
+        return false
+    }
 
     @inline(__always)
     mutating func get(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -26,6 +33,23 @@ extension StorePartition {
         guard call.arguments.count % 2 == 1 else {
             return reply.error("ERR wrong number of arguments for 'mset' command")
         }
+        setAll(call)
+        reply.ok()
+    }
+
+    mutating func msetnx(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard call.arguments.count % 2 == 1 else {
+            return reply.error("ERR wrong number of arguments for 'msetnx' command")
+        }
+        for position in stride(from: 1, to: call.arguments.count, by: 2)
+        where find(call, position).entry != nil {
+            return reply.integer(0)
+        }
+        setAll(call)
+        reply.integer(1)
+    }
+
+    private mutating func setAll(_ call: KeyspaceCall) {
         for position in stride(from: 1, to: call.arguments.count, by: 2) {
             let entry = setValue(
                 call.arguments[position + 1], of: call.arguments[position], in: call.slot,
@@ -33,7 +57,6 @@ extension StorePartition {
             removeExpiry(of: entry)
         }
         propagate(call)
-        reply.ok()
     }
 
     mutating func getset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -58,9 +81,7 @@ extension StorePartition {
     mutating func append(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
         let value = call.arguments[2]
-        guard (place.entry?.valueCount ?? 0) + value.count <= Self.valueByteLimit else {
-            return reply.error("ERR string exceeds maximum allowed size (proto-max-bulk-len)")
-        }
+        guard fitsString((place.entry?.valueCount ?? 0) + value.count, into: &reply) else { return }
         let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: place)
         noteAppend(to: entry.key, in: call.slot)
         propagate(call)
@@ -119,5 +140,19 @@ extension StorePartition {
             propagateString(of: setValue(text, of: call.arguments[1], in: call.slot, at: place))
         }
         reply.integer(sum)
+    }
+
+    mutating func incrbyfloat(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        switch addFloats(place.entry?.value, call.arguments[2]) {
+        case .invalidCurrent, .invalidIncrement: reply.error("ERR value is not a valid float")
+        case .notFinite: reply.error("ERR increment would produce NaN or Infinity")
+        case .text(let sum):
+            let entry = sum.withUnsafeBytes {
+                setValue($0, of: call.arguments[1], in: call.slot, at: place)
+            }
+            propagateString(of: entry)
+            reply.bulk(entry.value)
+        }
     }
 }

@@ -37,6 +37,7 @@ extension StorePartition {
         if let old = contents.tables[place].find(key, hash: hash)?.entry {
             willChange(old)
             removeExpiry(of: old)
+            entry.clock = clock.now
             replace(old, by: entry)
         } else {
             insert(entry, into: place)
@@ -161,6 +162,7 @@ extension StorePartition {
 
     private mutating func insert(_ entry: Entry, into place: Int) {
         if !snapshots.isEmpty { preserve(entry, isNew: true) }
+        entry.clock = clock.now
         contents.insert(entry, into: place)
     }
 

@@ -30,6 +30,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var waiters = Waiters()
     var hasWaiters = false { didSet { isObserved = mustBeObserved } }
     var memory = MemoryShare()
+    var clock = AccessClock()
     var traffic: SlotTraffic
     /// Slots that are being read in pieces. Almost always empty.
     var snapshots: [SlotSnapshot] = []

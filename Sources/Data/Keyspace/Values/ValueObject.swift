@@ -41,6 +41,13 @@ enum StoredValue {
         case .object(let object): object.type
         }
     }
+
+    var byteCount: Int {
+        switch self {
+        case .packed(_, let bytes): bytes.count
+        case .object(let object): object.byteCount
+        }
+    }
 }
 
 /// An item of a list, a member of a set or of a sorted set, or a field of a hash. It borrows its

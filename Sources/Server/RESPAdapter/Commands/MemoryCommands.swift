@@ -55,13 +55,23 @@ struct MemoryReport {
     }
 }
 
-/// The subcommands of `MEMORY` that name no key.
+/// The subcommands of `MEMORY` and `OBJECT` that name no key.
 enum MemoryCommands {
     /// Memory that the doctor does not speak of: the program, its threads and their buffers.
     private static let slack = 64 << 20
 
     static func help(_: Request, into reply: inout ReplyWriter) {
         writeHelp(of: "MEMORY", memoryHelp, into: &reply)
+    }
+
+    static func objectHelp(_: Request, into reply: inout ReplyWriter) {
+        let lines = [
+            "ENCODING <key>", "    The name that Redis has for the layout of the value.",
+            "FREQ <key>", "    An error: the frequency of accesses is not counted.",
+            "IDLETIME <key>", "    Seconds since the last access to the key.",
+            "REFCOUNT <key>", "    Always 1: keys share no values.",
+        ]
+        writeHelp(of: "OBJECT", lines, into: &reply)
     }
 
     static func stats(_ request: Request, into reply: inout ReplyWriter) {

@@ -15,7 +15,7 @@ extension ServerCommand {
         let groups: [(StaticString, [Row])] = [
             ("client", client), ("config", config), ("command", command), ("cluster", cluster),
             ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
-            ("function", function),
+            ("function", function), ("object", object),
         ]
         return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
@@ -42,6 +42,7 @@ extension ServerCommand {
         Row("slowlog", -2, [], .slow, .container),
         Row("latency", -2, [], .slow, .container),
         Row("memory", -2, [], .slow, .container),
+        Row("object", -2, [], .slow, .container),
         Row(
             "info", -1, .always, [.slow, .dangerous],
             tips: [.nondeterministicOutput, .requestAllShards, .responseSpecial],
@@ -250,6 +251,10 @@ extension ServerCommand {
         Row("doctor", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.doctor)),
         Row("help", 2, .always, .slow, .now(MemoryCommands.help)),
         Row("stats", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.stats)),
+    ]
+
+    private static let object: [Row] = [
+        Row("help", 2, .always, [.keyspace, .slow], .now(MemoryCommands.objectHelp))
     ]
 
     private static let cluster: [Row] = [

@@ -220,7 +220,9 @@ extension RESPConnection {
         }
         let isCopy = readsCopies && !id.isWrite && shared.pointee.gate.mayReadCopy(of: slot)
         if shared.pointee.gate.mustWait, !isCopy { return postpone() }
-        let call = KeyspaceCall(id, frame, slot: slot, now: shared.pointee.wallMilliseconds)
+        // Without a lease a read must store nothing, as `PFCOUNT` would.
+        let call = KeyspaceCall(
+            id, frame, slot: slot, now: shared.pointee.wallMilliseconds, diskByteLimit: 0)
         guard !id.isWrite, isCopy || shared.pointee.gate.mayReadWhenDown(slot),
             server.keyspace.read(call, isCopy: isCopy, into: &shared.pointee.reply)
         else { return shared.pointee.gate.refuse(slot, into: &shared.pointee.reply) }
@@ -228,7 +230,9 @@ extension RESPConnection {
 
     private func executeInOpenSlot(_ id: CommandID, _ frame: CommandFrame, by route: OpenRoute) {
         let shared = thread.state
-        let call = KeyspaceCall(id, frame, slot: route.id, now: shared.pointee.wallMilliseconds)
+        let call = KeyspaceCall(
+            id, frame, slot: route.id, now: shared.pointee.wallMilliseconds,
+            diskByteLimit: shared.pointee.gate.writeByteLimit)
         let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
         let admission = gate.execute(
             call, by: route, isAsking: state.pointee.options.isAsking, in: server.keyspace,
@@ -243,7 +247,8 @@ extension RESPConnection {
     private func executeInKeyspace(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
         let shared = thread.state
         let call = KeyspaceCall(
-            id, frame, slot: slot, now: shared.pointee.wallMilliseconds)
+            id, frame, slot: slot, now: shared.pointee.wallMilliseconds,
+            diskByteLimit: shared.pointee.gate.writeByteLimit)
         // A short `RESTORE` can have a large value.
         if id.isKeyspaceWrite,
             frame.byteCount >= shared.pointee.gate.writeByteLimit || id.mayTakeLong,

@@ -4,7 +4,8 @@ extension CommandFamily {
         pools: [
             "expiry": """
             EX <seconds> | PX <milliseconds> | EXAT <unixSeconds> | PXAT <unixMilliseconds>
-            """
+            """,
+            "letters": "<ab*0..3><c*0..40><ba*0..30><a*0..2><bca*0..9>",
         ],
         rows: [
             "3: set <key> <value> [NX | XX] [GET] [4: <expiry> | KEEPTTL]",
@@ -17,5 +18,12 @@ extension CommandFamily {
             "mset {<key> <value>}",
             "(incr | decr) <key>",
             "(incrby | decrby) <key> <integer>",
+            "getex <key> [3: <expiry> | PERSIST]",
+            "(getrange | substr) <key> <index> <index>",
+            "setrange <key> (9: <0..40> | <0..3000> | -1 | 536870912 | <extreme>) <value>",
+            "incrbyfloat <key> <float>",
+            "msetnx {<key> <value>}",
+            "set <key> <letters>",
+            "lcs <key> <key> [LEN | 3: IDX] [MINMATCHLEN <-1..4>] [WITHMATCHLEN]",
         ])
 }

@@ -1,0 +1,217 @@
+// A HyperLogLog is a string with the bytes that Redis gives it, so clients can move it with `GET`
+// and `SET`. They can also store any other bytes, so nothing here trusts them.
+//
+//      0  "HYLL"
+//      4  encoding   0 dense, 1 sparse
+//      5  (unused)
+//      8  the last count, little-endian; stale if its highest bit is set
+//     16  16,384 registers
+//
+// Dense registers have six bits each, from the lowest bit of a byte on. Sparse ones are runs:
+//
+//     00nnnnnn            n + 1 zeros
+//     01nnnnnn nnnnnnnn   n + 1 zeros
+//     1vvvvvnn            n + 1 times the value v + 1
+
+/// A view of a string that has the header of a HyperLogLog.
+struct HyperLogLog {
+    static let registerCount = 1 << indexBits
+    static let headerByteCount = 16
+    static let denseByteCount = headerByteCount + registerCount * 6 / 8
+    static let countOffset = 8
+    private static let indexBits = 14
+
+    /// A sparse value with one run of zeros.
+    static let empty = Array("HYLL".utf8) + [1, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0x7F, 0xFF]
+
+    let bytes: UnsafeRawBufferPointer
+
+    /// Checks all but the runs of a sparse value.
+    init?(_ bytes: UnsafeRawBufferPointer) {
+        guard bytes.count >= Self.headerByteCount,
+            bytes.loadUnaligned(as: UInt32.self).bigEndian == 0x4859_4C4C,
+            bytes[4] == 1 || bytes[4] == 0 && bytes.count == Self.denseByteCount
+        else { return nil }
+        self.bytes = bytes
+    }
+
+    var isDense: Bool { bytes[4] == 0 }
+
+    /// Nil if a register has changed since the last count.
+    var cachedCount: Int64? {
+        let count = bytes.loadUnaligned(fromByteOffset: Self.countOffset, as: Int64.self)
+        return count.littleEndian >= 0 ? count.littleEndian : nil
+    }
+
+    /// Calls `body` with each run of equal registers.
+    ///
+    /// - Returns: False if the runs do not cover exactly all registers.
+    @inline(__always)
+    func forEachRun(_ body: (_ registers: Range<Int>, _ value: UInt8) -> Void) -> Bool {
+        if isDense {
+            // Three bytes hold four registers.
+            for group in 0..<Self.registerCount / 4 {
+                let offset = Self.headerByteCount &+ group &* 3 &- 1
+                var bits = bytes.loadUnaligned(fromByteOffset: offset, as: UInt32.self).littleEndian
+                bits &>>= 8
+                for index in group &* 4..<group &* 4 &+ 4 {
+                    body(index..<index &+ 1, UInt8(truncatingIfNeeded: bits) & 63)
+                    bits &>>= 6
+                }
+            }
+            return true
+        }
+        var (offset, start) = (Self.headerByteCount, 0)
+        while let run = SparseRun(bytes, at: offset), start + run.count <= Self.registerCount {
+            body(start..<start + run.count, run.value)
+            (offset, start) = (offset + run.byteCount, start + run.count)
+        }
+        return offset == bytes.count && start == Self.registerCount
+    }
+
+    /// Raises each of the registers to its value here. False if this value is corrupt.
+    func merge(into registers: inout [UInt8]) -> Bool {
+        registers.withUnsafeMutableBufferPointer { registers in
+            forEachRun { run, value in
+                guard value > 0 else { return }
+                for index in run { registers[index] = max(registers[index], value) }
+            }
+        }
+    }
+
+    // MARK: Elements
+
+    struct Register {
+        let index: Int
+        let value: UInt8
+    }
+
+    /// The register that the element belongs to, and the value that it must have at least.
+    static func register(for element: UnsafeRawBufferPointer) -> Register {
+        let hash = murmurHash(element)
+        return Register(
+            index: Int(hash % UInt64(registerCount)),
+            value: UInt8(min((hash >> indexBits).trailingZeroBitCount, 64 - indexBits) + 1))
+    }
+
+    /// Austin Appleby's MurmurHash64A, with the seed of Redis.
+    private static func murmurHash(_ bytes: UnsafeRawBufferPointer) -> UInt64 {
+        let factor: UInt64 = 0xC6A4_A793_5BD1_E995
+        func mix(_ word: UInt64) -> UInt64 { word ^ word >> 47 }
+        var hash = 0xADC8_3B19 ^ (UInt64(bytes.count) &* factor)
+        let wordsEnd = bytes.count & ~7
+        for offset in stride(from: 0, to: wordsEnd, by: 8) {
+            let word = bytes.loadUnaligned(fromByteOffset: offset, as: UInt64.self).littleEndian
+            hash = (hash ^ (mix(word &* factor) &* factor)) &* factor
+        }
+        if wordsEnd < bytes.count {
+            let rest = bytes[wordsEnd...].reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+            hash = (hash ^ rest) &* factor
+        }
+        return mix(mix(hash) &* factor)
+    }
+
+    /// The two bytes of a dense value that raise the register, and their offset. Nil if the
+    /// register is high enough.
+    static func densePatch(
+        raising register: Register, in bytes: UnsafeRawBufferPointer
+    ) -> (offset: Int, bytes: UInt16)? {
+        let bit = headerByteCount * 8 + register.index * 6
+        let offset = min(bit / 8, denseByteCount - 2)
+        let shift = bit - offset * 8
+        let old = bytes.loadUnaligned(fromByteOffset: offset, as: UInt16.self).littleEndian
+        guard register.value > (old >> shift) & 63 else { return nil }
+        return (offset, (old & ~(63 << shift) | UInt16(register.value) << shift).littleEndian)
+    }
+
+    // MARK: Counting
+
+    /// The estimated number of elements; nil if the value is corrupt.
+    func count() -> Int64? {
+        var histogram = [Int](repeating: 0, count: 64)
+        let isValid = histogram.withUnsafeMutableBufferPointer { histogram in
+            forEachRun { run, value in histogram[Int(value)] &+= run.count }
+        }
+        return isValid ? Self.estimate(histogram) : nil
+    }
+
+    static func count(of registers: [UInt8]) -> Int64 {
+        var histogram = [Int](repeating: 0, count: 64)
+        for value in registers { histogram[Int(value)] &+= 1 }
+        return estimate(histogram)
+    }
+
+    /// Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches" (2017),
+    /// algorithm 6. Registers that no elements can give may have no finite estimate. Redis answers
+    /// `Int64.min` then.
+    private static func estimate(_ histogram: [Int]) -> Int64 {
+        let (total, rankBits) = (Double(registerCount), 64 - indexBits)
+        var sum = total * tau((total - Double(histogram[rankBits + 1])) / total)
+        for count in histogram[1...rankBits].reversed() { sum = (sum + Double(count)) * 0.5 }
+        sum += total * sigma(Double(histogram[0]) / total)
+        // The factor is 1 / (2 ln 2).
+        return Int64(exactly: (0.721_347_520_444_481_7 * total * total / sum).rounded()) ?? .min
+    }
+
+    private static func sigma(_ share: Double) -> Double {
+        guard share < 1 else { return .infinity }
+        var (power, weight, sum, previous) = (share, 1.0, share, Double.nan)
+        while sum != previous {
+            power *= power
+            (previous, sum, weight) = (sum, sum + power * weight, weight * 2)
+        }
+        return sum
+    }
+
+    private static func tau(_ share: Double) -> Double {
+        guard share > 0, share < 1 else { return 0 }
+        var (root, weight, sum, previous) = (share, 1.0, 1 - share, Double.nan)
+        while sum != previous {
+            (root, weight) = (root.squareRoot(), weight * 0.5)
+            (previous, sum) = (sum, sum - (1 - root) * (1 - root) * weight)
+        }
+        return sum / 3
+    }
+}
+
+/// Equal registers of a sparse value.
+struct SparseRun {
+    static let valueLimit: UInt8 = 32
+    /// Of a run whose value is not 0.
+    static let countLimit = 4
+
+    let value: UInt8
+    let count: Int
+    let byteCount: Int
+
+    /// Nil at the end of the bytes, and for a run that is cut off.
+    @inline(__always)
+    init?(_ bytes: UnsafeRawBufferPointer, at offset: Int) {
+        guard offset < bytes.count else { return nil }
+        let code = bytes[offset]
+        if code >= 0x80 {
+            (value, count, byteCount) = ((code >> 2) & 31 &+ 1, Int(code & 3) &+ 1, 1)
+        } else if code < 0x40 {
+            (value, count, byteCount) = (0, Int(code) &+ 1, 1)
+        } else {
+            guard offset &+ 1 < bytes.count else { return nil }
+            (value, count, byteCount) = (0, Int(code & 63) << 8 &+ Int(bytes[offset &+ 1]) &+ 1, 2)
+        }
+    }
+
+    /// The shortest form of the run. It has no bytes if the count is 0.
+    init(value: UInt8, count: Int) {
+        (self.value, self.count, byteCount) = (value, count, count > 64 ? 2 : min(count, 1))
+    }
+
+    /// Returns the end of the bytes.
+    func write(to bytes: inout [UInt8], at offset: Int) -> Int {
+        if byteCount == 2 {
+            bytes[offset] = 0x40 | UInt8((count - 1) >> 8)
+            bytes[offset + 1] = UInt8(truncatingIfNeeded: count - 1)
+        } else if byteCount == 1 {
+            bytes[offset] = UInt8(count - 1) | (value == 0 ? 0 : 0x80 | (value - 1) << 2)
+        }
+        return offset + byteCount
+    }
+}

@@ -1,0 +1,120 @@
+/// Changes a copy of a HyperLogLog, so that a corrupt value is refused before anything is stored.
+///
+/// The bytes of a sparse value depend on the order of its changes. Runs are split and joined at the
+/// same places as in Redis.
+struct HyperLogLogEditor {
+    struct Corrupt: Error {}
+
+    /// No valid value is longer: it has two bytes for each register.
+    private static let byteLimit = HyperLogLog.headerByteCount + 2 * HyperLogLog.registerCount
+
+    private(set) var bytes: [UInt8]
+    /// A sparse value becomes dense when it would grow beyond this.
+    private let sparseByteLimit: Int
+
+    /// - Parameter old: Nil begins an empty value.
+    init(_ old: HyperLogLog?, sparseByteLimit: Int) throws(Corrupt) {
+        guard old?.bytes.count ?? 0 <= Self.byteLimit else { throw Corrupt() }
+        bytes = old.map { Array($0.bytes) } ?? HyperLogLog.empty
+        self.sparseByteLimit = sparseByteLimit
+    }
+
+    var isDense: Bool { bytes[4] == 0 }
+
+    mutating func invalidateCount() { bytes[HyperLogLog.headerByteCount - 1] |= 0x80 }
+
+    /// Returns whether the register was lower.
+    @discardableResult
+    mutating func raise(_ register: HyperLogLog.Register) throws(Corrupt) -> Bool {
+        if !isDense {
+            if register.value <= SparseRun.valueLimit, let result = try raiseSparse(register) {
+                return result
+            }
+            try makeDense()
+        }
+        return bytes.withUnsafeMutableBytes { Self.raiseDense(register, in: $0) }
+    }
+
+    mutating func makeDense() throws(Corrupt) {
+        guard !isDense else { return }
+        var dense = Array(bytes[..<HyperLogLog.headerByteCount])
+        dense[4] = 0
+        dense += repeatElement(0, count: HyperLogLog.denseByteCount - dense.count)
+        let isValid = bytes.withUnsafeBytes { sparse in
+            dense.withUnsafeMutableBytes { dense in
+                HyperLogLog(sparse)!.forEachRun { run, value in
+                    guard value > 0 else { return }
+                    for index in run {
+                        Self.raiseDense(.init(index: index, value: value), in: dense)
+                    }
+                }
+            }
+        }
+        guard isValid else { throw Corrupt() }
+        bytes = dense
+    }
+
+    @discardableResult
+    private static func raiseDense(
+        _ register: HyperLogLog.Register, in bytes: UnsafeMutableRawBufferPointer
+    ) -> Bool {
+        guard let patch = HyperLogLog.densePatch(raising: register, in: .init(bytes)) else {
+            return false
+        }
+        bytes.storeBytes(of: patch.bytes, toByteOffset: patch.offset, as: UInt16.self)
+        return true
+    }
+
+    /// Nil if the value would become too long.
+    private mutating func raiseSparse(_ register: HyperLogLog.Register) throws(Corrupt) -> Bool? {
+        guard let (run, start, offset, previous) = findRun(of: register.index) else {
+            throw Corrupt()
+        }
+        guard register.value > run.value else { return false }
+        let before = SparseRun(value: run.value, count: register.index - start)
+        let after = SparseRun(value: run.value, count: run.count - before.count - 1)
+        let growth = before.byteCount + 1 + after.byteCount - run.byteCount
+        guard growth <= 0 || bytes.count + growth <= sparseByteLimit else { return nil }
+        bytes.replaceSubrange(
+            offset..<offset + run.byteCount, with: repeatElement(0, count: run.byteCount + growth))
+        var end = before.write(to: &bytes, at: offset)
+        end = SparseRun(value: register.value, count: 1).write(to: &bytes, at: end)
+        _ = after.write(to: &bytes, at: end)
+        joinRuns(from: previous)
+        return true
+    }
+
+    /// The run with the register, its first register, its offset, and the offset of the run before.
+    private func findRun(of index: Int) -> (SparseRun, Int, Int, Int)? {
+        bytes.withUnsafeBytes { bytes in
+            var (start, offset) = (0, HyperLogLog.headerByteCount)
+            var previous = offset
+            while let run = SparseRun(bytes, at: offset) {
+                if index < start &+ run.count { return (run, start, offset, previous) }
+                (start, previous, offset) = (start &+ run.count, offset, offset &+ run.byteCount)
+            }
+            return nil
+        }
+    }
+
+    /// Joins neighbours with the same value, in five steps.
+    private mutating func joinRuns(from start: Int) {
+        var offset = start
+        for _ in 0..<5 {
+            guard let run = run(at: offset), let next = self.run(at: offset + run.byteCount) else {
+                return
+            }
+            let count = run.count + next.count
+            if run.value > 0, run.value == next.value, count <= SparseRun.countLimit {
+                bytes.remove(at: offset)
+                _ = SparseRun(value: run.value, count: count).write(to: &bytes, at: offset)
+            } else {
+                offset += run.byteCount
+            }
+        }
+    }
+
+    private func run(at offset: Int) -> SparseRun? {
+        bytes.withUnsafeBytes { SparseRun($0, at: offset) }
+    }
+}

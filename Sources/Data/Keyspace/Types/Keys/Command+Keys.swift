@@ -1,0 +1,64 @@
+import RESPCodec
+
+extension Command {
+    /// The commands on keys of any type that came with feature level 5.
+    static let moreKeys = [
+        Command(
+            "rename", 3, [.write],
+            keys: [.at(1, [.readWrite, .access, .delete]), .at(2, [.overwrite, .update])],
+            [.keyspace, .write, .slow]
+        ) { $0.rename($1, replaces: true, into: &$2) },
+        Command(
+            "renamenx", 3, [.write, .fast],
+            keys: [.at(1, [.readWrite, .access, .delete]), .at(2, [.overwrite, .insert])],
+            [.keyspace, .write, .fast], mayTakeLong: true
+        ) { $0.rename($1, replaces: false, into: &$2) },
+        Command(
+            "copy", -3, [.write, .denyOOM],
+            keys: [.at(1, [.readOnly, .access]), .at(2, [.overwrite, .update])],
+            [.keyspace, .write, .slow]
+        ) { $0.copyKey($1, into: &$2) },
+        Command(
+            "move", 3, [.write, .fast], keys: [.at(1, [.readWrite, .access, .update])],
+            [.keyspace, .write, .fast]
+        ) { _, _, reply in reply.error("ERR MOVE is not allowed in cluster mode") },
+        Command(
+            "touch", -2, [.readOnly, .fast], keys: [.at(1, through: -1, [.readOnly])],
+            [.keyspace, .read, .fast], tips: [.requestMultiShard, .responseSum]
+        ) { $0.exists($1, touches: true, into: &$2) },
+        Command(
+            "expiretime", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
+            [.keyspace, .read, .fast]
+        ) { $0.ttl($1, unit: .seconds, isAbsolute: true, into: &$2) },
+        Command(
+            "pexpiretime", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly, .access])],
+            [.keyspace, .read, .fast]
+        ) { $0.ttl($1, unit: .milliseconds, isAbsolute: true, into: &$2) },
+        object("encoding") { entry, _, reply in
+            reply.bulk(
+                entry.isObject
+                    ? entry.object(as: ValueObject.self).encoding
+                    : entry.type.codec!.encoding(entry.value))
+        },
+        object("idletime") { entry, clock, reply in reply.integer(clock.idleSeconds(of: entry)) },
+        object("refcount") { _, _, reply in reply.integer(1) },
+        object("freq") { _, _, reply in
+            reply.error(
+                """
+                ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please \
+                note that when switching between policies at runtime LRU and LFU data will take \
+                some time to adjust.
+                """)
+        },
+    ]
+
+    private static func object(
+        _ name: StaticString,
+        _ write: @escaping @Sendable (Entry, AccessClock, inout ReplyWriter) -> Void
+    ) -> Command {
+        Command(
+            name, 3, [.readOnly], keys: [.at(2, [.readOnly])], [.keyspace, .read, .slow],
+            tips: [.nondeterministicOutput], in: "object"
+        ) { $0.inspect($1, into: &$2, write) }
+    }
+}

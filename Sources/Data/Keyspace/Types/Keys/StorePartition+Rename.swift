@@ -1,0 +1,84 @@
+import RESPCodec
+
+extension StorePartition {
+    /// `RENAME key newkey`, and `RENAMENX`. An object moves as it is.
+    mutating func rename(_ call: KeyspaceCall, replaces: Bool, into reply: inout ReplyWriter) {
+        guard let source = find(call, 1).entry else { return reply.error("ERR no such key") }
+        let place = find(call, 2)
+        let isMoved = place.entry == nil || replaces && place.entry != source
+        if isMoved {
+            transfer(source, object: source.isObject ? source.object() : nil, to: place, call)
+            discard(source)
+            propagate(call)
+        }
+        replaces ? reply.ok() : reply.integer(isMoved ? 1 : 0)
+    }
+
+    /// `COPY source destination [DB index] [REPLACE]`
+    mutating func copyKey(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let options = CopyOptions(call.arguments, into: &reply) else { return }
+        guard !call.arguments[1].elementsEqual(call.arguments[2]) else {
+            return reply.error("ERR source and destination objects are the same")
+        }
+        guard let source = find(call, 1).entry else { return reply.integer(0) }
+        let place = find(call, 2)
+        guard place.entry == nil || options.replaces else { return reply.integer(0) }
+        // The copy shares its chunks at first, but counts in full.
+        guard admitGrowth(source.byteCount, call, into: &reply) else { return }
+        let object = source.isObject ? source.object(as: ValueObject.self).copy() : nil
+        transfer(source, object: object, to: place, call)
+        propagate(call)
+        reply.integer(1)
+    }
+
+    /// Gives the key at position 2 the value and the expiry of the source.
+    private mutating func transfer(
+        _ source: Entry, object: ValueObject?, to place: Place, _ call: KeyspaceCall
+    ) {
+        let key = call.arguments[2]
+        let entry: Entry
+        if source.type == .string {
+            entry = setValue(source.value, of: key, in: call.slot, at: place)
+            removeExpiry(of: entry)
+        } else {
+            let value = object.map(StoredValue.object) ?? .packed(source.type, Array(source.value))
+            entry = put(value, of: key, in: call.slot)
+        }
+        if let when = contents.expiries.when(source) { setExpiry(of: entry, to: when) }
+    }
+}
+
+private struct CopyOptions {
+    private static let beyondInt32: StaticString =
+        "ERR value is out of range, value must between -2147483648 and 2147483647"
+
+    var replaces = false
+
+    /// The errors are those of a Redis Cluster with its default of 16 databases.
+    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+        var (position, database) = (3, Int64(0))
+        while position < frame.count {
+            if equalsIgnoringCase(frame[position], "replace") {
+                replaces = true
+            } else if equalsIgnoringCase(frame[position], "db"), position + 1 < frame.count {
+                position += 1
+                guard let index = integerArgument(frame[position], into: &reply) else { return nil }
+                guard (0..<16).contains(index) else {
+                    reply.error(
+                        Int32(exactly: index) == nil
+                            ? Self.beyondInt32 : "ERR DB index is out of range")
+                    return nil
+                }
+                database = index
+            } else {
+                reply.error("ERR syntax error")
+                return nil
+            }
+            position += 1
+        }
+        guard database == 0 else {
+            reply.error("ERR Copying to another database is not allowed in cluster mode")
+            return nil
+        }
+    }
+}

@@ -1,0 +1,170 @@
+import RESPCodec
+
+extension StorePartition {
+    /// `GETBIT key offset`
+    mutating func getbit(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let offset = bitOffsetArgument(call.arguments[2], into: &reply),
+            let place = find(call, 1, as: .string, into: &reply)
+        else { return }
+        reply.integer(Int(Bitmap(place.entry).field(at: offset, width: 1)))
+    }
+
+    /// `SETBIT key offset bit`
+    mutating func setbit(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let offset = bitOffsetArgument(call.arguments[2], into: &reply) else { return }
+        guard let bit = parseDecimal(call.arguments[3]), bit == 0 || bit == 1 else {
+            return reply.error("ERR bit is not an integer or out of range")
+        }
+        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        let grows = offset >= Bitmap(place.entry).count
+        guard var entry = pad(place, to: offset / 8 + 1, call, into: &reply) else { return }
+        let isFlipped = setBits(of: &entry, at: offset, width: 1, to: UInt64(bit))
+        if isFlipped || grows {
+            didChange(entry)
+            propagate(call)
+        }
+        reply.integer(isFlipped ? 1 - bit : bit)
+    }
+
+    /// `BITCOUNT key [start end [BYTE | BIT]]`
+    mutating func bitcount(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        let (frame, bitmap) = (call.arguments, Bitmap(place.entry))
+        guard place.entry != nil, frame.count > 2 else {
+            return reply.integer(bitmap.countOnes(in: 0..<bitmap.count))
+        }
+        guard frame.count == 4 || frame.count == 5 else { return reply.error("ERR syntax error") }
+        guard let start = integerArgument(frame[2], into: &reply),
+            let end = integerArgument(frame[3], into: &reply)
+        else { return }
+        guard start >= 0 || end >= 0 || start <= end else { return reply.integer(0) }
+        guard let unit = unitArgument(frame, 4, into: &reply) else { return }
+        reply.integer(bitmap.countOnes(in: bitmap.range(from: start, through: end, unit: unit)))
+    }
+
+    /// `BITPOS key bit [start [end [BYTE | BIT]]]`
+    mutating func bitpos(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let bit = integerArgument(frame[2], into: &reply) else { return }
+        guard bit == 0 || bit == 1 else {
+            return reply.error("ERR The bit argument must be 1 or 0.")
+        }
+        guard let place = find(call, 1, as: .string, into: &reply) else { return }
+        guard let entry = place.entry else { return reply.integer(-bit) }
+        guard frame.count <= 6 else { return reply.error("ERR syntax error") }
+        let (bitmap, hasEnd) = (Bitmap(entry), frame.count > 4)
+        guard let start = frame.count > 3 ? integerArgument(frame[3], into: &reply) : 0,
+            let unit = unitArgument(frame, 5, into: &reply),
+            let end = hasEnd ? integerArgument(frame[4], into: &reply) : -1
+        else { return }
+        let range = bitmap.range(from: start, through: end, unit: unit)
+        // Without an end, the zeros behind the string count too.
+        let fallback = bit == 0 && !hasEnd && !range.isEmpty ? bitmap.count : -1
+        reply.integer(bitmap.first(bit == 1, in: range) ?? fallback)
+    }
+
+    /// `BITOP (AND | OR | XOR | NOT) destination key [key ...]`
+    mutating func bitop(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let operation = BitOperation(call.arguments[1]) else {
+            return reply.error("ERR syntax error")
+        }
+        guard operation != .not || call.arguments.count == 4 else {
+            return reply.error("ERR BITOP NOT must be called with a single source key.")
+        }
+        var sources: [UnsafeRawBufferPointer] = []
+        for position in 3..<call.arguments.count {
+            guard let place = find(call, position, as: .string, into: &reply) else { return }
+            sources.append(Bitmap(place.entry).bytes)
+        }
+        let count = sources.reduce(0) { max($0, $1.count) }
+        let old = find(call, 2).entry
+        if count > 0 {
+            guard admitGrowth(count, call, into: &reply) else { return }
+            let result = operation.combine(sources, count: count)
+            put(.packed(.string, result), of: call.arguments[2], in: call.slot)
+            propagate(call)
+        } else if let old {
+            remove(old)
+        }
+        reply.integer(count)
+    }
+}
+
+private enum BitOperation {
+    case and, or, xor, not
+
+    init?(_ name: UnsafeRawBufferPointer) {
+        let names: [(StaticString, Self)] = [
+            ("and", .and), ("or", .or), ("xor", .xor), ("not", .not),
+        ]
+        guard let known = names.first(where: { equalsIgnoringCase(name, $0.0) }) else { return nil }
+        self = known.1
+    }
+
+    /// Shorter sources count as padded with zeros.
+    func combine(_ sources: [UnsafeRawBufferPointer], count: Int) -> [UInt8] {
+        var result = [UInt8](repeating: self == .and || self == .not ? 0xFF : 0, count: count)
+        result.withUnsafeMutableBytes { result in
+            var end = count
+            for source in distinct(sources) {
+                switch self {
+                case .or: for index in source.indices { result[index] |= source[index] }
+                case .xor, .not: for index in source.indices { result[index] ^= source[index] }
+                case .and:
+                    for index in source.indices { result[index] &= source[index] }
+                    end = min(end, source.count)
+                }
+            }
+            for index in end..<count { result[index] = 0 }
+        }
+        return result
+    }
+
+    /// Leaves out repetitions, so that a short request cannot read a large value many times.
+    private func distinct(_ sources: [UnsafeRawBufferPointer]) -> [UnsafeRawBufferPointer] {
+        let sorted = sources.sorted {
+            Int(bitPattern: $0.baseAddress) < Int(bitPattern: $1.baseAddress)
+        }
+        return sorted.reduce(into: []) { kept, source in
+            guard let last = kept.last, last.baseAddress == source.baseAddress else {
+                return kept.append(source)
+            }
+            if self == .xor { kept.removeLast() }
+        }
+    }
+}
+
+extension Bitmap {
+    /// - Parameter unit: The number of bits for each position.
+    fileprivate func range(from start: Int64, through end: Int64, unit: Int) -> Range<Int> {
+        let range = stringRange(from: start, through: end, count: count / unit)
+        return range.lowerBound * unit..<range.upperBound * unit
+    }
+}
+
+/// Reads the optional `BYTE` or `BIT` as a number of bits.
+private func unitArgument(
+    _ frame: CommandFrame, _ position: Int, into reply: inout ReplyWriter
+) -> Int? {
+    if position >= frame.count || equalsIgnoringCase(frame[position], "byte") { return 8 }
+    if equalsIgnoringCase(frame[position], "bit") { return 1 }
+    reply.error("ERR syntax error")
+    return nil
+}
+
+/// Reads the position of a bit; writes the error and returns nil when no string can have it.
+///
+/// - Parameter width: Allows `#n`, which counts in fields of so many bits.
+func bitOffsetArgument(
+    _ text: UnsafeRawBufferPointer, width: Int? = nil, into reply: inout ReplyWriter
+) -> Int? {
+    let scale = text.first == UInt8(ascii: "#") ? width : nil
+    let digits = UnsafeRawBufferPointer(rebasing: text.dropFirst(scale == nil ? 0 : 1))
+    let allowed = 0..<StorePartition.valueByteLimit * 8
+    if let number = parseDecimal(digits).map({ Int($0) }), allowed.contains(number) {
+        let offset = number * (scale ?? 1)
+        if allowed.contains(offset) { return offset }
+    }
+    reply.error("ERR bit offset is not an integer or out of range")
+    return nil
+}

@@ -1,0 +1,102 @@
+import EmberCluster
+import Keyspace
+import RESPCodec
+import RedisTools
+import Testing
+
+/// What the random requests of the grammar do not reach.
+@Suite struct StringCommandTests {
+    private func expectRepliesOfRedis(to requests: [[String]]) throws {
+        let redis = try RedisServer(isCluster: false)
+        var store = StoreHarness()
+        store.usesOneSlot = true
+        for request in requests {
+            let expected = try redis.replies(to: [request.map { Array($0.utf8) }])
+            #expect(
+                store.send(request) == String(decoding: expected, as: UTF8.self),
+                "\(request.prefix(6).map { $0.prefix(40) })")
+        }
+    }
+
+    @Test func `LCS finds the subsequence of Redis, whichever string is longer`() throws {
+        var random = TestGenerator(seed: 1)
+        var requests: [[String]] = []
+        for round in 0..<40 {
+            for key in ["a", "b"] {
+                let letters = (0..<random.below(200)).map { _ in "\(random.below(2 + round % 8))" }
+                requests.append(["SET", key, letters.joined()])
+            }
+            requests += [["LCS", "a", "b"], ["LCS", "b", "a", "IDX", "WITHMATCHLEN"]]
+        }
+        requests += [["SETRANGE", "a", "11584", "x"], ["LCS", "a", "a", "LEN"]]
+        try expectRepliesOfRedis(to: requests)
+    }
+
+    @Test func `bits are found and counted across words`() throws {
+        var random = TestGenerator(seed: 2)
+        var requests = [["SETBIT", "0", "700", "0"]]
+        for _ in 0..<60 {
+            requests += [
+                ["SETBIT", "0", "\(random.below(700))", "1"], ["BITOP", "NOT", "1", "0"],
+            ]
+            let range = ["\(random.below(400))", "\(random.below(800))", "BIT"]
+            requests += [["BITPOS", "0", "1"] + range, ["BITPOS", "1", "0"] + range]
+            requests.append(["BITCOUNT", "1"] + range)
+        }
+        requests += [["BITOP", "XOR", "2", "0", "1", "0", "1", "1"], ["BITCOUNT", "2"]]
+        try expectRepliesOfRedis(to: requests)
+    }
+
+    @Test func `fields overflow as in Redis`() throws {
+        var requests: [[String]] = []
+        for type in ["i1", "u1", "i8", "u8", "i63", "u63", "i64"] {
+            for overflow in ["WRAP", "SAT", "FAIL"] {
+                let steps = [Int64.max, 1, .min, .min, -1, 200, .min + 127, .min + 128].flatMap {
+                    ["INCRBY", type, "5", "\($0)", "SET", type, "5", "\($0)", "GET", type, "5"]
+                }
+                requests.append(["BITFIELD", "k", "OVERFLOW", overflow] + steps)
+            }
+        }
+        try expectRepliesOfRedis(to: requests)
+    }
+
+    @Test func `reads and writes end the idle time of a key, and questions about it do not`() {
+        var store = StoreHarness()
+        _ = store.send("SET", "k", "v")
+        for line in ["EXISTS k", "TYPE k", "TTL k", "EXPIRETIME k", "MEMORY USAGE k"] {
+            store.now += 1_000
+            _ = store.send(line: line)
+        }
+        #expect(store.send(line: "OBJECT IDLETIME k") == ":5\r\n")
+        for line in ["GET k", "TOUCH k", "APPEND k \(String(repeating: "v", count: 99))"] {
+            store.now += 9_000
+            _ = store.send(line: line)
+            store.now += 2_000
+            #expect(store.send(line: "OBJECT IDLETIME k") == ":2\r\n", "\(line)")
+        }
+        store.now -= 5_000
+        #expect(store.send(line: "OBJECT IDLETIME k") == ":0\r\n")
+
+        let payload = Array("v".utf8).withUnsafeBytes { ValuePayload.dump($0) }
+        let words = ["RESTORE", "r", "0", "", "IDLETIME", "1000"].map { Array($0.utf8) }
+        _ = store.send(bytes: words.map { $0.isEmpty ? payload : $0 })
+        #expect(store.send(line: "OBJECT IDLETIME r") == ":1000\r\n")
+    }
+
+    @Test func `a key from a primary is idle since its arrival`() throws {
+        let primary = StoreHarness()
+        let tape = EffectTape()
+        primary.keyspace.setSink(tape)
+        _ = primary.send("SET", "k", "v")
+        for isTickFirst in [true, false] {
+            var replica = StoreHarness()
+            if isTickFirst { replica.keyspace.tickAccessClock(at: replica.now - 60_000) }
+            if isTickFirst { replica.keyspace.tickAccessClock(at: replica.now) }
+            var reader = EffectReader()
+            _ = try tape.bytes.withUnsafeBytes { try reader.apply($0, to: replica.keyspace) }
+            replica.keyspace.tickAccessClock(at: replica.now)
+            replica.now += 7_000
+            #expect(replica.send(line: "OBJECT IDLETIME k") == ":7\r\n")
+        }
+    }
+}
