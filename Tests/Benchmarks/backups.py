@@ -188,6 +188,10 @@ def fill(arguments, directory, work):
             work(cluster)
             seconds = time.monotonic() - start
             run(*emberctl(cluster), "wait", "--healthy")
+        copies = sum(int(re.search(rb"sync_full:(\d+)", ask(port, "INFO", "stats"))[1])
+                     for port in cluster.ports)
+        if copies > 2:
+            report("a replica fell behind and copied all keys again, which takes more memory")
         nodes = [memory_mb(port) | {"growth": peak - idle}
                  for port, peak, idle in zip(cluster.ports, highest, before)]
         sizes = [int(ask(port, "DBSIZE")[1:]) for port in set(owners(cluster.base_port))]

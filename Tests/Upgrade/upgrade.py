@@ -2,6 +2,7 @@
 version. Each step commits a change and writes a key on every node. Every change of an earlier step
 must still be there on every node, and no node may refuse what another one says."""
 
+import binascii
 import json
 import pathlib
 import re
@@ -16,7 +17,7 @@ from bench import Server, Trouble, ask, free_ports, wait_until  # noqa: E402
 
 SLOTS = 16_384
 # The highest feature level of the new version.
-LEVEL = 4
+LEVEL = 5
 
 
 class Node:
@@ -139,13 +140,44 @@ class Upgrade:
         self.hold_back(second)
         first.start(self.new)
         self.step("all nodes are new")
+        if f"feature level {LEVEL}".encode() not in (reply := self.write_hash()):
+            raise Trouble(f"a hash is not refused below its level: {reply}")
+        self.refuse_hash()
         status, reply = second.call("PUT", "/v1/cluster/feature_level", {"level": LEVEL})
         if status != 200 or reply["level"] != LEVEL:
             raise Trouble(f"the level does not rise: {reply}")
         self.step("the feature level has risen")
+        wait_until(lambda: self.write_hash().startswith(b":"), "no hash is taken")
         first.start(self.new)
         self.step("a node has restarted above the first level")
+        wait_until(lambda: self.write_hash() == b":0\r\n", "the hash is gone after a restart")
         self.refuse_old(first)
+
+    def write_hash(self):
+        """The reply of the first node, to a key of its slots."""
+        replies = (ask(self.nodes[0].port, "HSET", f"hash{i}", "a", "1") for i in range(1_000))
+        return next(reply for reply in replies if not reply.startswith(b"-MOVED"))
+
+    def refuse_hash(self):
+        print("- a new node with a hash is refused", flush=True)
+        node = Node("with-hash", self.stranger.port, self.folder)
+        try:
+            node.start(self.new)
+            # The first step has taken slot 100 from the cluster.
+            wait_until(
+                lambda: ask(node.port, "CLUSTER", "ADDSLOTS", "100").startswith(b"+OK"),
+                "the new node takes no slot")
+            key = next(
+                f"k{i}" for i in range(10**6) if binascii.crc_hqx(b"k%d" % i, 0) % SLOTS == 100)
+            wait_until(
+                lambda: ask(node.port, "HSET", key, "a", "1").startswith(b":"),
+                "the new node takes no hash")
+            target = {"address": f"127.0.0.1:{node.port}"}
+            _, job = self.nodes[1].call("POST", "/v1/nodes?wait=30s", target)
+            if "keys other than strings" not in json.dumps(job):
+                raise Trouble(f"a node with a hash was not refused: {job}")
+        finally:
+            node.stop()
 
     def hold_back(self, node):
         """The old node is named, and the level stays."""
