@@ -18,7 +18,7 @@ final class EffectTape: EffectSink, @unchecked Sendable {
 }
 
 /// The commands of each unit since the last call, as `slot: WORD WORD; WORD …`.
-private struct TapeText {
+struct TapeText {
     private var position = 0
 
     mutating func next(_ tape: EffectTape) -> [String] {

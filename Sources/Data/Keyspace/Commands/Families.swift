@@ -15,6 +15,7 @@ extension Command {
         moreKeys,
         bitmaps,
         hyperLogLogs,
+        lists,
     ]
 
     /// The number of commands that all binaries know.

@@ -34,7 +34,7 @@ package enum ValueType: UInt8, Hashable, Sendable {
     var codec: ValueCodec? {
         switch self {
         case .string: .string
-        case .list: nil
+        case .list: .list
 
         case .set: nil
 

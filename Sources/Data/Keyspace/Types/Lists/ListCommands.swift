@@ -1,0 +1,102 @@
+// The commands on lists, as Redis 7.0.15 describes them.
+
+extension Command {
+    static let lists = listPushes + listItems + listPops + blockingListPops
+
+    private static let pushed: [KeySpec] = [.at(1, [.readWrite, .insert])]
+    private static let popAccess: KeyAccess = [.readWrite, .access, .delete]
+    private static let moved: [KeySpec] = [.at(1, popAccess), .at(2, [.readWrite, .insert])]
+
+    /// The keys behind their number at this position.
+    private static func popped(countedAt position: Int) -> [KeySpec] {
+        [KeySpec(.index(position), .counted(count: 0, first: 1, step: 1), popAccess)]
+    }
+
+    private static let listPushes = [
+        Command("lpush", -3, [.write, .denyOOM, .fast], keys: pushed, [.write, .list, .fast]) {
+            $0.lpush($1, at: .head, into: &$2)
+        },
+        Command("rpush", -3, [.write, .denyOOM, .fast], keys: pushed, [.write, .list, .fast]) {
+            $0.lpush($1, at: .tail, into: &$2)
+        },
+        Command("lpushx", -3, [.write, .denyOOM, .fast], keys: pushed, [.write, .list, .fast]) {
+            $0.lpush($1, at: .head, creates: false, into: &$2)
+        },
+        Command("rpushx", -3, [.write, .denyOOM, .fast], keys: pushed, [.write, .list, .fast]) {
+            $0.lpush($1, at: .tail, creates: false, into: &$2)
+        },
+    ]
+
+    private static let listItems = [
+        Command("llen", 2, [.readOnly, .fast], keys: [.at(1, [.readOnly])], [.read, .list, .fast]) {
+            $0.llen($1, into: &$2)
+        },
+        Command(
+            "lindex", 3, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .list, .slow]
+        ) { $0.lindex($1, into: &$2) },
+        Command(
+            "lrange", 4, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .list, .slow]
+        ) { $0.lrange($1, into: &$2) },
+        Command(
+            "lpos", -3, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .list, .slow],
+            mayTakeLong: true
+        ) { $0.lpos($1, into: &$2) },
+        Command(
+            "lset", 4, [.write, .denyOOM], keys: [.at(1, [.readWrite, .update])],
+            [.write, .list, .slow]
+        ) { $0.lset($1, into: &$2) },
+        Command(
+            "linsert", 5, [.write, .denyOOM], keys: pushed, [.write, .list, .slow],
+            mayTakeLong: true
+        ) { $0.linsert($1, into: &$2) },
+        Command(
+            "lrem", 4, [.write], keys: [.at(1, [.readWrite, .delete])], [.write, .list, .slow],
+            mayTakeLong: true
+        ) { $0.lrem($1, into: &$2) },
+        Command(
+            "ltrim", 4, [.write], keys: [.at(1, [.readWrite, .delete])], [.write, .list, .slow],
+            mayTakeLong: true
+        ) { $0.ltrim($1, into: &$2) },
+    ]
+
+    private static let listPops = [
+        Command("lpop", -2, [.write, .fast], keys: [.at(1, popAccess)], [.write, .list, .fast]) {
+            $0.lpop($1, at: .head, into: &$2)
+        },
+        Command("rpop", -2, [.write, .fast], keys: [.at(1, popAccess)], [.write, .list, .fast]) {
+            $0.lpop($1, at: .tail, into: &$2)
+        },
+        Command("lmpop", -4, [.write], keys: popped(countedAt: 1), [.write, .list, .slow]) {
+            $0.lmpop($1, blocks: false, into: &$2)
+        },
+        Command("lmove", 5, [.write, .denyOOM], keys: moved, [.write, .list, .slow]) {
+            $0.lmove($1, into: &$2)
+        },
+        Command("rpoplpush", 3, [.write, .denyOOM], keys: moved, [.write, .list, .slow]) {
+            $0.lmove($1, from: .tail, to: .head, blocks: false, into: &$2)
+        },
+    ]
+
+    private static let blockingListPops = [
+        Command(
+            "blpop", -3, [.write, .noScript, .blocking], keys: [.at(1, through: -2, popAccess)],
+            [.write, .list, .slow, .blocking]
+        ) { $0.blpop($1, at: .head, into: &$2) },
+        Command(
+            "brpop", -3, [.write, .noScript, .blocking], keys: [.at(1, through: -2, popAccess)],
+            [.write, .list, .slow, .blocking]
+        ) { $0.blpop($1, at: .tail, into: &$2) },
+        Command(
+            "blmpop", -5, [.write, .blocking], keys: popped(countedAt: 2),
+            [.write, .list, .slow, .blocking]
+        ) { $0.lmpop($1, blocks: true, into: &$2) },
+        Command(
+            "blmove", 6, [.write, .denyOOM, .noScript, .blocking], keys: moved,
+            [.write, .list, .slow, .blocking]
+        ) { $0.lmove($1, into: &$2) },
+        Command(
+            "brpoplpush", 4, [.write, .denyOOM, .noScript, .blocking], keys: moved,
+            [.write, .list, .slow, .blocking]
+        ) { $0.lmove($1, from: .tail, to: .head, blocks: true, into: &$2) },
+    ]
+}
