@@ -47,6 +47,21 @@ import TransportSecurity
         return try Tool(["redis-cli"] + server + shown + ["PING"]).finish().text
     }
 
+    @Test func `a blocked client is served, and is not popped for when it has gone`() async throws {
+        let settings = TLSSettings(showing: try authority.issue(), trusting: authority.file)
+        try await withTLSNode(settings) { node, _ in
+            let (client, worker) = try await (node.client(), connect(node))
+            try await worker.send("BLPOP k 0\r\nBLPOP k 0\r\nLPOP k\r\n")
+            try await client.waitForInfo("blocked_clients", toBe: "1")
+            try await client.expectInline("LPUSH k a", is: ":1\r\n")
+            try await worker.expectReply(is: "*2\r\n$1\r\nk\r\n$1\r\na\r\n")
+            try await worker.close()
+            try await client.waitForInfo("connected_clients", toBe: "1")
+            try await client.expectInline("LPUSH k b", is: ":1\r\n")
+            try await client.expectInline("LLEN k", is: ":1\r\n")
+        }
+    }
+
     @Test func `a certificate that names a user logs its client in`() async throws {
         var settings = try authority.nodeSettings(clients: .optional)
         settings.userField = .commonName

@@ -139,5 +139,6 @@ private let clientHelp = [
     "SETINFO (LIB-NAME|LIB-VER) value", "    What the client library says of itself.",
     "SETNAME name", "    Names this connection.",
     "TRACKING OFF", "    Accepted; tracking cannot be switched on.",
+    "UNBLOCK id [TIMEOUT|ERROR]", "    Ends the wait of a blocked connection.",
     "UNPAUSE", "    Ends a pause.",
 ]

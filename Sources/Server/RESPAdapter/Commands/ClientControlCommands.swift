@@ -87,6 +87,35 @@ enum ClientControlCommands {
         }
     }
 
+    // MARK: UNBLOCK
+
+    /// `CLIENT UNBLOCK id [TIMEOUT|ERROR]`
+    static func unblock(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard request.count <= 4 else {
+            throw .line(
+                "ERR unknown subcommand or wrong number of arguments for 'unblock'. Try CLIENT HELP."
+            )
+        }
+        let isError = request.count == 4 && request.has("error", at: 3)
+        guard isError || request.count == 3 || request.has("timeout", at: 3) else {
+            throw .line("ERR CLIENT UNBLOCK reason should be TIMEOUT or ERROR")
+        }
+        let id = UInt64(clamping: try request.integer(at: 2))
+        guard let other = request.server.registry.client(id: id),
+            other.isBlocked.load(ordering: .relaxed)
+        else { return reply.integer(0) }
+        let channel = other.channel
+        let unblocked = channel.eventLoop.submit {
+            try channel.pipeline.syncOperations.handler(type: RESPConnection.self)
+                .unblock(withError: isError)
+        }
+        guard !client.isInExec else { return reply.integer(1) }
+        client.answerLater(
+            PendingReply { _ in .integer((try? await unblocked.get()) == true ? 1 : 0) })
+    }
+
     // MARK: PAUSE
 
     /// `CLIENT PAUSE milliseconds [WRITE|ALL]`

@@ -167,6 +167,9 @@ extension ServerCommand {
             "trackinginfo", 2, [.noScript, .always], .slowConnection, isListed: false,
             .now(ClientCommands.trackingInfo)),
         Row(
+            "unblock", -3, [.admin, .noScript, .always], [.slowAdmin, .connection],
+            .client(ClientControlCommands.unblock)),
+        Row(
             "unpause", 2, [.admin, .noScript, .always], [.slowAdmin, .connection],
             .client(ClientControlCommands.unpause)),
     ]

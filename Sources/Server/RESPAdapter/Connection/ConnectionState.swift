@@ -10,7 +10,7 @@ import Synchronization
 struct ConnectionState: ~Copyable {
     /// Where the connection is with its requests.
     ///
-    ///     serving ⇄ waiting        for the reply of a command that answers later
+    ///     serving ⇄ waiting        for the reply of a command that answers later, or for keys
     ///     serving ⇄ yielding       complete requests wait: other connections have their turn, or
     ///                              this node expects a lease, or a slot changes hands
     ///     serving → closing        QUIT, or a request that cannot be read: flush, then close
@@ -42,6 +42,8 @@ struct ConnectionState: ~Copyable {
     var isTLS = false
     /// Set by a request that cannot be executed yet. It stays in the input.
     var isPostponed = false
+    /// The size of the last such request.
+    var postponedByteCount = 0
     /// Input that waits: an unfinished request, or requests behind one that answers later.
     var backlog = ByteBuffer()
     /// The backlog, while complete requests in it wait.
@@ -52,6 +54,8 @@ struct ConnectionState: ~Copyable {
     var incompleteInput = MemoryShare()
     /// Queued commands and watches.
     var sessionMemory = MemoryShare()
+    /// The command that waits for keys.
+    var waiterMemory = MemoryShare()
     /// Whether a reply that is written and not released acknowledges a write.
     var acknowledgesWrite = false
     /// Replies that wait in the I/O thread until their effects are safe, and their size. The
@@ -84,10 +88,16 @@ struct ConnectionState: ~Copyable {
     var isInTransaction = false
     /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.
     var isInExec = false
-    /// The last blocking command. It is cancelled when the client's input ends.
+    /// The last `WAIT`. It is cancelled when the client's input ends.
     var wait: Task<Void, Never>?
-    /// Set while ``wait`` has not ended.
+    /// Set while ``wait`` has not ended, or a command waits for keys.
     var isBlocked = false
+    /// Whether `CLIENT UNBLOCK` has asked for an error in place of the reply of ``wait``.
+    var isUnblockedWithError = false
+    /// Nil until the client sends a command that may wait for keys.
+    var blocking: BlockingState?
+    /// The waiter of ``blocking``. Each call carries it, without counting references.
+    var waiter: Unmanaged<Waiter>?
     /// The command that answers later, unless it is a blocking one.
     var lateCall: LateCall?
     /// The commands of a transaction that answers later.

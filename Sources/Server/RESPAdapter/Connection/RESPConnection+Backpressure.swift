@@ -107,6 +107,16 @@ extension RESPConnection {
         (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0
     }
 
+    func cutOffBlocked(_ context: ChannelHandlerContext) {
+        server.logger.warning(
+            "connection closed: too many requests wait behind a blocked command",
+            metadata: [
+                "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
+                "held_request_bytes": .stringConvertible(state.pointee.backlog.readableBytes),
+            ])
+        context.close(promise: nil)
+    }
+
     private func cutOff(_ context: ChannelHandlerContext, unread: Int) {
         server.logger.warning(
             "connection closed: the client sends requests and does not read the replies",

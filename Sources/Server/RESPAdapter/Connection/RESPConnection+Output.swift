@@ -111,7 +111,7 @@ extension RESPConnection {
     }
 
     @inline(never)
-    private func closeWithoutReply(_ context: ChannelHandlerContext) {
+    func closeWithoutReply(_ context: ChannelHandlerContext) {
         state.pointee.phase = .closing
         server.logger.notice(
             "connection closed without a reply: the lease ended, or the write is not kept",
@@ -138,6 +138,8 @@ extension RESPConnection {
         if isWritable { countUnread(0) } else if isOutputTooLarge(context) { return }
         state.pointee.isOutputFull = !isWritable
         let pauses = !mayReadAhead() || !isWritable && !mayHoldMore(context)
+        // Behind bytes that are not read, the end of the connection may never arrive.
+        if blockedWaiter != nil, !mayReadAhead() { return cutOffBlocked(context) }
         guard pauses != state.pointee.isReadingPaused else { return }
         state.pointee.isReadingPaused = pauses
         try? context.channel.syncOptions?.setOption(.autoRead, value: !pauses)

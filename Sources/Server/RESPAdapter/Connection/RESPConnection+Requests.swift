@@ -39,6 +39,7 @@ extension RESPConnection {
                 if let id { dispatch(id, frame) }
                 if connection.pointee.phase != .serving, connection.pointee.isPostponed {
                     connection.pointee.isPostponed = false
+                    connection.pointee.postponedByteCount = count
                     if !isLoggedIn, refusesToHold(rest.count) { consumed = input.count }
                     pause = .phaseChanged
                     break reading
@@ -140,13 +141,15 @@ extension RESPConnection {
     /// again.
     @inline(__always)
     private func dispatch(_ id: CommandID, _ frame: CommandFrame) {
-        guard state.pointee.access.isUnrestricted || permits(id, frame) else { return }
+        guard state.pointee.access.isUnrestricted || permits(id, frame) else {
+            return releaseWaiter()
+        }
         if state.pointee.isInTransaction || state.pointee.options.isAsking
             || thread.state.pointee.pause != nil
         {
             executeInContext(id, frame)
         } else if id.isKeyed {
-            executeKeyed(id, frame)
+            if id.mayBlock { executeBlocking(id, frame) } else { executeKeyed(id, frame) }
         } else {
             executeOther(id, frame)
         }
@@ -159,7 +162,7 @@ extension RESPConnection {
         if state.pointee.isInTransaction {
             executeInTransaction(id, frame)
         } else if id.isKeyed {
-            executeKeyed(id, frame)
+            if id.mayBlock { executeBlocking(id, frame) } else { executeKeyed(id, frame) }
         } else {
             executeOther(id, frame)
         }
@@ -190,11 +193,10 @@ extension RESPConnection {
     }
 
     @inline(__always)
-    private func executeKeyed(_ id: CommandID, _ frame: CommandFrame) {
+    func executeKeyed(_ id: CommandID, _ frame: CommandFrame) {
         let shared = thread.state
         guard case .slot(let slot) = shared.pointee.commands.routing(of: frame, for: id) else {
-            return shared.pointee.reply.error(
-                "CROSSSLOT Keys in request don't hash to the same slot")
+            return executeWithoutSlot(id, frame)
         }
         // The usual case of `gate.admits(slot)`, which the compiler does not inline here.
         guard shared.pointee.gate.isClear, shared.pointee.gate.routing.isOwnedHere(slot) else {
@@ -203,6 +205,29 @@ extension RESPConnection {
         executeInKeyspace(id, frame, slot)
         // `APPEND` sometimes copies the whole value, even for a few new bytes.
         if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
+    }
+
+    /// A request that names the number of its keys wrongly gets the error of its command.
+    @inline(never)
+    private func executeWithoutSlot(_ id: CommandID, _ frame: CommandFrame) {
+        let shared = thread.state
+        guard shared.pointee.commands.routing(of: frame, for: id) == .anywhere else {
+            return shared.pointee.reply.error(
+                "CROSSSLOT Keys in request don't hash to the same slot")
+        }
+        server.keyspace.execute(makeCall(id, frame, HashSlot(0)!), into: &shared.pointee.reply)
+    }
+
+    @inline(__always)
+    private func makeCall(
+        _ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot, diskByteLimit: Int? = nil
+    ) -> KeyspaceCall {
+        let shared = thread.state
+        var call = KeyspaceCall(
+            id, frame, slot: slot, now: shared.pointee.wallMilliseconds,
+            diskByteLimit: diskByteLimit ?? shared.pointee.gate.writeByteLimit)
+        call.waiter = state.pointee.waiter
+        return call
     }
 
     /// Commands for slots that this node does not serve. A replica answers reads after `READONLY`.
@@ -221,8 +246,7 @@ extension RESPConnection {
         let isCopy = readsCopies && !id.isWrite && shared.pointee.gate.mayReadCopy(of: slot)
         if shared.pointee.gate.mustWait, !isCopy { return postpone() }
         // Without a lease a read must store nothing, as `PFCOUNT` would.
-        let call = KeyspaceCall(
-            id, frame, slot: slot, now: shared.pointee.wallMilliseconds, diskByteLimit: 0)
+        let call = makeCall(id, frame, slot, diskByteLimit: 0)
         guard !id.isWrite, isCopy || shared.pointee.gate.mayReadWhenDown(slot),
             server.keyspace.read(call, isCopy: isCopy, into: &shared.pointee.reply)
         else { return shared.pointee.gate.refuse(slot, into: &shared.pointee.reply) }
@@ -230,9 +254,7 @@ extension RESPConnection {
 
     private func executeInOpenSlot(_ id: CommandID, _ frame: CommandFrame, by route: OpenRoute) {
         let shared = thread.state
-        let call = KeyspaceCall(
-            id, frame, slot: route.id, now: shared.pointee.wallMilliseconds,
-            diskByteLimit: shared.pointee.gate.writeByteLimit)
+        let call = makeCall(id, frame, route.id)
         let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
         let admission = gate.execute(
             call, by: route, isAsking: state.pointee.options.isAsking, in: server.keyspace,
@@ -246,9 +268,7 @@ extension RESPConnection {
     @inline(__always)
     private func executeInKeyspace(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
         let shared = thread.state
-        let call = KeyspaceCall(
-            id, frame, slot: slot, now: shared.pointee.wallMilliseconds,
-            diskByteLimit: shared.pointee.gate.writeByteLimit)
+        let call = makeCall(id, frame, slot)
         // A short `RESTORE` can have a large value.
         if id.isKeyspaceWrite,
             frame.byteCount >= shared.pointee.gate.writeByteLimit || id.mayTakeLong,

@@ -113,6 +113,7 @@ extension RESPConnection {
     func setBlocked(_ isBlocked: Bool) {
         guard isBlocked != state.pointee.isBlocked else { return }
         state.pointee.isBlocked = isBlocked
+        info.isBlocked.store(isBlocked, ordering: .relaxed)
         server.statistics.blockedClients.wrappingAdd(isBlocked ? 1 : -1, ordering: .relaxed)
     }
 

@@ -137,6 +137,9 @@ extension RESPConnection {
             state.pointee.phase == .waiting, "a late reply in phase \(state.pointee.phase)")
         state.pointee.phase = .serving
         thread.state.pointee.reply.version = state.pointee.options.version
+        let result =
+            state.pointee.isUnblockedWithError ? .success(.error(Self.unblockedError)) : result
+        state.pointee.isUnblockedWithError = false
         compose(result)
         endLateCall(with: result)
         keepOrDropReply(since: 0)

@@ -59,6 +59,9 @@ final class RESPConnection: ChannelInboundHandler {
     func handlerRemoved(context: ChannelHandlerContext) {
         state.pointee.context = nil
         state.pointee.wait?.cancel()
+        releaseWaiter()
+        // The waiter refers to this connection.
+        (state.pointee.waiter, state.pointee.blocking) = (nil, nil)
         endLateCall(with: nil)
         endLimits()
         Client(self).endSession()
@@ -113,7 +116,10 @@ final class RESPConnection: ChannelInboundHandler {
             info.details.withLock { $0.certificateName = established.certificateName }
             return logOut()
         }
-        if event is AccessChanged { return closeIfRevoked(context) }
+        if event is AccessChanged {
+            closeIfRevoked(context)
+            return resumeWait()
+        }
         // A client that sends nothing more still gets all replies, also to requests that wait
         // because it reads slowly. If the client is gone completely, writing the replies fails.
         let isInputClosed = event as? ChannelEvent == .inputClosed
@@ -125,6 +131,7 @@ final class RESPConnection: ChannelInboundHandler {
             state.pointee.phase = .closing
             finishBatch(context)
         }
+        resumeWait()
         if isInputClosed { endWaits(context) }
     }
 

@@ -27,6 +27,8 @@ final class ClientInfo: Sendable {
     private let activeAt: Atomic<Int64>
     /// Number of queued commands; -1 outside of a transaction.
     let transactionLength = Atomic<Int>(-1)
+    /// Whether a command waits for keys, or `WAIT` for replicas.
+    let isBlocked = Atomic<Bool>(false)
     private let commandCode = Atomic<UInt16>(CommandID.hello.rawValue)
 
     init(id: UInt64, channel: any Channel, isTLS: Bool, at now: Instant) {
@@ -58,10 +60,11 @@ final class ClientInfo: Sendable {
         let age = since.duration(to: now).components.seconds
         let idle = max(0, now.nanoseconds - activeAt.load(ordering: .relaxed)) / 1_000_000_000
         let queued = transactionLength.load(ordering: .relaxed)
+        let flags = isBlocked.load(ordering: .relaxed) ? "b" : queued < 0 ? "N" : "x"
         let command = ServerCommand.table[CommandID(rawValue: commandCode.load(ordering: .relaxed))]
         return """
             id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(details.name) age=\(age) \
-            idle=\(idle) flags=\(queued < 0 ? "N" : "x") db=0 sub=0 psub=0 ssub=0 \
+            idle=\(idle) flags=\(flags) db=0 sub=0 psub=0 ssub=0 \
             multi=\(queued) qbuf=0 qbuf-free=0 argv-mem=0 \
             multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r \
             cmd=\(command.fullName) user=\(details.user) redir=-1 resp=\(details.version) \
@@ -90,6 +93,8 @@ final class ConnectionRegistry: Sendable {
     init(limit: Int) { self.limit = limit }
 
     var count: Int { state.withLock { $0.clients.count } }
+
+    func client(id: UInt64) -> ClientInfo? { state.withLock { $0.clients[id] } }
 
     /// In order of their ids.
     var clients: [ClientInfo] {

@@ -71,6 +71,11 @@ final class IOThread: @unchecked Sendable {
             primarySince = gate.routing.primarySince
             acknowledgesWrite = false
         }
+
+        /// ``reply`` is about to get what another thread has composed under this lease.
+        mutating func depend(on lease: ReplyLease) {
+            (replyLease, primarySince, dependsOnKeys) = (lease, lease.primarySince, true)
+        }
     }
 
     /// Above these a buffer is not kept for the next turn: together, 2 MiB for each loop.
@@ -109,7 +114,10 @@ final class IOThread: @unchecked Sendable {
     func followTopology() {
         let reader = server.serving.readers.add { [weak self] in
             guard let thread = self else { return }
-            thread.eventLoop.execute { thread.refresh() }
+            thread.eventLoop.execute {
+                thread.refresh()
+                thread.waits.checkBlocked()
+            }
         }
         eventLoop.execute {
             self.state.pointee.gate.report(as: reader)

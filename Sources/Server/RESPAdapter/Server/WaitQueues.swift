@@ -27,6 +27,9 @@ final class WaitQueues {
     private var throttled: [RESPConnection] = []
     /// Connections that `CLIENT PAUSE` holds back.
     private var paused: [RESPConnection] = []
+    /// Connections that wait for keys.
+    private var blocked = BlockedClients<RESPConnection>()
+    private var isBlockedCheckDue = false
     /// The routing when the first of ``waiting`` began to wait for slots. Nil if one waits for a
     /// lease, or for room on the disk.
     private var routingOfWait: RoutingSnapshot?
@@ -107,6 +110,38 @@ final class WaitQueues {
                 connections.count - self.paused.count, ordering: .relaxed)
             guard self.paused.isEmpty else { return self.pollPause(scope, routing) }
             for connection in connections { connection.takeTurn() }
+        }
+    }
+
+    /// Resumes a blocked connection when its slot is not served here as before.
+    func watchRouting(of connection: RESPConnection, in slot: HashSlot, readsCopy: Bool) {
+        blocked.add(
+            connection, id: connection.info.id, in: slot, readsCopy: readsCopy, state.pointee.gate)
+        pollBlocked()
+    }
+
+    func endWatch(of connection: RESPConnection) { blocked.remove(id: connection.info.id) }
+
+    /// See ``BlockedClients/replyLease(id:_:)``.
+    func replyLease(of connection: RESPConnection) -> ReplyLease? {
+        blocked.replyLease(id: connection.info.id, state.pointee.gate)
+    }
+
+    /// Call it only between two batches.
+    func checkBlocked() {
+        guard !blocked.isEmpty else { return }
+        state.pointee.refresh(server, at: 0)
+        for connection in blocked.displaced(by: state.pointee.gate) { connection.resumeWait() }
+    }
+
+    private func pollBlocked() {
+        guard !isBlockedCheckDue, !blocked.isEmpty else { return }
+        isBlockedCheckDue = true
+        let interval = BlockedClients<RESPConnection>.checkInterval.wholeNanoseconds
+        eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(interval)) {
+            self.isBlockedCheckDue = false
+            self.checkBlocked()
+            self.pollBlocked()
         }
     }
 

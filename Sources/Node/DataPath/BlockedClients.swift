@@ -1,0 +1,71 @@
+import ClusterEngine
+package import EmberCluster
+
+/// The clients of one I/O thread that wait for keys (DESIGN D20).
+///
+/// Their waiters lie in the partitions, where writes serve them. A partition knows neither the lease
+/// nor the routing. So this type decides when a wait must end because of them, and under which lease
+/// the reply of a served waiter leaves.
+package struct BlockedClients<Client> {
+    private struct Entry {
+        let client: Client
+        let slot: HashSlot
+        /// Whether a replica may answer the command.
+        let readsCopy: Bool
+        let primarySince: Revision
+    }
+
+    /// How often the thread calls ``displaced(by:)``, besides at each new topology. Lower: more work
+    /// on an idle node. Higher: clients of a primary that is cut off hear of it later.
+    package static var checkInterval: Duration { .milliseconds(100) }
+
+    private var entries: [UInt64: Entry] = [:]
+    /// The last lease that the thread has seen.
+    private var lease: ReplyLease?
+
+    package init() {}
+
+    package var isEmpty: Bool { entries.isEmpty }
+
+    /// A command has blocked, perhaps not for the first time.
+    ///
+    /// - Parameters:
+    ///   - readsCopy: Whether the command only reads, and the client has said `READONLY`.
+    ///   - gate: The one that has admitted the command.
+    package mutating func add(
+        _ client: Client, id: UInt64, in slot: HashSlot, readsCopy: Bool, _ gate: ServingGate
+    ) {
+        lease = gate.replyLease ?? lease
+        entries[id] = Entry(
+            client: client, slot: slot, readsCopy: readsCopy,
+            primarySince: gate.routing.primarySince)
+    }
+
+    package mutating func remove(id: UInt64) { entries[id] = nil }
+
+    /// The clients that must route their requests again, in the order of their ids. In an open slot
+    /// that is so at every check, because its rules change under the same routing.
+    package mutating func displaced(by gate: ServingGate) -> [Client] {
+        lease = gate.replyLease ?? lease
+        let displaced = entries.filter { !Self.mayStay($0.value, gate) }
+        return displaced.sorted { $0.key < $1.key }.map(\.value.client)
+    }
+
+    private static func mayStay(_ entry: Entry, _ gate: ServingGate) -> Bool {
+        if gate.admits(entry.slot, isWrite: false) {
+            return entry.primarySince == gate.routing.primarySince
+        }
+        return entry.readsCopy && gate.mayReadCopy(of: entry.slot)
+            && gate.routing.openRoute(entry.slot) == nil
+    }
+
+    /// The lease that the reply of a served waiter depends on. It may have been returned since, as
+    /// for any other reply; see ``ServingGate/mayRelease(_:at:)``.
+    ///
+    /// - Returns: Nil if another node may have been the primary since the command blocked. The reply
+    ///   must not leave then.
+    package func replyLease(id: UInt64, _ gate: ServingGate) -> ReplyLease? {
+        let lease = gate.replyLease ?? lease
+        return lease?.primarySince == entries[id]?.primarySince ? lease : nil
+    }
+}
