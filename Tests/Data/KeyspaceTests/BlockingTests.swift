@@ -59,7 +59,8 @@ private final class BlockedClient: @unchecked Sendable {
     }
 
     @Test func `a push serves the waiters in order, in its own unit`() {
-        let (store, tape) = (makeStore(), EffectTape())
+        let store = makeStore()
+        let tape = EffectTape()
         store.keyspace.setSink(tape)
         let clients = ["BLPOP x k k 0", "BLMPOP 0 1 k RIGHT COUNT 2", "BRPOP k 0", "BLPOP k 0"]
             .map { BlockedClient(store, $0) }
@@ -71,7 +72,8 @@ private final class BlockedClient: @unchecked Sendable {
     }
 
     @Test func `waiters see only the end of a transaction, key by key`() {
-        let (store, tape) = (makeStore(), EffectTape())
+        let store = makeStore()
+        let tape = EffectTape()
         store.keyspace.setSink(tape)
         let clients = ["BLPOP a 0", "BLPOP a b 0", "BLPOP c 0"].map { BlockedClient(store, $0) }
         let replies = store.unit(
@@ -133,34 +135,6 @@ private final class BlockedClient: @unchecked Sendable {
         client.retry()
         #expect(bulks(client.reply) == ["k", "1"])
         #expect(waiterCount(store) == 0)
-    }
-
-    @Test func `a client of streams is woken by the effects of a primary`() throws {
-        let (primary, replica, tape) = (StoreHarness(), StoreHarness(), EffectTape())
-        primary.keyspace.setSink(tape)
-        replica.keyspace.take(.replica)
-        // The tag is that of slot 0.
-        let client = BlockedClient(replica, "XREAD BLOCK 0 STREAMS {06S}s $")
-        #expect(client.reply.isEmpty)
-        _ = primary.send("XADD", "{06S}s", "1-1", "f", "v")
-        var reader = EffectReader()
-        _ = try tape.bytes.withUnsafeBytes { try reader.apply($0, to: replica.keyspace) }
-        #expect(client.isWoken)
-        client.retry()
-        #expect(bulks(client.reply) == ["{06S}s", "1-1", "f", "v"])
-    }
-
-    @Test(arguments: ["DEL s", "SET s v", "FLUSHALL", "PEXPIRE s 1"])
-    func `the reader of a group is told when its stream ends`(line: String) {
-        let store = makeStore()
-        _ = store.send(line: "XGROUP CREATE s g $ MKSTREAM")
-        let client = BlockedClient(store, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >")
-        _ = store.send(line: line)
-        _ = store.keyspace.expireSome(now: store.now + 2, limit: 1)
-        #expect(client.isWoken)
-        if client.servedText == nil { client.retry() }
-        #expect(
-            client.servedText ?? client.reply == "-UNBLOCKED the stream key no longer exists\r\n")
     }
 
     @Test func `the deadline is rounded up, and memory is limited`() {

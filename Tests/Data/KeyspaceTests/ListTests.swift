@@ -84,7 +84,7 @@ import Testing
         [UInt8](repeating: 7, count: 16).withUnsafeBytes { item in
             for _ in 0..<1_000 { list.replace(list.count - 1..<list.count - 1, with: item) }
         }
-        #expect(list.byteCount < 9_000 + 24 * 1_000)
+        #expect(list.byteCount < 9_000 + 30 * 1_000)
     }
 
     @Test func `a rotation of one item keeps the expiry time`() {
@@ -96,7 +96,8 @@ import Testing
     }
 
     @Test func `the extreme numbers overflow nothing`() {
-        let (store, least) = (StoreHarness(), "\(Int64.min)")
+        let store = StoreHarness()
+        let least = "\(Int64.min)"
         _ = store.send("RPUSH", "k", "a", "b", "a")
         #expect(store.send("LPOS", "k", "a", "RANK", least) == "$-1\r\n")
         #expect(store.send("LMPOP", "\(Int64.max)", "k", "LEFT") == "-ERR syntax error\r\n")

@@ -48,7 +48,7 @@ import TransportSecurity
     }
 
     @Test func `a blocked client is served, and is not popped for when it has gone`() async throws {
-        let settings = TLSSettings(showing: try authority.issue(), trusting: authority.file)
+        let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
         try await withTLSNode(settings) { node, _ in
             let (client, worker) = try await (node.client(), connect(node))
             try await worker.send("BLPOP k 0\r\nBLPOP k 0\r\nLPOP k\r\n")
