@@ -4,7 +4,7 @@ import RESPCodec
 import Testing
 
 /// A client that can wait, with all its keys in slot 0.
-private final class BlockedClient: @unchecked Sendable {
+final class BlockedClient: @unchecked Sendable {
     private let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     private let now: Int64
     private(set) var waiter: Waiter!

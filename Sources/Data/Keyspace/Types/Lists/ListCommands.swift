@@ -38,24 +38,20 @@ extension Command {
             "lrange", 4, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .list, .slow]
         ) { $0.lrange($1, into: &$2) },
         Command(
-            "lpos", -3, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .list, .slow],
-            mayTakeLong: true
+            "lpos", -3, [.readOnly], keys: [.at(1, [.readOnly, .access])], [.read, .list, .slow]
         ) { $0.lpos($1, into: &$2) },
         Command(
             "lset", 4, [.write, .denyOOM], keys: [.at(1, [.readWrite, .update])],
             [.write, .list, .slow]
         ) { $0.lset($1, into: &$2) },
         Command(
-            "linsert", 5, [.write, .denyOOM], keys: pushed, [.write, .list, .slow],
-            mayTakeLong: true
+            "linsert", 5, [.write, .denyOOM], keys: pushed, [.write, .list, .slow]
         ) { $0.linsert($1, into: &$2) },
         Command(
-            "lrem", 4, [.write], keys: [.at(1, [.readWrite, .delete])], [.write, .list, .slow],
-            mayTakeLong: true
+            "lrem", 4, [.write], keys: [.at(1, [.readWrite, .delete])], [.write, .list, .slow]
         ) { $0.lrem($1, into: &$2) },
         Command(
-            "ltrim", 4, [.write], keys: [.at(1, [.readWrite, .delete])], [.write, .list, .slow],
-            mayTakeLong: true
+            "ltrim", 4, [.write], keys: [.at(1, [.readWrite, .delete])], [.write, .list, .slow]
         ) { $0.ltrim($1, into: &$2) },
     ]
 
