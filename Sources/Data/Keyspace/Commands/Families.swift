@@ -16,6 +16,9 @@ extension Command {
         bitmaps,
         hyperLogLogs,
         lists,
+        hashes,
+        expiringFields,
+        sets,
     ]
 
     /// The number of commands that all binaries know.

@@ -143,6 +143,22 @@ extension StorePartition {
         effects?.add(name, subcommand, key, addArguments)
     }
 
+    /// Propagates a command on the key for all names of a ``Pack``. It is repeated as often as the
+    /// limits of a request demand.
+    func propagate(_ command: StaticString, _ key: UnsafeRawBufferPointer, names: [UInt8]) {
+        guard effects != nil else { return }
+        names.withUnsafeBytes { names in
+            var pack = Pack(names)
+            while !pack.isAtEnd {
+                var part = pack
+                while !pack.isAtEnd, pack.position - part.position < 256 << 10 { _ = pack.next() }
+                propagate(command, key) {
+                    while part.position < pack.position { $0.add(part.next()) }
+                }
+            }
+        }
+    }
+
     /// Propagates the key's present string and expiry as a `SET`.
     @inline(__always)
     func propagateString(of entry: Entry) {

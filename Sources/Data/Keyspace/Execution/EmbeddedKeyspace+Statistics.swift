@@ -7,6 +7,8 @@ package struct KeyspaceCounters: Hashable, Sendable {
     package internal(set) var misses: UInt64 = 0
     /// Keys that were removed because their time had come. A replica removes none by itself.
     package internal(set) var expiredKeys: UInt64 = 0
+    /// The same for fields of hashes. A hash whose fields have all expired counts as one key.
+    package internal(set) var expiredFields: UInt64 = 0
 
     package init() {}
 }
@@ -41,6 +43,7 @@ extension EmbeddedKeyspace {
             sum.hits += $0.counters.hits
             sum.misses += $0.counters.misses
             sum.expiredKeys += $0.counters.expiredKeys
+            sum.expiredFields += $0.counters.expiredFields
         }
         return sum
     }

@@ -8,6 +8,8 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     private let occupied: UnsafeMutablePointer<UInt64>
     private let wordCount: Int
     var expiries = ExpiryQueue()
+    /// Hashes whose fields expire; see StorePartition+ExpiredFields.swift. Nil without any.
+    var expiringHashes: ExpiryIndex?
     /// The number of keys, without dropped ones.
     private(set) var count = 0
     /// The number of keys that have an expiry time, without dropped ones.

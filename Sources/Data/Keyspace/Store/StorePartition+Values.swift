@@ -33,6 +33,7 @@ extension StorePartition {
             entry = .make(
                 key: key, hash: hash, slot: slot.rawValue, valueBytes: Entry.objectByteCount)
             entry.setObject(object)
+            context.changeSeed()
         }
         if let old = contents.tables[place].find(key, hash: hash)?.entry {
             willChange(old)
@@ -79,12 +80,14 @@ extension StorePartition {
         let old = entry
         entry = allocate(like: old, room: Entry.objectByteCount)
         entry.setObject(object)
+        context.changeSeed()
         replace(old, by: entry)
     }
 
     /// Counts a change of the value and its memory, and marks the key's watches as changed.
     mutating func didChange(_ entry: Entry) {
         noteChange(of: entry)
+        if entry.type == .hash { indexExpiries(of: entry) }
         guard entry.isObject else { return }
         let byteCount = entry.reference._withUnsafeGuaranteedRef { $0.byteCount }
         contents.entryGrew(at: place(of: entry), by: byteCount &- entry.countedByteCount)
@@ -96,6 +99,7 @@ extension StorePartition {
     mutating func discard(_ entry: Entry) {
         willChange(entry)
         noteChange(of: entry, isRemoved: true)
+        if entry.type == .hash { forgetExpiries(of: entry) }
         contents.remove(entry, from: place(of: entry))
     }
 

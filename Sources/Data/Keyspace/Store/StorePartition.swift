@@ -21,6 +21,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var isExpiryPaused = false
 
     let handlers = CommandTable.standard.onKeys
+    private let seed: HashSeed
     var context: ValueContext
     var generator: SplitMix64
     var contents: PartitionContents
@@ -63,6 +64,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         precondition(index >= 0 && index < layout.partitionCount, "no partition \(index)")
         self.layout = layout
         self.index = index
+        self.seed = seed
         context = ValueContext(seed: seed)
         generator = SplitMix64(seed: seed.low &+ UInt64(index))
         contents = PartitionContents(slotCount: layout.slotsPerPartition)
@@ -75,7 +77,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     package var keyCount: Int { contents.count }
     /// Memory that keys, values and tables take, in bytes; allocator overhead is estimated.
     package var bytesUsed: Int {
-        snapshots.reduce(contents.byteCount &+ contents.expiries.byteCount) { $0 &+ $1.byteCount }
+        let expiries = contents.expiries.byteCount &+ (contents.expiringHashes?.byteCount ?? 0)
+        return snapshots.reduce(contents.byteCount &+ expiries) { $0 &+ $1.byteCount }
     }
 
     /// Frees large values, and the keys when the whole store is emptied.
@@ -84,8 +87,13 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         set { contents.lazyFree = newValue }
     }
 
-    /// When the next key has to be removed, in Unix milliseconds.
-    package var nextExpiry: Int64? { role == .primary ? contents.expiries.first?.when : nil }
+    /// No key and no field has to be removed before this time, in Unix milliseconds.
+    package var nextExpiry: Int64? {
+        guard role == .primary else { return nil }
+        let (key, field) = (contents.expiries.first?.when, contents.expiringHashes?.first?.when)
+        guard let key, let field else { return key ?? field }
+        return min(key, field)
+    }
 
     /// The number of keys in one of this partition's slots, served or not. O(1).
     package func keyCount(in slot: HashSlot) -> Int {
@@ -116,8 +124,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         contents.tables[layout.place(of: slot)].first(limit) { body($0.key) }
     }
 
-    /// Removes up to `limit` keys whose time has come, soonest first; the number removed. A replica
-    /// leaves that to its primary.
+    /// Removes up to `limit` keys whose time has come, soonest first, and as many fields of hashes;
+    /// the number removed. A replica leaves that to its primary.
     package mutating func expireSome(now: Int64, limit: Int) -> Int {
         guard role == .primary, !isExpiryPaused else { return 0 }
         var removed = 0
@@ -143,7 +151,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
             endCommand(in: slot)
         }
         for key in arriving { contents.expiries.set(key.entry, when: key.when) }
-        return removed
+        return removed + expireFields(now: now, limit: limit)
     }
 
     /// Empties the partition at once and hands out what was in it. Freeing that takes time: let it
@@ -225,7 +233,8 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
             layout.partition(of: slot) == index, "slot \(slot) is not in partition \(index)")
         var place = Place(
             table: table, hash: hash, location: contents.tables[table].find(key, hash: hash))
-        if let entry = place.entry, entry.expires, isExpired(entry, now: now) {
+        if let entry = place.entry, entry.expires || entry.type == .hash, isExpired(entry, now: now)
+        {
             if Mutant.replicaShowsExpired.isPlanted, role == .replica { return place }
             place.location = nil
             guard role == .primary, !isRead || !isExpiryPaused else { return place }
@@ -238,7 +247,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
 
     @inline(__always)
     func hash(of key: UnsafeRawBufferPointer) -> UInt32 {
-        UInt32(truncatingIfNeeded: SipHash.hash(key, seed: context.seed))
+        UInt32(truncatingIfNeeded: SipHash.hash(key, seed: seed))
     }
 
     /// Counts a change of the key, marks its watches as changed, and signals its waiters.
@@ -258,10 +267,11 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
             of: entry.key, hash: entry.hash, in: HashSlot(Int(entry.slot))!, isRemoved: isRemoved)
     }
 
-    /// Redis: a key is gone *after* the millisecond it expires at.
+    /// Redis: a key is gone *after* the millisecond it expires at. A hash is also gone when all its
+    /// fields have expired.
     func isExpired(_ entry: Entry, now: Int64) -> Bool {
-        guard let when = contents.expiries.when(entry) else { return false }
-        return now > when
+        if let when = contents.expiries.when(entry), now > when { return true }
+        return entry.type == .hash && HashView(entry, now: now).isExpired
     }
 
     /// Sets or changes when the key expires, in Unix milliseconds.

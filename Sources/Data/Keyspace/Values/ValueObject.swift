@@ -88,15 +88,19 @@ protocol ValueBuilder {
 
 /// The settings of a store that decide how it lays values out.
 struct ValueContext {
-    let seed: HashSeed
+    /// For the next table.
+    var seed: HashSeed
     var limits = EncodingLimits()
+
+    /// No two tables should share a seed; see ``ElementTable/init(seed:)``.
+    mutating func changeSeed() { seed = HashSeed(low: seed.low &+ 1, high: seed.high) }
 }
 
 /// Up to which size values are packed. Names and defaults are those of Redis' settings. The limits
 /// of two nodes may differ, so no effect depends on them.
 package struct EncodingLimits: Hashable, Sendable {
     /// `hash-max-listpack-entries`
-    package var hashEntries = 128
+    package var hashEntries = 512
     /// `hash-max-listpack-value`, in bytes.
     package var hashValueBytes = 64
     /// `set-max-intset-entries`

@@ -29,6 +29,8 @@ final class ValueOutput {
     /// The number of parts whose order is hashed.
     private var rank: UInt64 = 0
     private var hashedByteCount = 0
+    /// The RDB form states the expiry times of fields relative to this one.
+    private var firstExpiry: Int64?
     private var commands = ReplyWriter(capacity: 16)
     /// Elements that wait for the one command which adds them.
     private var arguments = CommandWriter()
@@ -74,10 +76,12 @@ final class ValueOutput {
         case .list: rdbType = .list
         case .set: rdbType = .set
         case .sortedSet: rdbType = .sortedSet2
-        case .hash: rdbType = .hash
+        case .hash: rdbType = firstExpiry == nil ? .hash : .hashExpiring2
         case .stream: rdbType = .stream2
         case .string, .module, .array: preconditionFailure("a \(type) is no collection")
         }
+        self.firstExpiry = firstExpiry
+        if let firstExpiry { withUnsafeBytes(of: firstExpiry.littleEndian) { bytes += $0 } }
         RDBString.appendLength(count, to: &bytes)
     }
 
@@ -90,6 +94,11 @@ final class ValueOutput {
     }
 
     private func addRecord(_ element: Element) {
+        if let firstExpiry {
+            // 0 stands for a field that does not expire.
+            RDBString.appendLength(
+                element.expiry.map { Int($0 - firstExpiry) + 1 } ?? 0, to: &bytes)
+        }
         RDBString.append(element.name, to: &bytes)
         if type == .hash { RDBString.append(element.value, to: &bytes) }
         if type == .sortedSet {
@@ -103,6 +112,13 @@ final class ValueOutput {
         if type == .hash { arguments.add(element.value) }
         // Two large elements in one command could exceed the limit for a request.
         if arguments.byteCount >= 64 << 10 { finishElements() }
+        guard let expiry = element.expiry else { return }
+        command("HPEXPIREAT") {
+            $0.add(expiry)
+            $0.add("FIELDS")
+            $0.add(1)
+            $0.add(element.name)
+        }
     }
 
     private func finishElements() {

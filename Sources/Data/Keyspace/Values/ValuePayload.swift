@@ -18,6 +18,8 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
 package enum ValuePayload {
     /// The version that Redis 7.0 writes. Every later server reads it.
     static let version: UInt16 = 10
+    /// The version of Redis 7.4, which is the first one with expiry times of fields.
+    static let fieldExpiryVersion: UInt16 = 12
     /// The versions of Redis up to 8.8 and of Valkey 9.
     package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
     fileprivate static let trailerByteCount = 10
@@ -40,7 +42,7 @@ package enum ValuePayload {
         output.write(entry)
         var bytes = output.take()
         bytes[0] = output.rdbType.rawValue
-        seal(&bytes, version)
+        seal(&bytes, output.rdbType == .hashExpiring2 ? fieldExpiryVersion : version)
         return bytes
     }
 

@@ -36,11 +36,11 @@ package enum ValueType: UInt8, Hashable, Sendable {
         case .string: .string
         case .list: .list
 
-        case .set: nil
+        case .set: .set
 
         case .sortedSet: nil
 
-        case .hash: nil
+        case .hash: .hash
 
         case .stream: nil
 

@@ -25,6 +25,7 @@ struct StatisticsInfo {
         info.field("sync_full", max(0, (replication?.fullSyncs ?? 0) - baseline.fullSyncs))
         info.field(
             "sync_partial_ok", max(0, (replication?.partialSyncs ?? 0) - baseline.partialSyncs))
+        count("expired_subkeys", \.keyspace.expiredFields)
         count("expired_keys", \.keyspace.expiredKeys)
         let stale = server.keyspace.estimateExpiry(now: NodeClock.wallMilliseconds()).staleShare
         info.field("expired_stale_perc", text: decimalText(100 * stale))

@@ -1,0 +1,118 @@
+/// A hash as clients see it at one time: without the fields that have expired. It is valid until
+/// the hash changes.
+struct HashView {
+    private let entry: Entry
+    private let now: Int64
+
+    /// - Parameter now: In Unix milliseconds.
+    init(_ entry: Entry, now: Int64) {
+        self.entry = entry
+        self.now = now
+    }
+
+    private var object: HashObject { entry.object(as: HashObject.self) }
+    private var packed: PackedHash { PackedHash(entry.value) }
+
+    /// As with keys, a field is gone after the millisecond at which it expires.
+    @inline(__always)
+    private func isLive(_ expiry: Int64?) -> Bool { now <= expiry ?? .max }
+
+    /// False if certainly no field has an expiry time.
+    @inline(__always)
+    var mayHaveExpiries: Bool { entry.isObject ? object.expiries != nil : packed.hasExpiries }
+
+    /// The earliest time of all fields, expired or not.
+    var firstExpiry: Int64? { entry.isObject ? object.expiries?.first?.when : packed.firstExpiry }
+
+    /// Whether all fields have expired. Such a key counts as absent.
+    var isExpired: Bool {
+        guard mayHaveExpiries else { return false }
+        guard entry.isObject else { return packed.first { isLive($0.expiry) }.field == nil }
+        return object.expiries!.count == object.count && count == 0
+    }
+
+    var count: Int {
+        guard !entry.isObject else {
+            return object.count - (object.expiries?.count(before: now) ?? 0)
+        }
+        var count = 0
+        packed.forEach { if isLive($0.expiry) { count &+= 1 } }
+        return count
+    }
+
+    @inline(__always)
+    func field(_ name: UnsafeRawBufferPointer) -> Element? {
+        guard let field = storedField(name), isLive(field.expiry) else { return nil }
+        return field
+    }
+
+    /// Whether the hash still stores this field, although it has expired.
+    func hasExpiredField(_ name: UnsafeRawBufferPointer) -> Bool {
+        !isLive(entry.isObject ? object.expiries?.when(name) : packed.find(name).field?.expiry)
+    }
+
+    /// The names of up to `limit` expired fields, as a ``Pack``.
+    func expiredNames(limit: Int) -> [UInt8] {
+        var (names, count) = ([UInt8](), 0)
+        if !entry.isObject {
+            packed.forEach { field in
+                guard count < limit, !isLive(field.expiry) else { return }
+                Pack.append(field.name, to: &names)
+                count += 1
+            }
+        } else if let expiries = object.expiries {
+            count = min(limit, expiries.count(before: now))
+            for rank in 0..<count { Pack.append(expiries[rank].name, to: &names) }
+        }
+        return names
+    }
+
+    func forEach(_ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void) {
+        guard entry.isObject else {
+            return packed.forEach { if isLive($0.expiry) { body($0.name, $0.value) } }
+        }
+        guard !isLive(firstExpiry) else { return object.fields.forEach(body) }
+        object.fields.forEach { if !hasExpiredField($0) { body($0, $1) } }
+    }
+
+    /// Visits one bucket of a large hash, or all of a packed one.
+    ///
+    /// - Returns: The next cursor; 0 at the end.
+    func scan(
+        from cursor: UInt64, _ body: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) -> Void
+    ) -> UInt64 {
+        guard entry.isObject else {
+            forEach(body)
+            return 0
+        }
+        return object.fields.scan(from: cursor) { if !hasExpiredField($0) { body($0, $1) } }
+    }
+
+    @inline(__always)
+    private func storedField(_ name: UnsafeRawBufferPointer) -> Element? {
+        guard entry.isObject else { return packed.find(name).field }
+        let object = object
+        guard let value = object.fields.value(of: name) else { return nil }
+        return Element(name, value: value, expiry: object.expiries?.when(name))
+    }
+}
+
+extension HashView: ElementSource {
+    /// Whether ``random(using:)`` takes few steps: the hash is large, and enough of it is live.
+    var hasQuickRandomAccess: Bool { entry.isObject && count >= object.count / 64 }
+
+    func random(using generator: inout some RandomNumberGenerator) -> ElementPair {
+        precondition(entry.isObject, "a packed hash is listed first")
+        while true {
+            let field = object.fields.random(using: &generator)
+            if !hasExpiredField(field.name) { return field }
+        }
+    }
+}
+
+/// The value of a field, unless it is missing or has expired.
+func hashValue(
+    of name: UnsafeRawBufferPointer, in hash: Entry, now: Int64
+) -> UnsafeRawBufferPointer? {
+    HashView(hash, now: now).field(name)?.value
+}

@@ -1,0 +1,160 @@
+// Removes the fields of hashes that have expired. Reads only hide them. A primary removes them when
+// a write names them, or in the cycle of active expiry, and propagates `HDEL`.
+//
+// `PartitionContents.expiringHashes` has each hash with expiry times, under its slot and its key,
+// at a time no later than that of its first field. Replicas keep it too, for their promotion. It
+// may also have keys that were overwritten or dropped since, so each name is checked before use.
+
+import EmberCluster
+import RESPCodec
+
+extension StorePartition {
+    /// Milliseconds until the cycle returns to a hash that is still arriving from another shard.
+    private static let arrivalRetryDelay: Int64 = 100
+
+    /// Looks up the hash of a write, and removes those of the named fields that have expired.
+    ///
+    /// - Returns: Nil after an error; otherwise the hash, or nil if the key is missing.
+    @inline(__always)
+    mutating func findHash(
+        _ call: KeyspaceCall, writing names: StrideTo<Int>, into reply: inout ReplyWriter
+    ) -> Entry?? {
+        guard let place = find(call, 1, as: .hash, into: &reply) else { return nil }
+        return .some(place.entry.map { removeExpired(names, of: $0, call) })
+    }
+
+    /// Removes those of the named fields that have expired. The hash has a live field, so it stays.
+    @inline(__always)
+    mutating func removeExpired(
+        _ names: StrideTo<Int>, of entry: Entry, _ call: KeyspaceCall
+    ) -> Entry {
+        let view = HashView(entry, now: call.time)
+        guard view.mayHaveExpiries else { return entry }
+        var (hash, expired) = (entry, [UInt8]())
+        for position in names where view.hasExpiredField(call.arguments[position]) {
+            Pack.append(call.arguments[position], to: &expired)
+        }
+        removeExpiredFields(expired, of: &hash)
+        return hash
+    }
+
+    /// - Parameter names: A ``Pack``.
+    /// - Returns: The number of removed fields.
+    @discardableResult
+    private mutating func removeExpiredFields(_ names: [UInt8], of hash: inout Entry) -> Int {
+        guard !names.isEmpty else { return 0 }
+        willChange(hash)
+        var removed = 0
+        names.withUnsafeBytes { names in
+            var pack = Pack(names)
+            while !pack.isAtEnd { removed += removeField(pack.next(), of: &hash) ? 1 : 0 }
+        }
+        counters.expiredFields += UInt64(removed)
+        didChange(hash)
+        propagate("HDEL", hash.key, names: names)
+        return removed
+    }
+
+    // MARK: Active expiry
+
+    /// Removes expired fields in up to `limit` steps.
+    ///
+    /// - Returns: The number of steps. One removes a field, a whole hash, or an outdated name.
+    mutating func expireFields(now: Int64, limit: Int) -> Int {
+        var steps = 0
+        while steps < limit, let first = contents.expiringHashes?.first, first.when < now {
+            Array(first.name).withUnsafeBytes { name in
+                steps += max(1, expireFields(ofIndexed: name, now: now, limit: limit - steps))
+            }
+        }
+        return steps
+    }
+
+    /// - Returns: The number of removed fields.
+    private mutating func expireFields(
+        ofIndexed name: UnsafeRawBufferPointer, now: Int64, limit: Int
+    ) -> Int {
+        guard var hash = indexedHash(name) else {
+            schedule(name, at: nil)
+            return 0
+        }
+        let slot = HashSlot(Int(hash.slot))!
+        // Its own primary decides about a hash that is still on its way.
+        guard !isArriving(slot) else {
+            schedule(name, at: now + Self.arrivalRetryDelay)
+            return 0
+        }
+        guard !isExpired(hash, now: now) else {
+            remove(hash)
+            counters.expiredKeys += 1
+            endCommand(in: slot)
+            return 0
+        }
+        let expired = HashView(hash, now: now).expiredNames(limit: limit)
+        let removed = removeExpiredFields(expired, of: &hash)
+        if removed > 0 { endCommand(in: slot) }
+        schedule(name, at: HashView(hash, now: now).firstExpiry)
+        return removed
+    }
+
+    // MARK: The index
+
+    /// Enters a hash that has changed, if one of its fields now expires earlier.
+    @inline(never)
+    mutating func indexExpiries(of hash: Entry) {
+        guard let first = HashView(hash, now: .min).firstExpiry else { return }
+        Self.withIndexName(of: hash) { name in
+            let scheduled = contents.expiringHashes?.when(name)
+            if scheduled == nil { sweepExpiringHashes() }
+            if first < scheduled ?? .max { schedule(name, at: first) }
+        }
+    }
+
+    /// Takes a hash out of the index before it is removed.
+    @inline(never)
+    mutating func forgetExpiries(of hash: Entry) {
+        guard contents.expiringHashes != nil else { return }
+        Self.withIndexName(of: hash) { schedule($0, at: nil) }
+    }
+
+    /// Checks two names for each new one. So outdated names do not outnumber the others for long,
+    /// however late their times are.
+    private mutating func sweepExpiringHashes() {
+        for _ in 0..<2 {
+            guard let count = contents.expiringHashes?.count else { return }
+            let rank = Int.random(in: 0..<count, using: &generator)
+            let name = contents.expiringHashes![rank].name
+            guard indexedHash(name) == nil else { continue }
+            Array(name).withUnsafeBytes { schedule($0, at: nil) }
+        }
+    }
+
+    /// Nil removes the name.
+    private mutating func schedule(_ name: UnsafeRawBufferPointer, at when: Int64?) {
+        if contents.expiringHashes == nil {
+            contents.expiringHashes = ExpiryIndex(seed: context.seed)
+        }
+        contents.expiringHashes!.set(name, to: when)
+        if contents.expiringHashes!.count == 0 { contents.expiringHashes = nil }
+    }
+
+    /// Nil unless the name is that of a hash that may have expiry times.
+    private func indexedHash(_ name: UnsafeRawBufferPointer) -> Entry? {
+        let slot = HashSlot(Int(name.loadUnaligned(as: UInt16.self)))!
+        let key = UnsafeRawBufferPointer(rebasing: name[2...])
+        let entry = contents.tables[layout.place(of: slot)].find(key, hash: hash(of: key))?.entry
+        guard let entry, entry.type == .hash, HashView(entry, now: .min).mayHaveExpiries else {
+            return nil
+        }
+        return entry
+    }
+
+    private static func withIndexName(of hash: Entry, _ body: (UnsafeRawBufferPointer) -> Void) {
+        let count = 2 + hash.keyCount
+        withUnsafeTemporaryAllocation(byteCount: count, alignment: 2) { name in
+            name.storeBytes(of: hash.slot, as: UInt16.self)
+            UnsafeMutableRawBufferPointer(rebasing: name[2...]).copyMemory(from: hash.key)
+            body(UnsafeRawBufferPointer(start: name.baseAddress, count: count))
+        }
+    }
+}

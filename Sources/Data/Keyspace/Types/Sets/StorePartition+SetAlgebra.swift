@@ -1,0 +1,135 @@
+// Unions, intersections and differences of sets.
+
+import RESPCodec
+
+enum SetOperation {
+    case union, intersection, difference
+}
+
+extension StorePartition {
+    /// `SUNION`, `SINTER` and `SDIFF`.
+    mutating func combineSets(
+        _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
+    ) {
+        guard let sets = findSets(call, 1..<call.arguments.count, into: &reply) else { return }
+        guard operation == .intersection else {
+            let result = combine(sets, operation)
+            reply.set(result.count)
+            return result.forEach { reply.bulk($0) }
+        }
+        let mark = reply.count
+        let count = intersect(sets) { reply.bulk($0) }
+        let end = reply.count
+        reply.set(count)
+        reply.bringForward(from: end, to: mark)
+    }
+
+    /// `SUNIONSTORE`, `SINTERSTORE` and `SDIFFSTORE`.
+    mutating func storeSets(
+        _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
+    ) {
+        guard let sets = findSets(call, 2..<call.arguments.count, into: &reply) else { return }
+        let old = find(call, 1).entry
+        var result = combine(sets, operation)
+        reply.integer(result.count)
+        if let value = result.finish() {
+            put(value, of: call.arguments[1], in: call.slot)
+            propagate(call)
+        } else if let old {
+            remove(old)
+        }
+    }
+
+    /// `SINTERCARD numkeys key [key …] [LIMIT limit]`
+    mutating func sintercard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let keyCount = parseDecimal(frame[1]), keyCount > 0 else {
+            return reply.error("ERR numkeys should be greater than 0")
+        }
+        guard keyCount <= frame.count - 2 else {
+            return reply.error("ERR Number of keys can't be greater than number of args")
+        }
+        let keys = 2..<2 + Int(keyCount)
+        var limit = Int.max
+        for position in stride(from: keys.upperBound, to: frame.count, by: 2) {
+            guard equalsIgnoringCase(frame[position], "limit"), position + 1 < frame.count else {
+                return reply.error("ERR syntax error")
+            }
+            guard let asked = parseDecimal(frame[position + 1]), asked >= 0 else {
+                return reply.error("ERR LIMIT can't be negative")
+            }
+            limit = asked == 0 ? .max : Int(asked)
+        }
+        guard let sets = findSets(call, keys, into: &reply) else { return }
+        reply.integer(min(limit, intersect(sets, limit: limit) { _ in }))
+    }
+
+    /// The sets at these positions, with nil for missing keys. Nil after an error.
+    private mutating func findSets(
+        _ call: KeyspaceCall, _ positions: Range<Int>, into reply: inout ReplyWriter
+    ) -> [Entry?]? {
+        var sets: [Entry?] = []
+        for position in positions {
+            guard let place = find(call, position, as: .set, into: &reply) else { return nil }
+            sets.append(place.entry)
+        }
+        return sets
+    }
+
+    private func combine(_ sets: [Entry?], _ operation: SetOperation) -> SetBuilder {
+        var result = SetBuilder(context)
+        switch operation {
+        case .union:
+            for set in distinct(sets) { forEachMember(ofSet: set) { result.add(Element($0)) } }
+        case .intersection: intersect(sets) { result.add(Element($0)) }
+        case .difference: subtract(sets, seed: context.seed) { result.add(Element($0)) }
+        }
+        return result
+    }
+}
+
+/// Each existing set once, so that a key that is named many times costs no more.
+private func distinct(_ sets: some Sequence<Entry?>) -> [Entry] {
+    var seen = Set<UnsafeMutableRawPointer>()
+    return sets.compactMap { $0 }.filter { seen.insert($0.base).inserted }
+}
+
+/// Visits the members that all sets have, and stops soon after `limit` of them.
+///
+/// - Returns: The number of visited members.
+@discardableResult
+private func intersect(
+    _ sets: [Entry?], limit: Int = .max, _ body: (UnsafeRawBufferPointer) -> Void
+) -> Int {
+    guard !sets.contains(nil) else { return 0 }
+    let sorted = distinct(sets).map { (set: $0, count: setCount($0)) }.sorted {
+        $0.count < $1.count
+    }
+    var (cursor, count) = (0 as UInt64, 0)
+    repeat {
+        cursor = scanMembers(ofSet: sorted[0].set, from: cursor) { name in
+            guard sorted.dropFirst().allSatisfy({ setContains($0.set, name) }) else { return }
+            body(name)
+            count += 1
+        }
+    } while cursor != 0 && count < limit
+    return count
+}
+
+/// Visits the members of the first set that no other set has.
+private func subtract(_ sets: [Entry?], seed: HashSeed, _ body: (UnsafeRawBufferPointer) -> Void) {
+    var others = distinct(sets.dropFirst())
+    guard let first = sets[0], !others.contains(first) else { return }
+    // Sets that are much smaller than the first one are merged, so that one search serves them all.
+    let smallCount = setCount(first) / 4
+    let firstSmall = others.partition { setCount($0) < smallCount }
+    var merged = ElementTable(seed: seed)
+    if others.count - firstSmall > 1 {
+        for set in others[firstSmall...] { forEachMember(ofSet: set) { merged.insert($0) } }
+        others.removeSubrange(firstSmall...)
+    }
+    forEachMember(ofSet: first) { name in
+        guard merged.count == 0 || merged.value(of: name) == nil else { return }
+        if !others.contains(where: { setContains($0, name) }) { body(name) }
+    }
+}

@@ -1,0 +1,151 @@
+// The commands on the members of one set, and `SMOVE`.
+
+import RESPCodec
+
+extension StorePartition {
+    mutating func sadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        let frame = call.arguments
+        var set = place.entry ?? createSet(frame[1], in: call.slot, for: frame[2])
+        var added = 0
+        for position in 2..<frame.count where addMember(frame[position], toSet: &set) { added += 1 }
+        if added > 0 {
+            didChange(set)
+            propagate(call)
+        }
+        reply.integer(added)
+    }
+
+    mutating func srem(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard var set = place.entry else { return reply.integer(0) }
+        var removed = 0
+        for position in 2..<call.arguments.count
+        where removeMember(call.arguments[position], fromSet: &set) {
+            removed += 1
+        }
+        if removed > 0 {
+            didRemoveMembers(fromSet: set)
+            propagate(call)
+        }
+        reply.integer(removed)
+    }
+
+    mutating func smove(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        // As in Redis, a missing source is answered whatever the destination holds.
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard var source = place.entry else { return reply.integer(0) }
+        guard let other = find(call, 2, as: .set, into: &reply) else { return }
+        let (existing, name) = (other.entry, call.arguments[3])
+        guard existing != source else { return reply.integer(setContains(source, name) ? 1 : 0) }
+        guard removeMember(name, fromSet: &source) else { return reply.integer(0) }
+        didRemoveMembers(fromSet: source)
+        var destination = existing ?? createSet(call.arguments[2], in: call.slot, for: name)
+        if addMember(name, toSet: &destination) { didChange(destination) }
+        propagate(call)
+        reply.integer(1)
+    }
+
+    mutating func scard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        reply.integer(place.entry.map(setCount) ?? 0)
+    }
+
+    /// `SISMEMBER`, and `SMISMEMBER` with an array around the answers.
+    mutating func sismember(_ call: KeyspaceCall, asArray: Bool, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        if asArray { reply.array(call.arguments.count - 2) }
+        for position in 2..<call.arguments.count {
+            let isMember = place.entry.map { setContains($0, call.arguments[position]) } ?? false
+            reply.integer(isMember ? 1 : 0)
+        }
+    }
+
+    mutating func smembers(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard let set = place.entry else { return reply.set(0) }
+        writeMembers(of: set, into: &reply)
+    }
+
+    private func writeMembers(of set: Entry, into reply: inout ReplyWriter) {
+        reply.set(setCount(set))
+        forEachMember(ofSet: set) { reply.bulk($0) }
+    }
+
+    mutating func sscan(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        scanElements(call, of: .set, into: &reply) { set, cursor, scan, reply in
+            scanMembers(ofSet: set, from: cursor) { if scan.admits($0) { reply.bulk($0) } }
+        }
+    }
+
+    // MARK: Random members
+
+    mutating func srandmember(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let request = RandomRequest(call.arguments, option: nil, into: &reply),
+            let place = find(call, 1, as: .set, into: &reply)
+        else { return }
+        guard let set = place.entry else { return request.writeNothing(into: &reply) }
+        guard !set.isObject else {
+            let members = set.object(as: SetObject.self).members
+            return request.write(from: members, using: &generator, into: &reply)
+        }
+        guard call.arguments.count > 2 else {
+            return withRandomMember(of: set) { _, name in reply.bulk(name) }
+        }
+        let packed = PackedSet(set.value)
+        var listed = ListedElements()
+        packed.forEachStored { listed.pairs.append(($0, $0)) }
+        request.write(
+            from: listed, using: &generator, into: &reply,
+            name: { stored, reply in packed.withName(ofStored: stored) { reply.bulk($0) } })
+    }
+
+    mutating func spop(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard call.arguments.count <= 3 else { return reply.error("ERR syntax error") }
+        guard call.arguments.count == 2 else { return spopMany(call, into: &reply) }
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard var set = place.entry else { return reply.null() }
+        withRandomMember(of: set) { partition, name in
+            reply.bulk(name)
+            partition.propagate("SREM", call.arguments[1]) { $0.add(name) }
+            partition.removeMember(name, fromSet: &set)
+        }
+        didRemoveMembers(fromSet: set)
+    }
+
+    private mutating func spopMany(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let count = parseDecimal(call.arguments[2]), count >= 0 else {
+            return reply.error("ERR value is out of range, must be positive")
+        }
+        guard let place = find(call, 1, as: .set, into: &reply) else { return }
+        guard var set = place.entry, count > 0 else { return reply.set(0) }
+        guard count < setCount(set) else {
+            writeMembers(of: set, into: &reply)
+            return remove(set)
+        }
+        reply.set(Int(count))
+        var popped: [UInt8] = []
+        for _ in 0..<count {
+            withRandomMember(of: set) { partition, name in
+                reply.bulk(name)
+                Pack.append(name, to: &popped)
+                partition.removeMember(name, fromSet: &set)
+            }
+        }
+        didChange(set)
+        propagate("SREM", call.arguments[1], names: popped)
+    }
+
+    @inline(__always)
+    private mutating func withRandomMember(
+        of set: Entry, _ body: (inout StorePartition, UnsafeRawBufferPointer) -> Void
+    ) {
+        if set.isObject {
+            let name = set.object(as: SetObject.self).members.random(using: &generator).name
+            return body(&self, name)
+        }
+        let packed = PackedSet(set.value)
+        let stored = packed.stored(at: .random(in: 0..<packed.count, using: &generator))
+        packed.withName(ofStored: stored) { body(&self, $0) }
+    }
+}
