@@ -110,7 +110,8 @@ extension StorePartition {
         cursor.isCatchingUp = snapshot.isAtEnd
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
-        let isMarked = withGeneration && allowsAllTypes && (cursor.hasBegun || !cursor.isAtEnd)
+        let hasMarks = withGeneration && snapshot.catchUp?.isRepeated == false
+        let isMarked = hasMarks && (cursor.hasBegun || !cursor.isAtEnd)
         for piece in pieces where isMarked || !piece.isEmpty {
             stream.addUnit(isMarked ? .copyPart : .commands, in: slot, piece)
         }
