@@ -63,7 +63,7 @@ package final class ClientSession {
         }
         guard isAdmitted else { return }
         if id.mayNeedMemory, case .slot(let slot) = route,
-            !thread.keyspace.hasMemory(for: 0, in: slot)
+            !thread.keyspace.hasMemory(for: 0, in: slot, mayNeedMore: false)
         {
             reply.error("OOM command not allowed when used memory > 'maxmemory'.")
             return abort()
