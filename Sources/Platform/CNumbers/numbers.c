@@ -37,6 +37,10 @@ static long write_fixed(long double value, char *target) {
 
 long ember_write_fixed(double value, void *target) { return write_fixed(value, target); }
 
+long ember_write_six_places(double value, void *target) {
+    return snprintf(target, EMBER_FIXED_BYTES, "%f", value);
+}
+
 static bool parse_long_double(const char *text, long count, long double *value) {
     char copy[EMBER_FIXED_BYTES];
     if (count == 0 || count >= EMBER_FIXED_BYTES || isspace((unsigned char)text[0])) return false;

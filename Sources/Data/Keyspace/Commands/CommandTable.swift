@@ -54,9 +54,11 @@ package struct CommandTable: @unchecked Sendable {
             (names + index).initialize(to: FoldedName())
             (facts + index).initialize(to: CommandFacts(spec, among: specs))
             guard spec.container == nil, spec.isListed else { continue }
-            guard let name = FoldedName(spec.nameBytes) else {
-                preconditionFailure("the name \(spec.name) is too long")
-            }
+            let name = FoldedName(spec.nameBytes)
+            precondition(
+                spec.nameBytes.count > FoldedName.exactLimit
+                    || spec.nameBytes.allSatisfy { $0 &- 0x61 < 26 },
+                "the short name \(spec.name) has more than letters")
             names[index] = name
             var place = name.place
             while places[place] != Self.vacant { place = (place + 1) % Self.placeCount }
@@ -90,11 +92,15 @@ package struct CommandTable: @unchecked Sendable {
 
     /// The top-level command of this name, in either case.
     package func command(named name: UnsafeRawBufferPointer) -> CommandID? {
-        guard let folded = FoldedName(name) else { return nil }
+        let folded = FoldedName(name)
         var place = folded.place
         while places[place] != Self.vacant {
             let index = Int(places[place])
-            if names[index] == folded { return facts[index].id }
+            if names[index] == folded,
+                name.count <= FoldedName.exactLimit || equalsIgnoringCase(name, all[index].name)
+            {
+                return facts[index].id
+            }
             place = (place &+ 1) % Self.placeCount
         }
         return nil
@@ -229,11 +235,14 @@ struct CommandFacts {
     }
 }
 
-/// A name of 1 to 16 bytes in either case, as two words that overlap for the odd lengths.
+/// The length and both ends of a name in either case, as two words that may overlap.
 ///
-/// Setting the bit 0x20 folds the letters, and makes nothing else equal to a letter, of which all
-/// top-level names consist.
+/// Setting the bit 0x20 folds the letters, and makes nothing else equal to a letter. It also folds
+/// `_` and `-` onto other bytes, so equal words do not prove that such names are equal.
 private struct FoldedName: Equatable {
+    /// Names up to this length consist of letters. A longer name is also compared byte by byte.
+    static let exactLimit = 6
+
     private var first: UInt64 = 0
     private var second: UInt64 = 0
     private var count = 0
@@ -241,10 +250,10 @@ private struct FoldedName: Equatable {
     init() {}
 
     @inline(__always)
-    init?(_ name: UnsafeRawBufferPointer) {
-        guard name.count > 0, name.count <= 16 else { return nil }
+    init(_ name: UnsafeRawBufferPointer) {
         count = name.count
         switch count {
+        case 0: break
         case 1...3:
             first =
                 UInt64(name[0]) | UInt64(name[count &>> 1]) << 8

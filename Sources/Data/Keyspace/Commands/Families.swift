@@ -19,6 +19,8 @@ extension Command {
         hashes,
         expiringFields,
         sets,
+        sortedSets,
+        geo,
     ]
 
     /// The number of commands that all binaries know.

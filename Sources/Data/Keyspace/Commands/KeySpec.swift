@@ -59,6 +59,11 @@ package struct KeySpec: Sendable {
             access, notes: notes)
     }
 
+    /// Keys behind the argument at this position, which says how many they are.
+    static func counted(at position: Int, _ access: KeyAccess) -> KeySpec {
+        KeySpec(.index(position), .counted(count: 0, first: 1, step: 1), access)
+    }
+
     /// The same specification with a ``finder``.
     package func found(by finder: @escaping Finder) -> KeySpec {
         var spec = self

@@ -38,7 +38,7 @@ package enum ValueType: UInt8, Hashable, Sendable {
 
         case .set: .set
 
-        case .sortedSet: nil
+        case .sortedSet: .sortedSet
 
         case .hash: .hash
 

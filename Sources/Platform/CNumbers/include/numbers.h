@@ -24,6 +24,9 @@ long ember_write_double(double value, void *target);
 // `%.17f` without trailing zeros, for a finite value. Returns the number of bytes.
 long ember_write_fixed(double value, void *target);
 
+// `%f`, into `EMBER_FIXED_BYTES`. Returns the number of bytes.
+long ember_write_six_places(double value, void *target);
+
 enum {
     EMBER_INVALID_LEFT = -1,
     EMBER_INVALID_RIGHT = -2,

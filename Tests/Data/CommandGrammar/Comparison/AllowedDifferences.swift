@@ -9,6 +9,13 @@ struct AllowedDifference: Sendable {
         // The order is that of a hash table.
         .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
         .init("hgetall") { $0.sorted(stride: 2) },
+        // Redis keeps the sign of a zero score in large sorted sets, and drops it in small ones.
+        .init(
+            """
+            zadd zincrby zscore zmscore zrange zrevrange zrangebyscore zrevrangebyscore zpopmin \
+            zpopmax zmpop bzpopmin bzpopmax bzmpop zunion zinter zdiff
+            """
+        ) { $0.withoutNegativeZeros },
         // The server chooses at random. `Comparison` removes the same members on both sides.
         .init("randomkey spop srandmember hrandfield zrandmember") { $0.shape },
         // A cursor means something only to its server. Scans that end in one step are compared.
@@ -20,8 +27,10 @@ struct AllowedDifference: Sendable {
             }
             let hasPairs = ["hscan", "zscan"].contains(request.name) && !request.has("novalues")
             let stride = hasPairs ? 2 : 1
-            return one.elements[1].sorted(stride: stride)
-                == other.elements[1].sorted(stride: stride)
+            let found = [one, other].map { $0.elements[1].sorted(stride: stride) }
+            return request.name == "zscan"
+                ? found[0].withoutNegativeZeros == found[1].withoutNegativeZeros
+                : found[0] == found[1]
         },
         // They count expired keys until the server removes them in the background.
         .init("dbsize cluster|countkeysinslot") { $0.shape },
@@ -69,6 +78,12 @@ extension Reply {
             .map { elements[$0...].prefix(stride) }
             .sorted { ($0.first?.bytes ?? []).lexicographicallyPrecedes($1.first?.bytes ?? []) }
         return Reply(marker: marker, bytes: bytes, elements: Array(groups.joined()))
+    }
+
+    fileprivate var withoutNegativeZeros: Reply {
+        Reply(
+            marker: marker, bytes: text == "-0" ? [0x30] : bytes,
+            elements: elements.map(\.withoutNegativeZeros))
     }
 
     /// Keeps types, nulls and the numbers of elements.

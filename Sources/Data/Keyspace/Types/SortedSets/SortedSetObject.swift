@@ -1,0 +1,120 @@
+/// A sorted set of any size. Both parts hold every member, and both are copied on write.
+struct LargeSortedSet {
+    /// Maps each name to its ``PackedScore``.
+    private(set) var scores: ElementTable
+    private(set) var order = ScoreTree()
+
+    init(_ context: ValueContext) { scores = ElementTable(seed: context.seed) }
+
+    /// - Parameter newScore: Gets the present score, or nil for a new member. With the result nil,
+    ///   nothing changes.
+    mutating func update(_ name: UnsafeRawBufferPointer, newScore: (Double?) -> Double?) {
+        let found = scores.lookup(name)
+        let old = found.value.map(PackedScore.read)
+        guard let score = newScore(old) else { return }
+        PackedScore(score).withBytes { _ = scores.set(name, to: $0, at: found) }
+        if let old { order.remove(ScoredMember(name, score: old)) }
+        order.insert(ScoredMember(name, score: score))
+    }
+
+    mutating func remove(_ name: UnsafeRawBufferPointer) -> Bool {
+        let found = scores.lookup(name)
+        guard let score = found.value.map(PackedScore.read) else { return false }
+        scores.remove(at: found)
+        order.remove(ScoredMember(name, score: score))
+        return true
+    }
+
+    mutating func remove(_ ranks: Range<Int>) {
+        _ = order.visit(ranks, reversed: false) { scores.remove($0.name) }
+        order.remove(ranks)
+    }
+}
+
+final class SortedSetObject: ValueObject {
+    var members: LargeSortedSet
+
+    init(_ members: LargeSortedSet) { self.members = members }
+
+    override var type: ValueType { .sortedSet }
+    override var count: Int { members.order.count }
+    override var byteCount: Int { members.scores.byteCount + members.order.byteCount }
+    /// Clients know a large sorted set by the name of Redis' structure.
+    override var encoding: StaticString { "skiplist" }
+
+    override func copy() -> ValueObject { SortedSetObject(members) }
+
+    override func snapshot(for output: ValueOutput) -> any ValueSnapshot {
+        output.begin(.sortedSet, count: count)
+        return members.order
+    }
+}
+
+extension ScoreTree: ValueSnapshot {
+    mutating func write(to output: ValueOutput) -> Bool {
+        let ranks = 0..<firstLeafCount
+        _ = visit(ranks, reversed: false, output.add(member:))
+        remove(ranks)
+        return count > 0
+    }
+}
+
+extension ValueOutput {
+    /// Returns true, so that a visit goes on.
+    fileprivate func add(member: ScoredMember) -> Bool {
+        add(Element(member.name, score: member.score))
+        return true
+    }
+}
+
+/// Takes members in any order.
+struct SortedSetBuilder: ValueBuilder {
+    private let limits: EncodingLimits
+    private var members: LargeSortedSet
+    private var longestName = 0
+    private var recordBytes = 0
+
+    init(_ context: ValueContext) {
+        limits = context.limits
+        members = LargeSortedSet(context)
+    }
+
+    /// Also refuses a score that is not a number.
+    @discardableResult
+    mutating func add(_ element: Element) -> Bool {
+        let count = members.order.count
+        members.update(element.name) { $0 == nil && !element.score.isNaN ? element.score : nil }
+        guard members.order.count > count else { return false }
+        longestName = max(longestName, element.name.count)
+        recordBytes += ScoredMember(element.name, score: element.score).recordByteCount
+        return true
+    }
+
+    mutating func finish() -> StoredValue? {
+        let count = members.order.count
+        guard count > 0 else { return nil }
+        guard SortedSet.fits(count: count, nameBytes: longestName, recordBytes: recordBytes, limits)
+        else { return .object(SortedSetObject(members)) }
+        var packed = [UInt8](repeating: 0, count: SortedSet.headerBytes + recordBytes)
+        packed.withUnsafeMutableBytes { bytes in
+            bytes.storeBytes(of: UInt16(count), as: UInt16.self)
+            var target = bytes.baseAddress! + SortedSet.headerBytes
+            _ = members.order.visit(0..<count, reversed: false) { member in
+                member.writeRecord(to: target)
+                target += member.recordByteCount
+                return true
+            }
+        }
+        return .packed(.sortedSet, packed)
+    }
+}
+
+extension ValueCodec {
+    static let sortedSet = ValueCodec(
+        write: { packed, output in
+            let set = SortedSet(packed: packed)
+            output.begin(.sortedSet, count: set.count)
+            set.visit(0..<set.count, while: output.add(member:))
+        },
+        encoding: { _ in "listpack" }, decode: SortedSetBuilder.decode)
+}

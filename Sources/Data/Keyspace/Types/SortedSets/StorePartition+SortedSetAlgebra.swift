@@ -1,0 +1,228 @@
+// Unions, intersections and differences of sorted sets and sets.
+//
+// A sum of doubles depends on its order, and replicas run the command again. So the scores of a
+// member are combined in the order that Redis uses: from the smallest input to the largest, and
+// for inputs of one size in the order of the request.
+
+import RESPCodec
+
+/// An input: a sorted set, a set whose members have the score 1, or a missing key.
+private struct Operand {
+    private let entry: Entry?
+    let count: Int
+    var weight = 1.0
+
+    init(_ entry: Entry?) {
+        self.entry = entry
+        count = if let entry, entry.type == .set { setCount(entry) } else { SortedSet(entry).count }
+    }
+
+    func score(of name: UnsafeRawBufferPointer) -> Double? {
+        guard let entry, entry.type == .set else { return SortedSet(entry).score(of: name) }
+        return setContains(entry, name) ? 1 : nil
+    }
+
+    /// Calls `body` with weighted members for as long as it returns true.
+    func visit(while body: (ScoredMember) -> Bool) {
+        func weighted(_ name: UnsafeRawBufferPointer, _ score: Double) -> Bool {
+            body(ScoredMember(name, score: (score * weight).isNaN ? 0 : score * weight))
+        }
+        guard let entry, entry.type == .set else {
+            return SortedSet(entry).visit(0..<count) { weighted($0.name, $0.score) }
+        }
+        var (cursor, goesOn) = (0 as UInt64, true)
+        repeat {
+            cursor = scanMembers(ofSet: entry, from: cursor) { goesOn = goesOn && weighted($0, 1) }
+        } while cursor != 0 && goesOn
+    }
+}
+
+private enum Aggregate {
+    case sum, min, max
+
+    init?(_ word: UnsafeRawBufferPointer) {
+        let words: [(StaticString, Self)] = [("sum", .sum), ("min", .min), ("max", .max)]
+        guard let found = words.first(where: { equalsIgnoringCase(word, $0.0) }) else { return nil }
+        self = found.1
+    }
+
+    /// Only `next` may be NaN, and the result never is.
+    func combine(_ score: Double, _ next: Double) -> Double {
+        switch self {
+        case .sum: (score + next).isNaN ? 0 : score + next
+        case .min: next < score ? next : score
+        case .max: next > score ? next : score
+        }
+    }
+}
+
+/// The inputs and options of one request.
+private struct Combination {
+    enum Output { case members, stored, count }
+
+    let operation: SetOperation
+    var operands: [Operand]
+    var aggregate = Aggregate.sum
+    var includesScores = false
+    /// Of `ZINTERCARD`; 0 means no limit.
+    var limit: Int64 = 0
+
+    /// Returns the error of the first wrong option.
+    mutating func readOptions(_ frame: CommandFrame, from start: Int, for output: Output)
+        -> StaticString?
+    {
+        let combinesScores = operation != .difference && output != .count
+        var position = start
+        while position < frame.count {
+            let (word, left) = (frame[position], frame.count - position - 1)
+            position += 1
+            if combinesScores, left >= operands.count, equalsIgnoringCase(word, "weights") {
+                for index in operands.indices {
+                    guard let weight = parseDouble(frame[position + index]) else {
+                        return "ERR weight value is not a float"
+                    }
+                    operands[index].weight = weight
+                }
+                position += operands.count
+            } else if combinesScores, left > 0, equalsIgnoringCase(word, "aggregate"),
+                let named = Aggregate(frame[position])
+            {
+                aggregate = named
+                position += 1
+            } else if output == .members, equalsIgnoringCase(word, "withscores") {
+                includesScores = true
+            } else if output == .count, left > 0, equalsIgnoringCase(word, "limit") {
+                limit = parseDecimal(frame[position]) ?? -1
+                guard limit >= 0 else { return "ERR LIMIT can't be negative" }
+                position += 1
+            } else {
+                return "ERR syntax error"
+            }
+        }
+        return nil
+    }
+
+    /// Calls `body` with each common member for as long as it returns true.
+    func visitIntersection(while body: (ScoredMember) -> Bool) {
+        operands[0].visit { member in
+            var member = member
+            for operand in operands.dropFirst() {
+                guard let score = operand.score(of: member.name) else { return true }
+                member.score = aggregate.combine(member.score, score * operand.weight)
+            }
+            return body(member)
+        }
+    }
+
+    /// Calls `body` with the result in order. The names are valid during the call.
+    func withResult(seed: HashSeed, _ body: ([ScoredMember]) -> Void) {
+        var scores = ElementTable(seed: seed)
+        func add(_ member: ScoredMember) -> Bool {
+            let found = scores.lookup(member.name)
+            let score = found.value.map { aggregate.combine(PackedScore.read($0), member.score) }
+            withUnsafeBytes(of: score ?? member.score) {
+                _ = scores.set(member.name, to: $0, at: found)
+            }
+            return true
+        }
+        switch operation {
+        case .union: for operand in operands { operand.visit(while: add) }
+        case .intersection: visitIntersection(while: add)
+        case .difference:
+            operands[0].visit(while: add)
+            for operand in operands.dropFirst() { subtract(operand, from: &scores) }
+        }
+        var members: [ScoredMember] = []
+        members.reserveCapacity(scores.count)
+        scores.forEach { members.append(ScoredMember($0, score: PackedScore.read($1))) }
+        members.sort { SortedSetBound.before($1).isBehind(score: $0.score, name: $0.name) }
+        withExtendedLifetime(scores) { body(members) }
+    }
+
+    /// Walks the smaller of the two.
+    private func subtract(_ operand: Operand, from scores: inout ElementTable) {
+        guard operand.count > scores.count else {
+            return operand.visit { member in
+                scores.remove(member.name)
+                return true
+            }
+        }
+        let before = scores
+        before.forEach { name, _ in
+            if operand.score(of: name) != nil { scores.remove(name) }
+        }
+    }
+}
+
+extension StorePartition {
+    mutating func zcombine(
+        _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
+    ) {
+        guard let request = combination(call, operation, for: .members, into: &reply) else {
+            return
+        }
+        let form: MemberForm = request.includesScores ? .withScores(reply.version) : .names
+        request.withResult(seed: context.seed) { members in
+            reply.array(of: members.count, form)
+            _ = members.allSatisfy { reply.member($0, form) }
+        }
+    }
+
+    mutating func zcombineAndStore(
+        _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
+    ) {
+        guard let request = combination(call, operation, for: .stored, into: &reply) else { return }
+        var builder = SortedSetBuilder(context)
+        request.withResult(seed: context.seed) { members in
+            for member in members { builder.add(Element(member.name, score: member.score)) }
+            reply.integer(members.count)
+        }
+        if store(builder.finish(), call, at: 1) { propagate(call) }
+    }
+
+    mutating func zintercard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let request = combination(call, .intersection, for: .count, into: &reply) else {
+            return
+        }
+        var count: Int64 = 0
+        request.visitIntersection { _ in
+            count += 1
+            return count != request.limit
+        }
+        reply.integer(count)
+    }
+
+    /// Looks up the inputs and reads the options; nil after an error.
+    private mutating func combination(
+        _ call: KeyspaceCall, _ operation: SetOperation, for output: Combination.Output,
+        into reply: inout ReplyWriter
+    ) -> Combination? {
+        let frame = call.arguments
+        let first = output == .stored ? 3 : 2
+        guard let keyCount = integerArgument(frame[first - 1], into: &reply) else { return nil }
+        guard keyCount > 0 else {
+            reply.error(text: "ERR at least 1 input key is needed for '\(call.command)' command")
+            return nil
+        }
+        guard keyCount <= frame.count - first else {
+            reply.error("ERR syntax error")
+            return nil
+        }
+        var request = Combination(operation: operation, operands: [])
+        for position in first..<first + Int(keyCount) {
+            let entry = find(call, position).entry
+            guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
+                reply.error("WRONGTYPE Operation against a key holding the wrong kind of value")
+                return nil
+            }
+            request.operands.append(Operand(entry))
+        }
+        if let error = request.readOptions(frame, from: first + Int(keyCount), for: output) {
+            reply.error(error)
+            return nil
+        }
+        // The sort of the standard library is stable.
+        if operation != .difference { request.operands.sort { $0.count < $1.count } }
+        return request
+    }
+}

@@ -1,0 +1,236 @@
+// The commands on a range of a sorted set. Each turns its range into ranks first.
+
+import RESPCodec
+
+/// A range of a sorted set as a request names it.
+enum SortedSetRange {
+    enum Kind { case rank, score, name }
+
+    /// Both ends are included, and negative ones count from the end.
+    case indices(Int, Int)
+    case bounds(SortedSetBound, SortedSetBound)
+
+    /// Writes the error and is nil if an end is malformed.
+    fileprivate init?(
+        _ kind: Kind, _ lower: UnsafeRawBufferPointer, _ upper: UnsafeRawBufferPointer,
+        into reply: inout ReplyWriter
+    ) {
+        switch kind {
+        case .rank:
+            guard let first = integerArgument(lower, into: &reply),
+                let last = integerArgument(upper, into: &reply)
+            else { return nil }
+            self = .indices(Int(first), Int(last))
+        case .score:
+            guard let lower = SortedSetBound(score: lower, isUpper: false),
+                let upper = SortedSetBound(score: upper, isUpper: true)
+            else {
+                reply.error("ERR min or max is not a float")
+                return nil
+            }
+            self = .bounds(lower, upper)
+        case .name:
+            guard let lower = SortedSetBound(name: lower, isUpper: false),
+                let upper = SortedSetBound(name: upper, isUpper: true)
+            else {
+                reply.error("ERR min or max not valid string range item")
+                return nil
+            }
+            self = .bounds(lower, upper)
+        }
+    }
+
+    /// A range of names is defined only if all scores are equal. Otherwise its ranks depend on the
+    /// form of the set, so effects name the ranks and not the range.
+    fileprivate func ranks(in set: SortedSet) -> Range<Int> {
+        switch self {
+        case .bounds(let lower, let upper): return set.ranks(from: lower, to: upper)
+        case .indices(let first, let last):
+            let start = first < 0 ? max(first + set.count, 0) : first
+            let end = (last < 0 ? last + set.count : min(last, set.count - 1)) + 1
+            return start < end ? start..<end : 0..<0
+        }
+    }
+}
+
+extension SortedSetBound {
+    /// Reads `1.5`, or `(1.5` for an end that is not included.
+    fileprivate init?(score text: UnsafeRawBufferPointer, isUpper: Bool) {
+        let isOpen = text.first == UInt8(ascii: "(")
+        guard let number = scanDouble(UnsafeRawBufferPointer(rebasing: text[(isOpen ? 1 : 0)...]))
+        else { return nil }
+        self.init(score: number.value, isBehindEqual: isUpper != isOpen)
+    }
+
+    /// Reads `[name`, `(name` for an end that is not included, `-` or `+`.
+    fileprivate init?(name text: UnsafeRawBufferPointer, isUpper: Bool) {
+        let rest = UnsafeRawBufferPointer(rebasing: text.dropFirst())
+        switch text.first {
+        case UInt8(ascii: "["): self.init(name: rest, isBehindEqual: isUpper)
+        case UInt8(ascii: "("): self.init(name: rest, isBehindEqual: !isUpper)
+        case UInt8(ascii: "-") where rest.isEmpty: self.init(isBehindEqual: false)
+        case UInt8(ascii: "+") where rest.isEmpty: self.init(isBehindEqual: true)
+        default: return nil
+        }
+    }
+}
+
+/// The arguments of `ZRANGE` and its older forms.
+private struct RangeRequest {
+    private var range = SortedSetRange.indices(0, -1)
+    private(set) var isReversed: Bool
+    private(set) var includesScores = false
+    private var offset: Int64 = 0
+    /// A negative number means all.
+    private var limit: Int64 = -1
+
+    /// Writes the error and is nil when the arguments are wrong.
+    ///
+    /// - Parameters:
+    ///   - source: The position of the key. A command that stores has it at 2.
+    ///   - kind: With nil, options choose the kind and the direction.
+    init?(
+        _ frame: CommandFrame, source: Int, by kind: SortedSetRange.Kind?, reversed: Bool,
+        into reply: inout ReplyWriter
+    ) {
+        isReversed = reversed
+        guard let kind = readOptions(frame, source: source, by: kind, into: &reply) else {
+            return nil
+        }
+        guard kind != .rank || limit == -1 else {
+            reply.error(
+                """
+                ERR syntax error, LIMIT is only supported in combination with either BYSCORE or \
+                BYLEX
+                """)
+            return nil
+        }
+        guard kind != .name || !includesScores else {
+            reply.error("ERR syntax error, WITHSCORES not supported in combination with BYLEX")
+            return nil
+        }
+        let (lower, upper) = isReversed && kind != .rank ? (2, 1) : (1, 2)
+        guard
+            let range = SortedSetRange(
+                kind, frame[source + lower], frame[source + upper], into: &reply)
+        else { return nil }
+        self.range = range
+    }
+
+    private mutating func readOptions(
+        _ frame: CommandFrame, source: Int, by fixed: SortedSetRange.Kind?,
+        into reply: inout ReplyWriter
+    ) -> SortedSetRange.Kind? {
+        var kind = fixed
+        var position = source + 3
+        while position < frame.count {
+            let word = frame[position]
+            if source == 1, equalsIgnoringCase(word, "withscores") {
+                includesScores = true
+            } else if position + 2 < frame.count, equalsIgnoringCase(word, "limit") {
+                guard let offset = integerArgument(frame[position + 1], into: &reply),
+                    let limit = integerArgument(frame[position + 2], into: &reply)
+                else { return nil }
+                (self.offset, self.limit) = (offset, limit)
+                position += 2
+            } else if fixed == nil, !isReversed, equalsIgnoringCase(word, "rev") {
+                isReversed = true
+            } else if kind == nil, equalsIgnoringCase(word, "byscore") {
+                kind = .score
+            } else if kind == nil, equalsIgnoringCase(word, "bylex") {
+                kind = .name
+            } else {
+                reply.error("ERR syntax error")
+                return nil
+            }
+            position += 1
+        }
+        return kind ?? .rank
+    }
+
+    /// The ranks of the members that the request selects, counted from the lowest score.
+    func ranks(in set: SortedSet) -> Range<Int> {
+        let ranks = range.ranks(in: set)
+        if case .indices = range {
+            return isReversed ? set.count - ranks.upperBound..<set.count - ranks.lowerBound : ranks
+        }
+        guard offset >= 0 else { return 0..<0 }
+        let (skipped, count) = (min(Int(offset), ranks.count), limit < 0 ? Int.max : Int(limit))
+        return isReversed
+            ? ranks.dropLast(skipped).suffix(count) : ranks.dropFirst(skipped).prefix(count)
+    }
+}
+
+extension StorePartition {
+    /// - Parameter kind: Nil for `ZRANGE`, whose options choose the kind and the direction.
+    mutating func zrange(
+        _ call: KeyspaceCall, by kind: SortedSetRange.Kind?, reversed: Bool = false,
+        into reply: inout ReplyWriter
+    ) {
+        guard
+            let request = RangeRequest(
+                call.arguments, source: 1, by: kind, reversed: reversed, into: &reply),
+            let set = sortedSet(call, at: 1, into: &reply)
+        else { return }
+        let ranks = request.ranks(in: set)
+        let form: MemberForm = request.includesScores ? .withScores(reply.version) : .names
+        reply.array(of: ranks.count, form)
+        set.visit(ranks, reversed: request.isReversed) { reply.member($0, form) }
+    }
+
+    mutating func zrangestore(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let request = RangeRequest(frame, source: 2, by: nil, reversed: false, into: &reply),
+            let set = sortedSet(call, at: 2, into: &reply)
+        else { return }
+        let ranks = request.ranks(in: set)
+        var builder = SortedSetBuilder(context)
+        set.visit(ranks) { builder.add(Element($0.name, score: $0.score)) }
+        if store(builder.finish(), call, at: 1) {
+            propagate("ZRANGESTORE", frame[1]) {
+                $0.add(frame[2])
+                $0.add(Int64(ranks.lowerBound))
+                $0.add(Int64(ranks.upperBound - 1))
+            }
+        }
+        reply.integer(ranks.count)
+    }
+
+    /// Replaces the key at a position. Without a value it removes the key and propagates that.
+    ///
+    /// - Returns: Whether there is a value. The caller must then propagate it.
+    mutating func store(_ value: StoredValue?, _ call: KeyspaceCall, at position: Int) -> Bool {
+        let old = find(call, position).entry
+        guard let value else {
+            if let old { remove(old) }
+            return false
+        }
+        put(value, of: call.arguments[position], in: call.slot)
+        return true
+    }
+
+    mutating func zcount(
+        _ call: KeyspaceCall, by kind: SortedSetRange.Kind, into reply: inout ReplyWriter
+    ) {
+        guard let range = SortedSetRange(kind, call.arguments[2], call.arguments[3], into: &reply),
+            let set = sortedSet(call, at: 1, into: &reply)
+        else { return }
+        reply.integer(range.ranks(in: set).count)
+    }
+
+    mutating func zremrange(
+        _ call: KeyspaceCall, by kind: SortedSetRange.Kind, into reply: inout ReplyWriter
+    ) {
+        guard let range = SortedSetRange(kind, call.arguments[2], call.arguments[3], into: &reply),
+            let place = find(call, 1, as: .sortedSet, into: &reply)
+        else { return }
+        let ranks = range.ranks(in: SortedSet(place.entry))
+        reply.integer(ranks.count)
+        guard let entry = place.entry, !ranks.isEmpty else { return }
+        removeRanks(ranks, ofSortedSet: entry)
+        propagate("ZREMRANGEBYRANK", call.arguments[1]) {
+            $0.add(Int64(ranks.lowerBound))
+            $0.add(Int64(ranks.upperBound - 1))
+        }
+    }
+}
