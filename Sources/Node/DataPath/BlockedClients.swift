@@ -52,7 +52,9 @@ package struct BlockedClients<Client> {
     }
 
     private static func mayStay(_ entry: Entry, _ gate: ServingGate) -> Bool {
-        if gate.admits(entry.slot, isWrite: false) {
+        let isOwned = gate.routing.isOwnedHere(entry.slot) || gate.routing.isPaused(entry.slot)
+        // Nothing is written while a handover is decided. If it is given up, the order still holds.
+        if isOwned, gate.mayRead || gate.mustWait {
             return entry.primarySince == gate.routing.primarySince
         }
         return entry.readsCopy && gate.mayReadCopy(of: entry.slot)

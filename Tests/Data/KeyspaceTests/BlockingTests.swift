@@ -119,6 +119,8 @@ final class BlockedClient: @unchecked Sendable {
         let store = makeStore()
         let clients = (0..<3).map { _ in BlockedClient(store, "BLPOP k 0") }
         store.keyspace.take(.quiesced)
+        #expect(!clients.contains { $0.isWoken })
+        store.keyspace.take(.replica)
         #expect(clients.allSatisfy { $0.isWoken && $0.served == nil })
         store.keyspace.take(.primary)
         for client in clients.reversed() { client.retry() }

@@ -132,11 +132,14 @@ import Testing
             let first = try await block("BLPOP k 0", on: node, seenBy: client)
             try await second.send("BLPOP k 0\r\n")
             try await client.waitForInfo("blocked_clients", toBe: "2")
+            // The thread checks its blocked clients before this timeout.
+            let timed = try await node.client()
+            try await timed.send("PING\r\nBLPOP x 0.25\r\n")
+            try await timed.expectReply(is: "+PONG\r\n")
             published.publishLease(until: .zero, orWaitUntil: .distantFuture)
-            try await client.waitForInfo("blocked_clients", toBe: "0")
+            try await client.send("RPUSH k a b\r\n")
+            try await timed.expectReply(is: "*-1\r\n")
             published.publishLease(until: .distantFuture)
-            try await client.waitForInfo("blocked_clients", toBe: "2")
-            try await client.run("RPUSH k a b")
             try await first.expectReply(is: popped("a"))
             try await second.expectReply(is: popped("b"))
         }

@@ -15,6 +15,8 @@ package enum StoreRole: Hashable, Sendable {
     /// says what this node is.
     case recovered
 
+    var isOfPrimary: Bool { self == .primary || self == .quiesced }
+
     /// Whether clients may read, if the node serves the slot.
     var isReadable: Bool { self != .loading && self != .recovered }
 }
@@ -29,8 +31,9 @@ extension StorePartition {
     /// may write before the next topology comes.
     package mutating func take(_ role: StoreRole) {
         guard role != self.role else { return }
+        // Waiters stay while a handover is decided, because it may be given up.
+        if !(role.isOfPrimary && self.role.isOfPrimary) { suspendWaiters() }
         self.role = role
-        suspendWaiters()
         if !role.isReadable { loadCount += 1 }
         if role == .primary {
             cancelArrivals()
