@@ -39,8 +39,9 @@ package func writeDecimal(_ value: Int64, to target: UnsafeMutableRawPointer) ->
     return 1 &+ writeDigits(value.magnitude, to: target + 1)
 }
 
+/// The same for a number without a sign.
 @inline(__always)
-func writeDigits(_ value: UInt64, to target: UnsafeMutableRawPointer) -> Int {
+package func writeDigits(_ value: UInt64, to target: UnsafeMutableRawPointer) -> Int {
     let count = digitCount(value)
     var rest = value
     var position = count &- 1

@@ -11,6 +11,7 @@ package struct CommandTable: @unchecked Sendable {
         serverCommands: [
             CommandSpec("cluster", -2, [], [.slow]), CommandSpec("memory", -2, [], [.slow]),
             CommandSpec("object", -2, [], [.slow]),
+            CommandSpec("xgroup", -2, [], [.slow]), CommandSpec("xinfo", -2, [], [.slow]),
         ])
 
     static let keyspaceCount = Command.families.joined().count

@@ -21,6 +21,7 @@ extension Command {
         sets,
         sortedSets,
         geo,
+        streams,
     ]
 
     /// The number of commands that all binaries know.

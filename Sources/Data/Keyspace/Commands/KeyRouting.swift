@@ -40,6 +40,7 @@ extension CommandTable {
 extension CommandSpec {
     /// Positions of the keys of a request; nil when it names them wrongly.
     package func keyPositions(in frame: CommandFrame) -> [Int]? {
+        if keys.count == 1, let finder = keys[0].finder { return Array(finder(frame).positions) }
         var positions: [Int] = []
         for spec in keys {
             guard let found = spec.positions(in: frame) else { return nil }

@@ -34,7 +34,8 @@ package struct KeySpec: Sendable {
     /// Redis' remark about the flags.
     package let notes: StaticString?
     /// For access control, where options decide about keys or flags. Without it a user needs every
-    /// flag of `variable_flags`, and all keys for an `incomplete` specification.
+    /// flag of `variable_flags`, and all keys for an `incomplete` specification. Routing uses it
+    /// too if the command has no other specification.
     package private(set) var finder: Finder?
 
     package init(_ start: Start, _ extent: Extent, _ access: KeyAccess, notes: StaticString? = nil)

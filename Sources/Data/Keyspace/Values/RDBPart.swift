@@ -57,7 +57,7 @@ extension RDBType {
     }
 
     /// Two settings, the producers of a stream with the ids that they have used, and two counters.
-    private static let producerParts: [RDBPart] = [
+    static let producerParts: [RDBPart] = [
         .length, .length, .each([.string, .each([.string, .length, .length])]), .length, .length,
     ]
 

@@ -42,7 +42,7 @@ package enum ValueType: UInt8, Hashable, Sendable {
 
         case .hash: .hash
 
-        case .stream: nil
+        case .stream: .stream
 
         case .module, .array: nil
         }

@@ -16,6 +16,7 @@ extension ServerCommand {
             ("client", client), ("config", config), ("command", command), ("cluster", cluster),
             ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
             ("function", function), ("object", object),
+            ("xgroup", streamGroup), ("xinfo", streamInfo),
         ]
         return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
@@ -43,6 +44,8 @@ extension ServerCommand {
         Row("latency", -2, [], .slow, .container),
         Row("memory", -2, [], .slow, .container),
         Row("object", -2, [], .slow, .container),
+        Row("xgroup", -2, [], .slow, .container),
+        Row("xinfo", -2, [], .slow, .container),
         Row(
             "info", -1, .always, [.slow, .dangerous],
             tips: [.nondeterministicOutput, .requestAllShards, .responseSpecial],
@@ -258,6 +261,14 @@ extension ServerCommand {
 
     private static let object: [Row] = [
         Row("help", 2, .always, [.keyspace, .slow], .now(MemoryCommands.objectHelp))
+    ]
+
+    private static let streamGroup = [
+        Row("help", 2, .always, [.stream, .slow], .now(StreamHelp.xgroup))
+    ]
+
+    private static let streamInfo = [
+        Row("help", 2, .always, [.stream, .slow], .now(StreamHelp.xinfo))
     ]
 
     private static let cluster: [Row] = [

@@ -1,0 +1,201 @@
+import RESPCodec
+
+/// What `XCLAIM` and `XAUTOCLAIM` do with pending entries, and what they have done so far.
+private struct Claim {
+    let consumer: UnsafeRawBufferPointer
+    let now: Int64
+    let minIdleTime: Int64
+    var deliveryTime: Int64
+    /// `RETRYCOUNT`; negative if there is none.
+    var deliveryCount: Int64 = -1
+    /// `FORCE`: an entry that is not pending becomes pending.
+    var isForced = false
+    /// `JUSTID`: the reply has no fields, and the claim does not count as a delivery.
+    var isOfIDs = false
+    /// `LASTID`
+    var lastDeliveredID = StreamID.zero
+
+    private(set) var claimed: [PendingEntry] = []
+    /// Pending entries that were dropped, because their entries are deleted.
+    private(set) var dropped: [StreamID] = []
+    private var owner: ConsumerGroup.ConsumerIndex?
+
+    /// Reads the arguments that both commands have.
+    init?(_ call: KeyspaceCall, name: StaticString, into reply: inout ReplyWriter) {
+        guard let time = parseDecimal(call.arguments[4]) else {
+            reply.error(text: "ERR Invalid min-idle-time argument for \(name)")
+            return nil
+        }
+        (consumer, minIdleTime) = (call.arguments[3], max(0, time))
+        (now, deliveryTime) = (call.time, call.time)
+    }
+
+    /// Reads the options of `XCLAIM`. Writes an error and returns false if they are wrong.
+    mutating func readOptions(
+        _ frame: CommandFrame, from first: Int, into reply: inout ReplyWriter
+    ) -> Bool {
+        var position = first
+        while position < frame.count {
+            let (word, hasValue) = (frame[position], position + 1 < frame.count)
+            position += 1
+            func number(_ name: StaticString) -> Int64? {
+                defer { position += 1 }
+                if let number = parseDecimal(frame[position]) { return number }
+                reply.error(text: "ERR Invalid \(name) option argument for XCLAIM")
+                return nil
+            }
+            if equalsIgnoringCase(word, "force") {
+                isForced = true
+            } else if equalsIgnoringCase(word, "justid") {
+                isOfIDs = true
+            } else if hasValue, equalsIgnoringCase(word, "idle") {
+                guard let idleTime = number("IDLE") else { return false }
+                deliveryTime = now &- idleTime
+            } else if hasValue, equalsIgnoringCase(word, "time") {
+                guard let time = number("TIME") else { return false }
+                deliveryTime = time
+            } else if hasValue, equalsIgnoringCase(word, "retrycount") {
+                guard let count = number("RETRYCOUNT") else { return false }
+                deliveryCount = count
+            } else if hasValue, equalsIgnoringCase(word, "lastid") {
+                guard let id = StreamID.argument(frame[position], into: &reply) else {
+                    return false
+                }
+                lastDeliveredID = id
+                position += 1
+            } else {
+                reply.unknownClaimOption(word)
+                return false
+            }
+        }
+        // The client's clock may differ, so a time that cannot be is no error.
+        if deliveryTime < 0 || deliveryTime > now { deliveryTime = now }
+        return true
+    }
+
+    /// Reads the options of `XAUTOCLAIM`.
+    ///
+    /// - Returns: Its count; nil after an error.
+    mutating func readScanOptions(_ frame: CommandFrame, into reply: inout ReplyWriter) -> Int? {
+        var (position, count) = (6, 100)
+        while position < frame.count {
+            if equalsIgnoringCase(frame[position], "count"), position + 1 < frame.count {
+                position += 1
+                guard let number = parseDecimal(frame[position]), 1...Int64.max / 16 ~= number
+                else {
+                    reply.error("ERR COUNT must be > 0")
+                    return nil
+                }
+                count = Int(number)
+            } else if equalsIgnoringCase(frame[position], "justid") {
+                isOfIDs = true
+            } else {
+                reply.error("ERR syntax error")
+                return nil
+            }
+            position += 1
+        }
+        return count
+    }
+
+    /// Claims one entry if the conditions hold, and writes it.
+    mutating func attempt(
+        _ id: StreamID, _ entries: StreamEntries, _ group: inout ConsumerGroup,
+        into reply: inout ReplyWriter
+    ) {
+        let exists = entries.withEntry(id) { entry in
+            let former = group.pendingEntry(id)
+            guard former?.isIdle(for: minIdleTime, at: now) ?? isForced else { return }
+            let count = (former?.deliveryCount ?? 1) &+ (isOfIDs ? 0 : 1)
+            let pending = PendingEntry(
+                id: id, deliveryTime: deliveryTime,
+                deliveryCount: deliveryCount < 0 ? count : deliveryCount)
+            let index = owner ?? group.touchConsumer(consumer, at: now)
+            owner = index
+            group.assign(pending, to: index)
+            claimed.append(pending)
+            if isOfIDs { reply.bulk(id: id) } else { reply.streamEntry(entry) }
+        }
+        if !exists, group.acknowledge(id) { dropped.append(id) }
+    }
+
+    /// Claims or drops up to `count` entries, and examines at most ten times as many.
+    ///
+    /// - Returns: The id at which the next scan starts; `0-0` at the end.
+    mutating func scan(
+        from start: StreamID, count: Int, _ entries: StreamEntries, _ group: inout ConsumerGroup,
+        into reply: inout ReplyWriter
+    ) -> StreamID {
+        var (index, attempts) = (group.pending.lowerBound { $0.id >= start }, 10 * count)
+        while index != group.pending.endIndex {
+            let id = group.pending[index].id
+            guard attempts > 0, claimed.count + dropped.count < count else { return id }
+            attempts -= 1
+            attempt(id, entries, &group, into: &reply)
+            index = group.pending.lowerBound { $0.id > id }
+        }
+        return .zero
+    }
+}
+
+extension StorePartition {
+    mutating func xclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        let ids = 5..<((5..<frame.count).first { StreamID(frame[$0]) == nil } ?? frame.count)
+        guard let place = existingGroup(call, into: &reply),
+            var claim = Claim(call, name: "XCLAIM", into: &reply),
+            claim.readOptions(frame, from: ids.upperBound, into: &reply)
+        else { return }
+        let movesGroup = claim.lastDeliveredID > place.group.lastDeliveredID
+        place.change { group, entries in
+            if movesGroup { group.lastDeliveredID = claim.lastDeliveredID }
+            reply.countedArray { reply in
+                for position in ids {
+                    claim.attempt(StreamID(frame[position])!, entries, &group, into: &reply)
+                }
+                return claim.claimed.count
+            }
+        }
+        finish(claim, of: call, in: place, movesGroup: movesGroup)
+    }
+
+    mutating func xautoclaim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard var claim = Claim(call, name: "XAUTOCLAIM", into: &reply),
+            let start = StreamID.start(call.arguments[5], into: &reply),
+            let count = claim.readScanOptions(call.arguments, into: &reply),
+            let place = existingGroup(call, into: &reply)
+        else { return }
+        reply.array(3)
+        let mark = reply.count
+        let next = place.change { group, entries in
+            claim.scan(from: start, count: count, entries, &group, into: &reply)
+        }
+        let end = reply.count
+        reply.bulk(id: next)
+        reply.array(claim.claimed.count)
+        reply.bringForward(from: end, to: mark)
+        reply.array(claim.dropped.count)
+        for id in claim.dropped { reply.bulk(id: id) }
+        finish(claim, of: call, in: place, movesGroup: false)
+    }
+
+    /// Counts and propagates what the claim has changed.
+    private mutating func finish(
+        _ claim: Claim, of call: KeyspaceCall, in place: GroupPlace, movesGroup: Bool
+    ) {
+        guard movesGroup || !claim.claimed.isEmpty || !claim.dropped.isEmpty else { return }
+        didChange(place.entry)
+        if !claim.claimed.isEmpty {
+            propagateDelivery(claim.claimed, to: claim.consumer, at: claim.now, in: place)
+        } else if movesGroup {
+            propagate("XSETID", place.entry.key) { $0.addState(of: place.group) }
+        }
+        let batchSize = CommandWriter.pendingEntryLimit
+        for first in stride(from: 0, to: claim.dropped.count, by: batchSize) {
+            propagate("XACK", place.entry.key) { effect in
+                effect.add(call.arguments[2])
+                for id in claim.dropped[first...].prefix(batchSize) { effect.add(id: id) }
+            }
+        }
+    }
+}

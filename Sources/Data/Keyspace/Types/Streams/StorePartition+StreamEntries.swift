@@ -1,0 +1,236 @@
+import RESPCodec
+
+/// The options of `XADD` and `XTRIM`.
+private struct TrimOptions {
+    var trim: StreamTrim?
+    var createsStream = true
+    /// The position behind the options.
+    var end = 2
+    /// The id of `XADD`, as far as the client has chosen it.
+    var milliseconds: UInt64?
+    var sequence: UInt64?
+    private var limit: Int64?
+
+    /// Writes an error and returns nil if the options are wrong.
+    init?(_ frame: CommandFrame, isAdd: Bool, nodeEntries: Int, into reply: inout ReplyWriter) {
+        while end < frame.count {
+            let (word, hasValue) = (frame[end], end + 1 < frame.count)
+            if hasValue, equalsIgnoringCase(word, "maxlen") || equalsIgnoringCase(word, "minid") {
+                guard readThreshold(frame, into: &reply) else { return nil }
+            } else if hasValue, equalsIgnoringCase(word, "limit") {
+                end += 1
+                guard let number = Self.size(frame[end], "LIMIT", into: &reply) else { return nil }
+                limit = number
+            } else if !isAdd {
+                reply.error("ERR syntax error")
+                return nil
+            } else if equalsIgnoringCase(word, "nomkstream") {
+                createsStream = false
+            } else {
+                guard readID(word, into: &reply) else { return nil }
+                break
+            }
+            end += 1
+        }
+        if let problem = applyLimit(isAdd: isAdd, nodeEntries: nodeEntries) {
+            reply.error(problem)
+            return nil
+        }
+    }
+
+    private mutating func readThreshold(
+        _ frame: CommandFrame, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard trim == nil else {
+            reply.error(
+                "ERR syntax error, MAXLEN and MINID options at the same time are not compatible")
+            return false
+        }
+        let isLength = equalsIgnoringCase(frame[end], "maxlen")
+        end += 1
+        let isApproximate = end + 1 < frame.count && equalsIgnoringCase(frame[end], "~")
+        if isApproximate || end + 1 < frame.count && equalsIgnoringCase(frame[end], "=") {
+            end += 1
+        }
+        let threshold: StreamTrim.Threshold? =
+            isLength
+            ? Self.size(frame[end], "MAXLEN", into: &reply).map { .maxLength(Int($0)) }
+            : StreamID.argument(frame[end], into: &reply).map { .minID($0) }
+        trim = threshold.map { StreamTrim(threshold: $0, isApproximate: isApproximate) }
+        return trim != nil
+    }
+
+    private static func size(
+        _ text: UnsafeRawBufferPointer, _ name: StaticString, into reply: inout ReplyWriter
+    ) -> Int64? {
+        guard let number = integerArgument(text, into: &reply) else { return nil }
+        if number >= 0 { return number }
+        reply.error(text: "ERR The \(name) argument must be >= 0.")
+        return nil
+    }
+
+    /// Reads `*`, `5-*` or a whole id.
+    private mutating func readID(
+        _ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter
+    ) -> Bool {
+        if equalsIgnoringCase(text, "*") { return true }
+        let dash = text.firstIndex(of: UInt8(ascii: "-"))
+        let isPartial = dash == text.count - 2 && text.last == UInt8(ascii: "*")
+        let chosen = UnsafeRawBufferPointer(rebasing: text.dropLast(isPartial ? 2 : 0))
+        guard let id = StreamID.argument(chosen, into: &reply) else { return false }
+        (milliseconds, sequence) = (id.milliseconds, isPartial ? nil : id.sequence)
+        return true
+    }
+
+    /// - Returns: The error, if the options do not fit together.
+    private mutating func applyLimit(isAdd: Bool, nodeEntries: Int) -> StaticString? {
+        if trim == nil, (limit ?? 0) > 0 {
+            return "ERR syntax error, LIMIT cannot be used without specifying a trimming strategy"
+        }
+        if trim == nil, !isAdd {
+            return "ERR syntax error, XTRIM must be called with a trimming strategy"
+        }
+        guard trim?.isApproximate == true else {
+            if limit == nil { return nil }
+            return "ERR syntax error, LIMIT cannot be used without the special ~ option"
+        }
+        if let limit {
+            trim?.limit = limit == 0 ? .max : Int(limit)
+        } else {
+            // Redis removes at most 100 nodes at a time.
+            trim?.limit = nodeEntries > 0 ? 100 * min(nodeEntries, 10_000) : 10_000
+        }
+        return nil
+    }
+
+    /// The id for the new entry; nil if it would not be larger than the last one.
+    func id(after last: StreamID, now: Int64) -> StreamID? {
+        guard let milliseconds else {
+            return last.successor.map { max($0, StreamID(UInt64(clamping: now), 0)) }
+        }
+        let next = milliseconds == last.milliseconds ? last.sequence &+ 1 : 0
+        let id = StreamID(milliseconds, sequence ?? next)
+        return id > last ? id : nil
+    }
+}
+
+extension Entry {
+    var stream: StreamObject { object(as: StreamObject.self) }
+}
+
+extension CommandWriter {
+    mutating func add(id: StreamID) { id.withText { add($0) } }
+}
+
+extension StorePartition {
+    /// Gives a missing key that was looked up an empty stream.
+    mutating func createStream(_ call: KeyspaceCall, _ position: Int) -> Entry {
+        put(.object(StreamObject()), of: call.arguments[position], in: call.slot)
+    }
+
+    mutating func xadd(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let (frame, limits) = (call.arguments, context.limits)
+        guard
+            let options = TrimOptions(
+                frame, isAdd: true, nodeEntries: limits.streamNodeEntries, into: &reply)
+        else { return }
+        let first = options.end + 1
+        guard first < frame.count, (frame.count - first) % 2 == 0 else {
+            return reply.error("ERR wrong number of arguments for 'xadd' command")
+        }
+        if options.milliseconds == 0, options.sequence == 0 {
+            return reply.error("ERR The ID specified in XADD must be greater than 0-0")
+        }
+        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
+        guard place.entry != nil || options.createsStream else { return reply.null() }
+        // A new stream accepts every id but 0-0, so no error leaves an empty one behind.
+        let entry = place.entry ?? createStream(call, 1)
+        let stream = entry.stream
+        guard let id = options.id(after: stream.value.lastID, now: call.time) else {
+            return refuseID(after: stream.value.lastID, into: &reply)
+        }
+        let (removed, length) = stream.value.add(
+            id, frame, from: first, trim: options.trim, limits: limits)
+        didChange(entry)
+        propagate("XADD", frame[1]) { effect in
+            if removed > 0 {
+                effect.add("MAXLEN")
+                effect.add(length)
+            }
+            effect.add(id: id)
+            for position in first..<frame.count { effect.add(frame[position]) }
+        }
+        reply.bulk(id: id)
+    }
+
+    private func refuseID(after last: StreamID, into reply: inout ReplyWriter) {
+        reply.error(
+            last == .max
+                ? "ERR The stream has exhausted the last possible ID, unable to add more items"
+                : "ERR The ID specified in XADD is equal or smaller than the target stream top item"
+        )
+    }
+
+    mutating func xtrim(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let options = TrimOptions(
+            call.arguments, isAdd: false, nodeEntries: context.limits.streamNodeEntries,
+            into: &reply)
+        guard let trim = options?.trim, let place = find(call, 1, as: .stream, into: &reply) else {
+            return
+        }
+        guard let entry = place.entry else { return reply.integer(0) }
+        let removed = entry.stream.value.entries.trim(trim)
+        reply.integer(removed)
+        guard removed > 0 else { return }
+        didChange(entry)
+        propagate("XTRIM", call.arguments[1]) { effect in
+            effect.add("MAXLEN")
+            effect.add(entry.stream.count)
+        }
+    }
+
+    mutating func xdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
+        guard let entry = place.entry else { return reply.integer(0) }
+        guard StreamID.areValid(frame, from: 2, into: &reply) else { return }
+        let stream = entry.stream
+        let removed = (2..<frame.count).count { stream.value.delete(StreamID(frame[$0])!) }
+        reply.integer(removed)
+        guard removed > 0 else { return }
+        didChange(entry)
+        propagate(call)
+    }
+
+    mutating func xlen(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
+        reply.integer(place.entry?.stream.count ?? 0)
+    }
+
+    mutating func xrange(_ call: KeyspaceCall, isReversed: Bool, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let start = StreamID.start(frame[isReversed ? 3 : 2], into: &reply),
+            let end = StreamID.end(frame[isReversed ? 2 : 3], into: &reply)
+        else { return }
+        var limit = Int.max
+        for position in stride(from: 4, to: frame.count, by: 2) {
+            guard equalsIgnoringCase(frame[position], "count"), position + 1 < frame.count else {
+                return reply.error("ERR syntax error")
+            }
+            guard let count = integerArgument(frame[position + 1], into: &reply) else { return }
+            limit = Int(count)
+        }
+        guard let place = find(call, 1, as: .stream, into: &reply) else { return }
+        guard let entries = place.entry?.stream.value.entries else { return reply.array(0) }
+        guard limit > 0 else { return reply.nullArray() }
+        guard isReversed else {
+            return reply.streamEntries(entries, from: start, through: end, limit: limit)
+        }
+        reply.countedArray { reply in
+            entries.forEachReversed(from: start, through: end, limit: limit) {
+                reply.streamEntry($0)
+                return !reply.hasOverflowed
+            }
+        }
+    }
+}

@@ -1,0 +1,239 @@
+import RESPCodec
+
+/// The options of `XGROUP CREATE` and `XGROUP SETID`.
+private struct GroupOptions {
+    var createsStream = false
+    var entriesRead = ConsumerGroup.unknownCount
+
+    /// Writes an error and returns nil if the options are wrong.
+    init?(_ frame: CommandFrame, isCreate: Bool, into reply: inout ReplyWriter) {
+        var position = 5
+        while position < frame.count {
+            if isCreate, equalsIgnoringCase(frame[position], "mkstream") {
+                createsStream = true
+            } else if equalsIgnoringCase(frame[position], "entriesread"), position + 1 < frame.count
+            {
+                position += 1
+                guard let count = integerArgument(frame[position], into: &reply) else { return nil }
+                guard count >= ConsumerGroup.unknownCount else {
+                    reply.error("ERR value for ENTRIESREAD must be positive or -1")
+                    return nil
+                }
+                entriesRead = count
+            } else {
+                reply.wrongSubcommandSyntax(frame, of: "XGROUP")
+                return nil
+            }
+            position += 1
+        }
+    }
+}
+
+extension StorePartition {
+    // MARK: XGROUP
+
+    mutating func xgroupCreate(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let options = GroupOptions(frame, isCreate: true, into: &reply),
+            let place = find(call, 2, as: .stream, into: &reply)
+        else { return }
+        guard place.entry != nil || options.createsStream else { return refuseMissingKey(&reply) }
+        guard frame.count <= 8 else { return reply.wrongSubcommandSyntax(frame, of: "XGROUP") }
+        guard
+            let id = equalsIgnoringCase(frame[4], "$")
+                ? place.entry?.stream.value.lastID ?? .zero
+                : StreamID.argument(frame[4], into: &reply)
+        else { return }
+        let entry = place.entry ?? createStream(call, 2)
+        let group = ConsumerGroup(
+            name: Array(frame[3]), lastDeliveredID: id, entriesRead: options.entriesRead)
+        guard entry.stream.value.add(group) else {
+            return reply.error("BUSYGROUP Consumer Group name already exists")
+        }
+        didChange(entry)
+        propagate(call)
+        reply.ok()
+    }
+
+    mutating func xgroupSetID(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let options = GroupOptions(frame, isCreate: false, into: &reply),
+            let place = groupOfSubcommand(call, into: &reply)
+        else { return }
+        guard frame.count <= 7 else { return reply.wrongSubcommandSyntax(frame, of: "XGROUP") }
+        guard
+            let id = equalsIgnoringCase(frame[4], "$")
+                ? place.entry.stream.value.lastID : StreamID.bound(frame[4], into: &reply)
+        else { return }
+        place.change { group, _ in
+            group.lastDeliveredID = id
+            group.entriesRead = options.entriesRead
+        }
+        didChange(place.entry)
+        propagate(call)
+        reply.ok()
+    }
+
+    mutating func xgroupDestroy(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let entry = streamOfSubcommand(call, into: &reply) else { return }
+        guard let place = GroupPlace(entry, call.arguments[3]) else { return reply.integer(0) }
+        entry.stream.value.removeGroup(at: place.index)
+        didChange(entry)
+        propagate(call)
+        reply.integer(1)
+    }
+
+    mutating func xgroupCreateConsumer(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = groupOfSubcommand(call, into: &reply) else { return }
+        let name = call.arguments[4]
+        guard place.group.consumers.index(named: name) == nil else { return reply.integer(0) }
+        place.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
+        didChange(place.entry)
+        propagateDelivery([], to: name, at: call.time, in: place)
+        reply.integer(1)
+    }
+
+    mutating func xgroupDeleteConsumer(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let place = groupOfSubcommand(call, into: &reply) else { return }
+        guard let consumer = place.group.consumers.index(named: call.arguments[4]) else {
+            return reply.integer(0)
+        }
+        reply.integer(place.change { group, _ in group.removeConsumer(at: consumer) })
+        didChange(place.entry)
+        propagate(call)
+    }
+
+    private mutating func streamOfSubcommand(
+        _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> Entry? {
+        guard let place = find(call, 2, as: .stream, into: &reply) else { return nil }
+        if place.entry == nil { refuseMissingKey(&reply) }
+        return place.entry
+    }
+
+    private mutating func groupOfSubcommand(
+        _ call: KeyspaceCall, into reply: inout ReplyWriter
+    ) -> GroupPlace? {
+        guard let entry = streamOfSubcommand(call, into: &reply) else { return nil }
+        let place = GroupPlace(entry, call.arguments[3])
+        if place == nil { reply.noSuchGroup(of: call.arguments) }
+        return place
+    }
+
+    private func refuseMissingKey(_ reply: inout ReplyWriter) {
+        reply.error(
+            """
+            ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want \
+            to use the MKSTREAM option to create an empty stream automatically.
+            """)
+    }
+
+    // MARK: Pending entries
+
+    /// Looks up the key and the group that the arguments 1 and 2 name. Both must exist.
+    mutating func existingGroup(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> GroupPlace?
+    {
+        guard let key = find(call, 1, as: .stream, into: &reply) else { return nil }
+        let place = GroupPlace(key.entry, call.arguments[2])
+        if place == nil { reply.noSuchKeyOrGroup(call.arguments[1], call.arguments[2]) }
+        return place
+    }
+
+    mutating func xack(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let key = find(call, 1, as: .stream, into: &reply) else { return }
+        guard let place = GroupPlace(key.entry, frame[2]) else { return reply.integer(0) }
+        guard StreamID.areValid(frame, from: 3, into: &reply) else { return }
+        let count = place.change { group, _ in
+            (3..<frame.count).count { group.acknowledge(StreamID(frame[$0])!) }
+        }
+        reply.integer(count)
+        guard count > 0 else { return }
+        didChange(place.entry)
+        propagate(call)
+    }
+
+    mutating func xpending(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard frame.count > 3 else {
+            guard let place = existingGroup(call, into: &reply) else { return }
+            return place.group.writePendingSummary(into: &reply)
+        }
+        guard let query = PendingQuery(frame, into: &reply),
+            let group = existingGroup(call, into: &reply)?.group
+        else { return }
+        guard let name = query.consumer else {
+            let first = group.pending.lowerBound { $0.id >= query.start }
+            return query.write(group.pending[first...], now: call.time, into: &reply)
+        }
+        guard let consumer = group.consumers.index(named: name) else { return reply.array(0) }
+        let owned = group.pendingEntries(of: group.consumers[consumer], from: query.start)
+        query.write(owned, now: call.time, into: &reply)
+    }
+}
+
+/// The long form of `XPENDING`.
+private struct PendingQuery {
+    let start: StreamID
+    let consumer: UnsafeRawBufferPointer?
+    private let end: StreamID
+    private let limit: Int64
+    private var minIdleTime: Int64 = 0
+
+    /// Writes an error and returns nil if the arguments are wrong.
+    init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+        var first = 3
+        if 6...9 ~= frame.count, equalsIgnoringCase(frame[3], "idle") {
+            guard let time = integerArgument(frame[4], into: &reply) else { return nil }
+            (minIdleTime, first) = (time, 5)
+        }
+        guard first + 3...9 ~= frame.count else {
+            reply.error("ERR syntax error")
+            return nil
+        }
+        guard let limit = integerArgument(frame[first + 2], into: &reply),
+            let start = StreamID.start(frame[first], into: &reply),
+            let end = StreamID.end(frame[first + 1], into: &reply)
+        else { return nil }
+        (self.start, self.end, self.limit) = (start, end, limit)
+        consumer = first + 3 < frame.count ? frame[first + 3] : nil
+    }
+
+    /// - Parameter pending: From ``start`` on.
+    func write(_ pending: some Sequence<PendingEntry>, now: Int64, into reply: inout ReplyWriter) {
+        reply.countedArray { reply in
+            var count = 0
+            for entry in pending {
+                guard count < limit, entry.id <= end, !reply.hasOverflowed else { break }
+                guard entry.isIdle(for: minIdleTime, at: now) else { continue }
+                reply.array(4)
+                reply.bulk(id: entry.id)
+                entry.consumer.withUnsafeBytes { reply.bulk($0) }
+                reply.integer(max(0, now &- entry.deliveryTime))
+                reply.integer(entry.deliveryCount)
+                count += 1
+            }
+            return count
+        }
+    }
+}
+
+extension ConsumerGroup {
+    fileprivate func writePendingSummary(into reply: inout ReplyWriter) {
+        reply.array(4)
+        reply.integer(pending.count)
+        guard let first = pending.first, let last = pending.last else {
+            reply.null()
+            reply.null()
+            return reply.nullArray()
+        }
+        reply.bulk(id: first.id)
+        reply.bulk(id: last.id)
+        reply.array(consumers.count { !$0.pending.isEmpty })
+        for consumer in consumers where !consumer.pending.isEmpty {
+            reply.array(2)
+            consumer.name.withUnsafeBytes { reply.bulk($0) }
+            reply.bulk(decimal: UInt64(consumer.pending.count))
+        }
+    }
+}

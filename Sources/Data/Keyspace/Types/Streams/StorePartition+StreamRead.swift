@@ -1,0 +1,300 @@
+import RESPCodec
+
+/// The options of `XREAD` and `XREADGROUP`.
+struct StreamReadOptions {
+    /// Redis 7.0 gives a client that has waited at most so many entries, unless it names a count.
+    private static let waiterLimit = 1_000
+
+    /// Entries for each stream.
+    fileprivate var limit = Int.max
+    /// Nil without `BLOCK`.
+    fileprivate var deadline: Int64?
+    /// The position of the group's name. The consumer's name follows it.
+    fileprivate var group: Int?
+    fileprivate var needsAcknowledgement = true
+    /// The positions of the keys. As many ids follow them.
+    fileprivate var keys = 0..<0
+
+    /// The positions of the keys. The first `STREAMS` of a request may be the name of a group or
+    /// of a consumer, so the key specification alone is not enough.
+    static func keyPositions(in frame: CommandFrame) -> Range<Int> {
+        var position = 1
+        while position < frame.count, !equalsIgnoringCase(frame[position], "streams") {
+            let word = frame[position]
+            if equalsIgnoringCase(word, "count") || equalsIgnoringCase(word, "block") {
+                position += 2
+            } else if equalsIgnoringCase(word, "group") {
+                position += 3
+            } else if equalsIgnoringCase(word, "noack") {
+                position += 1
+            } else {
+                return 0..<0
+            }
+        }
+        let count = frame.count - position - 1
+        return count > 0 && count % 2 == 0 ? position + 1..<position + 1 + count / 2 : 0..<0
+    }
+
+    /// Writes an error and returns nil if the options are wrong.
+    fileprivate init?(_ call: KeyspaceCall, isOfGroup: Bool, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        var (position, count): (Int, Int64) = (1, 0)
+        while keys.isEmpty {
+            let following = frame.count - position - 1
+            func isOption(_ name: StaticString, values: Int) -> Bool {
+                following >= values && equalsIgnoringCase(frame[position], name)
+            }
+            var problem: StaticString?
+            if isOption("block", values: 1) {
+                deadline = timeoutArgument(call, position + 1, unit: .milliseconds, into: &reply)
+                guard deadline != nil else { return nil }
+                position += 2
+            } else if isOption("count", values: 1) {
+                guard let number = integerArgument(frame[position + 1], into: &reply) else {
+                    return nil
+                }
+                count = number
+                position += 2
+            } else if isOption("streams", values: 1) {
+                keys = position + 1..<position + 1 + following / 2
+                if isOfGroup, group == nil { problem = "ERR Missing GROUP option for XREADGROUP" }
+                if following % 2 != 0 { problem = Self.unbalanced }
+            } else if isOption("group", values: 2) {
+                if !isOfGroup { problem = Self.groupWithoutGroup }
+                group = position + 1
+                position += 3
+            } else if isOption("noack", values: 0) {
+                if !isOfGroup { problem = Self.noAckWithoutGroup }
+                needsAcknowledgement = false
+                position += 1
+            } else {
+                problem = "ERR syntax error"
+            }
+            if let problem {
+                reply.error(problem)
+                return nil
+            }
+        }
+        limit = count > 0 ? Int(count) : call.isRetry ? Self.waiterLimit : .max
+    }
+
+    private static let unbalanced: StaticString =
+        "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
+    private static let groupWithoutGroup: StaticString =
+        "ERR The GROUP option is only supported by XREADGROUP. You called XREAD instead."
+    private static let noAckWithoutGroup: StaticString =
+        "ERR The NOACK option is only supported by XREADGROUP. You called XREAD instead."
+}
+
+extension StorePartition {
+    // MARK: XREAD
+
+    mutating func xread(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let options = StreamReadOptions(call, isOfGroup: false, into: &reply) else { return }
+        let (frame, keys) = (call.arguments, options.keys)
+        var sources: [(position: Int, entry: Entry?, after: StreamID)] = []
+        for position in readyKeys(among: keys) {
+            guard let source = readSource(call, position, id: position + keys.count, into: &reply)
+            else { return }
+            sources.append((position, source.entry, source.after))
+        }
+        var streams = StreamsReply(reply)
+        for (position, entry, after) in sources {
+            guard let entries = entry?.stream.value.entries, let start = after.successor,
+                entries.hasEntry(from: start)
+            else { continue }
+            streams.add(frame[position], to: &reply)
+            reply.streamEntries(entries, from: start, limit: options.limit)
+        }
+        guard !streams.finish(&reply) else { return }
+        guard let deadline = options.deadline else { return reply.nullArray() }
+        // `$` stands for the last id at the time of the request.
+        var request: [[UInt8]]?
+        for (position, _, after) in sources
+        where equalsIgnoringCase(frame[position + keys.count], "$") {
+            if request == nil { request = (0..<frame.count).map { Array(frame[$0]) } }
+            after.withText { request?[position + keys.count] = Array($0) }
+        }
+        block(call, on: keys, for: .stream, until: deadline, retrying: request, into: &reply)
+    }
+
+    /// Looks up one key of `XREAD`, and reads its id. Writes an error and returns nil if one of
+    /// them is wrong.
+    private mutating func readSource(
+        _ call: KeyspaceCall, _ position: Int, id idPosition: Int, into reply: inout ReplyWriter
+    ) -> (entry: Entry?, after: StreamID)? {
+        // A waiter goes on waiting while its key has another type.
+        guard
+            let place = call.isRetry
+                ? find(call, position) : find(call, position, as: .stream, into: &reply)
+        else { return nil }
+        let entry = place.entry?.type == .stream ? place.entry : nil
+        let text = call.arguments[idPosition]
+        if equalsIgnoringCase(text, "$") { return (entry, entry?.stream.value.lastID ?? .zero) }
+        guard !equalsIgnoringCase(text, ">") else {
+            reply.error(
+                """
+                ERR The > ID can be specified only when calling XREADGROUP using the GROUP \
+                <group> <consumer> option.
+                """)
+            return nil
+        }
+        return StreamID.argument(text, into: &reply).map { (entry, $0) }
+    }
+
+    // MARK: XREADGROUP
+
+    mutating func xreadgroup(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard let options = StreamReadOptions(call, isOfGroup: true, into: &reply),
+            let group = options.group
+        else { return }
+        let (frame, keys) = (call.arguments, options.keys)
+        var sources: [(place: GroupPlace, after: StreamID)] = []
+        for position in readyKeys(among: keys) {
+            guard let place = groupToRead(call, position, named: frame[group], into: &reply),
+                let after = historyID(frame[position + keys.count], into: &reply)
+            else { return }
+            sources.append((place, after))
+        }
+        var streams = StreamsReply(reply)
+        for (place, after) in sources {
+            guard after != .max || place.hasUndeliveredEntries else { continue }
+            streams.add(place.entry.key, to: &reply)
+            var delivery = Delivery(options: options, time: call.time)
+            let progress = place.entry.stream.value.progress
+            let name = frame[group + 1]
+            place.change { group, entries in
+                let consumer = group.touchConsumer(name, at: call.time)
+                reply.countedArray { reply in
+                    if let start = after.successor {
+                        delivery.repeatPending(entries, from: start, &group, consumer, into: &reply)
+                    } else {
+                        delivery.deliverNew(entries, progress, &group, consumer, into: &reply)
+                    }
+                }
+            }
+            didChange(place.entry)
+            propagateDelivery(delivery.pending, to: name, at: call.time, in: place)
+        }
+        guard !streams.finish(&reply) else { return }
+        guard let deadline = options.deadline else { return reply.nullArray() }
+        block(call, on: keys, for: .stream, until: deadline, into: &reply)
+    }
+
+    private mutating func groupToRead(
+        _ call: KeyspaceCall, _ position: Int, named name: UnsafeRawBufferPointer,
+        into reply: inout ReplyWriter
+    ) -> GroupPlace? {
+        if call.isRetry, find(call, position).entry?.type != .stream {
+            reply.error("UNBLOCKED the stream key no longer exists")
+            return nil
+        }
+        guard let place = find(call, position, as: .stream, into: &reply) else { return nil }
+        if let group = GroupPlace(place.entry, name) { return group }
+        if call.isRetry {
+            reply.error("NOGROUP the consumer group this client was blocked on no longer exists")
+        } else {
+            reply.noSuchKeyOrGroup(
+                call.arguments[position], name, suffix: " in XREADGROUP with GROUP option")
+        }
+        return nil
+    }
+
+    /// The id behind which a consumer reads its pending entries again. As in Redis, the largest id
+    /// stands for `>`, which asks for new entries.
+    private func historyID(
+        _ text: UnsafeRawBufferPointer, into reply: inout ReplyWriter
+    ) -> StreamID? {
+        if equalsIgnoringCase(text, ">") { return .max }
+        guard equalsIgnoringCase(text, "$") else { return StreamID.argument(text, into: &reply) }
+        reply.error(
+            """
+            ERR The $ ID is meaningless in the context of XREADGROUP: you want to read the history \
+            of this consumer by specifying a proper ID, or use the > ID to get new messages. The $ \
+            ID would just return an empty result set.
+            """)
+        return nil
+    }
+}
+
+extension GroupPlace {
+    fileprivate var hasUndeliveredEntries: Bool {
+        group.lastDeliveredID.successor.map(entry.stream.value.entries.hasEntry) ?? false
+    }
+}
+
+/// What `XREADGROUP` does with one stream. Each function returns how many entries it has written.
+private struct Delivery {
+    let options: StreamReadOptions
+    let time: Int64
+    /// The pending entries that were added or changed.
+    var pending: [PendingEntry] = []
+
+    /// The group must have undelivered entries.
+    mutating func deliverNew(
+        _ entries: StreamEntries, _ progress: StreamProgress, _ group: inout ConsumerGroup,
+        _ consumer: ConsumerGroup.ConsumerIndex, into reply: inout ReplyWriter
+    ) -> Int {
+        entries.forEach(from: group.lastDeliveredID.successor!, limit: options.limit) { entry in
+            progress.advance(&group, to: entry.id)
+            if options.needsAcknowledgement {
+                let delivered = PendingEntry(id: entry.id, deliveryTime: time)
+                group.assign(delivered, to: consumer)
+                pending.append(delivered)
+            }
+            reply.streamEntry(entry)
+            // A reply that overflows would lose its entries. The next read gets the rest.
+            return reply.count < reply.byteLimit / 2
+        }
+    }
+
+    mutating func repeatPending(
+        _ entries: StreamEntries, from start: StreamID, _ group: inout ConsumerGroup,
+        _ consumer: ConsumerGroup.ConsumerIndex, into reply: inout ReplyWriter
+    ) -> Int {
+        // The entries keep their owner, so this list does not change.
+        let ids = group.consumers[consumer].pending
+        let first = ids.lowerBound { $0 >= start }
+        var count = 0
+        for id in ids[first...] {
+            guard count < options.limit, !reply.hasOverflowed else { break }
+            if entries.withEntry(id, { reply.streamEntry($0) }) {
+                let repeated = PendingEntry(
+                    id: id, deliveryTime: time,
+                    deliveryCount: group.pendingEntry(id)!.deliveryCount &+ 1)
+                group.assign(repeated, to: consumer)
+                pending.append(repeated)
+            } else {
+                reply.array(2)
+                reply.bulk(id: id)
+                reply.nullArray()
+            }
+            count += 1
+        }
+        return count
+    }
+}
+
+/// The reply of both commands: a map from keys to entries, or in RESP2 an array of pairs.
+private struct StreamsReply {
+    private let mark: Int
+    private var count = 0
+
+    init(_ reply: borrowing ReplyWriter) { mark = reply.count }
+
+    /// The entries of the stream must follow.
+    mutating func add(_ key: UnsafeRawBufferPointer, to reply: inout ReplyWriter) {
+        if reply.version == .two { reply.array(2) }
+        reply.bulk(key)
+        count += 1
+    }
+
+    /// - Returns: False if no stream was added. Nothing is written then.
+    func finish(_ reply: inout ReplyWriter) -> Bool {
+        guard count > 0 else { return false }
+        let start = reply.count
+        if reply.version == .two { reply.array(count) } else { reply.map(count) }
+        reply.bringForward(from: start, to: mark)
+        return true
+    }
+}

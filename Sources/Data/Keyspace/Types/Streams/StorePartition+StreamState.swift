@@ -1,0 +1,243 @@
+// `XSETID`, with two forms that Redis lacks. Redis' commands cannot set a consumer's seen time,
+// make a deleted entry pending, or create a stream without entries and groups. Effects, copies and
+// imports use these forms:
+//
+//     XSETID key last-id STATE entries-added max-deleted-id
+//     XSETID key last-delivered-id GROUP name entries-read
+//            [consumer seen-time [id delivery-time delivery-count]...]
+//
+// The first creates a missing stream, and the second a missing group or consumer.
+
+import RESPCodec
+
+extension CommandWriter {
+    /// The largest number of pending entries in one command. A request has a limit for arguments.
+    static let pendingEntryLimit = 4_096
+
+    /// The arguments of the form `STATE`.
+    mutating func addState(of stream: StreamValue) {
+        add(id: stream.lastID)
+        add("STATE")
+        add(Int64(bitPattern: stream.entriesAdded))
+        add(id: stream.maxDeletedID)
+    }
+
+    /// The arguments of the form `GROUP`. A consumer may follow.
+    mutating func addState(of group: ConsumerGroup) {
+        add(id: group.lastDeliveredID)
+        add("GROUP")
+        group.name.withUnsafeBytes { add($0) }
+        add(group.entriesRead)
+    }
+
+    mutating func addState(
+        ofConsumer name: UnsafeRawBufferPointer, seenTime: Int64,
+        pending: some Sequence<PendingEntry>
+    ) {
+        add(name)
+        add(seenTime)
+        for entry in pending {
+            add(id: entry.id)
+            add(entry.deliveryTime)
+            add(entry.deliveryCount)
+        }
+    }
+}
+
+/// A group that was looked up.
+struct GroupPlace {
+    let entry: Entry
+    let index: StreamValue.GroupIndex
+
+    init?(_ entry: Entry?, _ name: UnsafeRawBufferPointer) {
+        guard let entry, let index = entry.stream.value.groups.index(named: name) else {
+            return nil
+        }
+        self.entry = entry
+        self.index = index
+    }
+
+    /// A copy. It must be gone before ``change(_:)``, or the change duplicates its pages.
+    var group: ConsumerGroup { entry.stream.value.groups[index] }
+
+    @inline(__always)
+    func change<Result>(_ change: (inout ConsumerGroup, StreamEntries) -> Result) -> Result {
+        entry.stream.value.changeGroup(at: index, change)
+    }
+}
+
+extension StorePartition {
+    /// Propagates the position of a group, and that a consumer was seen and got these entries.
+    func propagateDelivery(
+        _ pending: [PendingEntry], to consumer: UnsafeRawBufferPointer, at time: Int64,
+        in place: GroupPlace
+    ) {
+        var rest = pending[...]
+        repeat {
+            let batch = rest.prefix(CommandWriter.pendingEntryLimit)
+            rest = rest.dropFirst(batch.count)
+            propagate("XSETID", place.entry.key) { effect in
+                effect.addState(of: place.group)
+                effect.addState(ofConsumer: consumer, seenTime: time, pending: batch)
+            }
+        } while !rest.isEmpty
+    }
+
+    mutating func xsetid(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        let frame = call.arguments
+        guard let id = StreamID.argument(frame[2], into: &reply) else { return }
+        let changed =
+            if frame.count >= 6, equalsIgnoringCase(frame[3], "group") {
+                setGroupState(call, lastDeliveredID: id, into: &reply)
+            } else if frame.count == 6, equalsIgnoringCase(frame[3], "state") {
+                setStreamState(call, lastID: id, into: &reply)
+            } else {
+                setLastID(call, to: id, into: &reply)
+            }
+        guard let changed else { return }
+        didChange(changed)
+        propagate(call)
+        reply.ok()
+    }
+
+    // Each form returns the key that it has changed, or writes an error.
+
+    private mutating func setLastID(
+        _ call: KeyspaceCall, to id: StreamID, into reply: inout ReplyWriter
+    ) -> Entry? {
+        guard let options = SetIDOptions(call.arguments, lastID: id, into: &reply),
+            let entry = existingStream(call, 1, into: &reply),
+            admits(lastID: id, entriesAdded: options.entriesAdded, entry.stream, into: &reply)
+        else { return nil }
+        let stream = entry.stream
+        stream.value.lastID = id
+        if let added = options.entriesAdded { stream.value.entriesAdded = added }
+        if options.maxDeletedID != .zero { stream.value.maxDeletedID = options.maxDeletedID }
+        return entry
+    }
+
+    private mutating func setStreamState(
+        _ call: KeyspaceCall, lastID: StreamID, into reply: inout ReplyWriter
+    ) -> Entry? {
+        guard let number = integerArgument(call.arguments[4], into: &reply),
+            let maxDeletedID = StreamID.argument(call.arguments[5], into: &reply),
+            let place = find(call, 1, as: .stream, into: &reply)
+        else { return nil }
+        // An empty stream admits everything.
+        let entry = place.entry ?? createStream(call, 1)
+        let (stream, added) = (entry.stream, UInt64(bitPattern: number))
+        guard admits(lastID: lastID, entriesAdded: added, stream, into: &reply) else { return nil }
+        stream.value.lastID = lastID
+        stream.value.entriesAdded = added
+        stream.value.maxDeletedID = maxDeletedID
+        return entry
+    }
+
+    private func admits(
+        lastID: StreamID, entriesAdded: UInt64?, _ stream: StreamObject,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        if lastID < stream.value.entries.lastID ?? .zero {
+            reply.error("ERR The ID specified in XSETID is smaller than the target stream top item")
+        } else if let entriesAdded, entriesAdded < UInt64(stream.count) {
+            reply.error(
+                "ERR The entries_added specified in XSETID is smaller than the target stream length"
+            )
+        } else {
+            return true
+        }
+        return false
+    }
+
+    private mutating func setGroupState(
+        _ call: KeyspaceCall, lastDeliveredID: StreamID, into reply: inout ReplyWriter
+    ) -> Entry? {
+        let frame = call.arguments
+        guard let state = GroupState(frame) else {
+            reply.error("ERR syntax error")
+            return nil
+        }
+        guard let entry = existingStream(call, 1, into: &reply) else { return nil }
+        if GroupPlace(entry, frame[4]) == nil {
+            _ = entry.stream.value.add(
+                ConsumerGroup(name: Array(frame[4]), lastDeliveredID: .zero, entriesRead: 0))
+        }
+        GroupPlace(entry, frame[4])!.change { group, _ in
+            group.lastDeliveredID = lastDeliveredID
+            group.entriesRead = state.entriesRead
+            guard let seenTime = state.seenTime else { return }
+            let consumer = group.touchConsumer(frame[6], at: seenTime)
+            for pending in state.pending { group.assign(pending, to: consumer) }
+        }
+        return entry
+    }
+
+    /// Looks up a stream that must exist.
+    mutating func existingStream(
+        _ call: KeyspaceCall, _ position: Int, into reply: inout ReplyWriter
+    ) -> Entry? {
+        guard let place = find(call, position, as: .stream, into: &reply) else { return nil }
+        if place.entry == nil { reply.error("ERR no such key") }
+        return place.entry
+    }
+}
+
+/// The options of Redis' form.
+private struct SetIDOptions {
+    var entriesAdded: UInt64?
+    var maxDeletedID = StreamID.zero
+
+    init?(_ frame: CommandFrame, lastID: StreamID, into reply: inout ReplyWriter) {
+        for position in stride(from: 3, to: frame.count, by: 2) {
+            let (word, hasValue) = (frame[position], position + 1 < frame.count)
+            if hasValue, equalsIgnoringCase(word, "entriesadded") {
+                guard let added = integerArgument(frame[position + 1], into: &reply) else {
+                    return nil
+                }
+                guard added >= 0 else {
+                    reply.error("ERR entries_added must be positive")
+                    return nil
+                }
+                entriesAdded = UInt64(added)
+            } else if hasValue, equalsIgnoringCase(word, "maxdeletedid") {
+                guard let id = StreamID.argument(frame[position + 1], into: &reply) else {
+                    return nil
+                }
+                guard id <= lastID else {
+                    reply.error(
+                        """
+                        ERR The ID specified in XSETID is smaller than the provided \
+                        max_deleted_entry_id
+                        """)
+                    return nil
+                }
+                maxDeletedID = id
+            } else {
+                reply.error("ERR syntax error")
+                return nil
+            }
+        }
+    }
+}
+
+/// The numbers of the form `GROUP`.
+private struct GroupState {
+    let entriesRead: Int64
+    /// Nil without a consumer.
+    var seenTime: Int64?
+    var pending: [PendingEntry] = []
+
+    init?(_ frame: CommandFrame) {
+        guard let read = parseDecimal(frame[5]) else { return nil }
+        entriesRead = read
+        guard frame.count > 6 else { return }
+        guard frame.count % 3 == 2, let seen = parseDecimal(frame[7]) else { return nil }
+        seenTime = seen
+        for position in stride(from: 8, to: frame.count, by: 3) {
+            guard let id = StreamID(frame[position]), let time = parseDecimal(frame[position + 1]),
+                let count = parseDecimal(frame[position + 2])
+            else { return nil }
+            pending.append(PendingEntry(id: id, deliveryTime: time, deliveryCount: count))
+        }
+    }
+}
