@@ -8,6 +8,7 @@ struct BackupUpload {
     let document: UploadDocument
     /// The backup, for people.
     let summary: String
+    let tally: KeyTally
     private let files: [(path: String, byteCount: Int)]
 
     /// Verifies all files, and takes those that have keys of the slots.
@@ -23,10 +24,16 @@ struct BackupUpload {
         let keyCount = chosen.reduce(0) { $0 + $1.key_count }
         var survey = ImportSurvey(sources: [])
         let now = NodeClock.wallMilliseconds()
+        var tally = KeyTally(at: now)
         try backup.verify { key in
             guard key.expiry == 0 || key.expiry >= now else { return }
+            // A hash ends with its last field.
+            if !key.hasExpiringFields {
+                tally.count(in: keySlot(key.name), expiry: key.expiry == 0 ? nil : key.expiry)
+            }
             survey.count(key.name, valueByteCount: key.payload?.count ?? 0)
         }
+        self.tally = tally
         files = chosen.map { (backup.path(of: $0), $0.byte_count) }
         summary =
             "\(Format.count(chosen.count, "file")) of \(manifest.started_at), with "

@@ -1,6 +1,7 @@
 import APIDocuments
 import ArgumentParser
 import EmberCluster
+import HostSystem
 
 struct Restore: ParsableCommand {
     static let configuration = CommandConfiguration(
@@ -46,7 +47,35 @@ struct Restore: ParsableCommand {
         guard try plan.review(change, options.output) else { return }
         let sender = UploadSender(
             upload, startedBy: try plan.apply(reason: change.reason), client: client)
-        try report(sender.send())
+        let operation = try sender.send()
+        if operation.state == OperationState.succeeded.rawValue {
+            try checkKeyCounts(against: upload.tally, with: client)
+        }
+        try report(operation)
+    }
+
+    /// Compares the number of keys in each slot with the backup's. An open slot has keys on two
+    /// nodes, so it is left out.
+    private func checkKeyCounts(against tally: KeyTally, with client: APIClient) throws {
+        let counts: SlotWeightsDocument? = try? client.get(
+            "/v1/slots/weights", query: ["measure": "keys"])
+        guard let counts, counts.weights.count == HashSlot.count,
+            let topology = try? client.topology()
+        else { return Terminal.note("\("warning:", .yellow) the keys could not be counted") }
+        var checked = (slots ?? .all).subtracting(SlotSet(documents: counts.unreported_slots))
+        for slot in (topology.open_slots ?? []).compactMap({ HashSlot($0.slot) }) {
+            checked = checked.subtracting(SlotSet(slot))
+        }
+        let shortage = tally.shortage(
+            of: checked, found: counts.weights, at: NodeClock.wallMilliseconds())
+        guard shortage.keyCount > 0 else { return }
+        let message =
+            "all keys were written, but the slots \(Format.slots(shortage.slots.documents)) lack "
+            + "\(Format.count(shortage.keyCount, "key")) now"
+        // A cluster that takes a merge has clients, which may delete keys.
+        guard !merge else { return Terminal.note("\("warning:", .yellow) \(message)") }
+        throw CommandError(
+            message, hint: "if no client has deleted them, run the command again with --merge")
     }
 
     private func report(_ operation: OperationDocument) throws {
