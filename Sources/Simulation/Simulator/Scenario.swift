@@ -307,6 +307,13 @@ package struct Scenario: Sendable {
         Scenario(name: "busy-copies", summary: "keys change in every way while they are copied") {
             .busyCopies(&$0)
         },
+        Scenario(name: "collections", summary: "values of all types change while they are copied") {
+            var plan = Plan.busyCopies(&$0)
+            plan.workload.flushShare = $0.pick([0, 3])
+            plan.workload.collectionShare = 850
+            plan.workload.blockingShare = $0.pick([0, 200])
+            return plan
+        },
         Scenario(name: "full-memory", summary: "clients and moves meet the memory limits of nodes")
         {
             .fullMemory(&$0)

@@ -94,7 +94,7 @@ final class KeyChecker: Checker {
             return world.fail("W4", "n\(node.index) replies \(Self.text(reply))")
         }
         // All keys are of one slot.
-        let slot = steps.compactMap(\.key).first.map { keySlot($0) }
+        let slot = commands.joined().first { $0.first == UInt8(ascii: "{") }.map { keySlot($0) }
         let arrival = slot.map { stay(of: $0, by: process.gate.routing.owned.generations) } ?? 0
         if case .primary = assignment.role, let slot {
             compareMoves(of: slot, since: begin, arrival: arrival, node, in: world)
@@ -132,8 +132,9 @@ final class KeyChecker: Checker {
                 (contents, isFlushed) = ([:], true)
             }
             guard let key = step.key.map({ Stay(key: $0, arrival: arrival) }) else { continue }
+            let read = step.source.map { Stay(key: $0, arrival: arrival) } ?? key
             let before =
-                contents[key] ?? (isFlushed ? .nothing : find(key, in: origin, upTo: offset))
+                contents[read] ?? (isFlushed ? .nothing : find(read, in: origin, upTo: offset))
             var content = before
             if let expected = step.check(on: &content, now: now, latest: latest) {
                 world.fail(

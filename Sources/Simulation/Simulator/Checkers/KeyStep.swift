@@ -7,6 +7,15 @@ enum KeyContent: Equatable {
     case nothing
     /// The expiry is in Unix milliseconds.
     case text([UInt8], expiry: Int64? = nil)
+    /// A collection; see KeyStep+Collections.swift. It is not empty.
+    case items([String], expiry: Int64? = nil)
+
+    var expiry: Int64? {
+        switch self {
+        case .unknown, .nothing: nil
+        case .text(_, let expiry), .items(_, let expiry): expiry
+        }
+    }
 }
 
 /// A command, or the part of one that is about one key, with its reply.
@@ -16,6 +25,10 @@ struct KeyStep {
     let key: [UInt8]?
     let arguments: [[UInt8]]
     let reply: [UInt8]
+    /// The key whose value this one gets.
+    var source: [UInt8]?
+    /// A blocking pop names its key before its element.
+    var skippedTextCount = 0
 
     /// The steps of a single command or of a transaction; nil if the reply does not fit.
     static func steps(of commands: [[[UInt8]]], _ reply: [UInt8]) -> [KeyStep]? {
@@ -38,16 +51,17 @@ struct KeyStep {
                     KeyStep(name: "GET", key: $0, arguments: [], reply: $1)
                 }
             default:
-                steps.append(
-                    KeyStep(
-                        name: name, key: words.first, arguments: Array(words.dropFirst()),
-                        reply: reply))
+                let whole = KeyStep(
+                    name: name, key: words.first, arguments: Array(words.dropFirst()), reply: reply)
+                steps += collectionSteps(name, words, reply) ?? [whole]
             }
         }
         return steps
     }
 
-    var isRead: Bool { ["GET", "PTTL", "DBSIZE"].contains(name) }
+    var isRead: Bool { 
+        ["GET", "PTTL", "DBSIZE", "EXISTS"].contains(name) || Self.wholeReads.contains(name)
+    }
 
     /// Changes the content as the step does.
     ///
@@ -62,7 +76,7 @@ struct KeyStep {
             return nil
         }
         var cases = [content]
-        if case .text(_, let expiry?) = content, latest > expiry {
+        if let expiry = content.expiry, latest > expiry {
             cases = now > expiry ? [.nothing] : [content, .nothing]
         }
         let outcomes = cases.map { outcome(on: $0, now: now) }
@@ -90,6 +104,9 @@ struct KeyStep {
             let next = (text ?? []) + arguments[0]
             return (Self.integer(Int64(next.count)), .text(next, expiry: expiry))
         case "PEXPIRE":
+            if case .items(let items, _) = content {
+                return (Self.integer(1), .items(items, expiry: now + Self.number(arguments[0])))
+            }
             guard let text else { return (Self.integer(0), .nothing) }
             return (Self.integer(1), .text(text, expiry: now + Self.number(arguments[0])))
         case "PERSIST":
@@ -99,14 +116,21 @@ struct KeyStep {
         case "GET":
             guard let text else { return (Array("$-1\r\n".utf8), content) }
             return (Array("$\(text.count)\r\n".utf8) + text + Array("\r\n".utf8), content)
-        default: preconditionFailure("\(name) is unknown here")
+        case "TAKE": return (reply, content)
+        case "GONE": return (reply, .nothing)
+        default:
+            var items: [String] = []
+            if case .items(let known, _) = content { items = known }
+            let before = Array("that for [\(items.joined(separator: ", "))]".utf8)
+            guard change(&items) else { return (before, content) }
+            return (reply, items.isEmpty ? .nothing : .items(items, expiry: content.expiry))
         }
     }
 
     /// What the step reveals about a key of which nothing was known.
     private func learned(now: Int64) -> KeyContent {
         switch name {
-        case "SET", "DEL": return outcome(on: .nothing, now: now).content
+        case "SET", "DEL", "GONE": return outcome(on: .nothing, now: now).content
         case "INCR": return .text(Array(reply.dropFirst().dropLast(2)))
         // The reply does not show whether the key has a time of expiry, or is hidden.
         case "GET" where !DataClient.mayExpire(key ?? []):
@@ -114,6 +138,8 @@ struct KeyStep {
                 return .nothing
             }
             return .text(Array(reply[(end + 1)...].dropLast(2)))
+        case _ where Self.wholeReads.contains(name) && !DataClient.mayExpire(key ?? []):
+            return shownItems.isEmpty ? .nothing : .items(shownItems)
         default: return .unknown
         }
     }

@@ -206,6 +206,10 @@ package final class SimProcess {
         let keys = ReplicatedStore(
             keyspace: keyspace, log: UnguardedBacklog(byteLimit: plan.backlogByteLimit))
         if plan.workload.largeValueShare > 0 { keys.partByteLimit = Workload.partByteLimit }
+        if plan.workload.collectionShare > 0 {
+            keys.partByteLimit = Workload.partByteLimit
+            keyspace.setEncodingLimits(EncodingLimits(drawnFrom: seed))
+        }
         if let room = plan.workload.memoryByteLimit {
             let limit = (keyspace.bytesUsed() + Int(seed % UInt64(room))) * 10 / 9
             memoryLimit = limit

@@ -124,11 +124,13 @@ extension World {
                 return follow(request, to: target)
             }
             let usual: [Substring] = [
-                "-MOVED", "-CLUSTERDOWN", "-LOADING", "-NOREPLICAS", "-MISCONF",
+                "-MOVED", "-CLUSTERDOWN", "-LOADING", "-NOREPLICAS", "-MISCONF", "-NOGROUP",
+                "-BUSYGROUP",
             ]
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
-            guard usual.contains(words[0]) || isRefused || DataReply.isOutOfMemory(bytes) else {
+            let isExpected = words.contains("feature") || words.suffix(3) == ["no", "such", "key"]
+            guard usual.contains(words[0]) || isRefused || isExpected || DataReply.isOutOfMemory(bytes) else {
                 return fail("E2", "a data command was answered with \(words)")
             }
             giveUp(request, .refused(nil))

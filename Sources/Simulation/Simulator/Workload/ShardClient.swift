@@ -37,7 +37,7 @@ extension DataClient {
     }
 
     /// A tag in braces names the slot.
-    private static func key(_ name: String, at place: Int) -> [UInt8] {
+    static func key(_ name: String, at place: Int) -> [UInt8] {
         Array("{".utf8) + keys[place] + Array("}\(name)".utf8)
     }
 
@@ -47,7 +47,7 @@ extension DataClient {
     }
 
     /// No two values of a run are the same.
-    private func nextValue() -> Int {
+    func nextValue() -> Int {
         lastValue += 1
         return number * 1_000_000 + lastValue
     }
@@ -97,12 +97,15 @@ extension DataClient {
     }
 
     private func drawRead(_ place: Int, of workload: Workload) -> Command {
+        if draws(workload.collectionShare) { return drawCollectionRead(place) }
         if random.chance(workload.largeValueShare) { return words("GET", place, "blob") }
         if random.chance(workload.expiryShare) { return words("GET", place, "fleeting") }
         return words("GET", place, random.pick(["text", "count", "value"]))
     }
 
     private func drawCommand(_ place: Int, of workload: Workload) -> Command {
+        if draws(workload.blockingShare) { return drawOnQueue(place) }
+        if draws(workload.collectionShare) { return drawOnCollection(place) }
         if random.chance(workload.largeValueShare) { return drawOnLargeValue(place) }
         if random.chance(workload.expiryShare) { return drawOnExpiry(place, "fleeting") }
         if random.chance(workload.multiKeyShare) { return drawOnSeveralKeys(place) }
@@ -117,6 +120,9 @@ extension DataClient {
         default: return words("SET \(value) PX \(drawLifetime())", place, "fleeting")
         }
     }
+
+    /// Draws no number for a share of 0, so that the seeds of runs without it stay what they are.
+    private func draws(_ share: Int) -> Bool { share > 0 && random.chance(share) }
 
     /// In milliseconds.
     private func drawLifetime() -> Int { 20 + random.below(2_000) }

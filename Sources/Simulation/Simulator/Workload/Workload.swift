@@ -1,4 +1,5 @@
 import EmberCluster
+import Keyspace
 
 /// What the clients of shards with replicas do beside `GET`, `SET`, `DEL`, `INCR`, `APPEND` and
 /// `MULTI`, and the limits that it meets. Shares are in permille of all requests.
@@ -13,6 +14,11 @@ package struct Workload: Sendable {
     package var expiryShare = 0
     /// Commands on values of some kilobytes. With these, copies take such values in pieces.
     package var largeValueShare = 0
+    /// Commands on lists, sets, hashes, sorted sets and streams. With these, each process has its
+    /// own tiny encoding limits, and copies take such values in pieces.
+    package var collectionShare = 0
+    /// Blocking pops, and the writes that serve them.
+    package var blockingShare = 0
     /// Each node has a memory limit that leaves up to so many bytes for keys from other shards.
     /// Clients write values that use it up. Nil: no limits.
     package var memoryByteLimit: Int?
@@ -35,5 +41,23 @@ package struct Workload: Sendable {
         expiryShare = random.pick([0, 200])
         largeValueShare = random.pick([0, 300])
         hasLargeBatches = random.chance(500)
+        // A copy of the generator leaves the rest of the plan as it was without collections.
+        var types = random
+        collectionShare = types.pick([0, 600])
+        blockingShare = types.pick([0, 100])
+    }
+}
+
+extension EncodingLimits {
+    /// Values of a few elements are objects, with several chunks.
+    init(drawnFrom seed: UInt64) {
+        self.init()
+        var random = SplitMix64(seed: seed)
+        hashEntries = random.pick([0, 3, 128])
+        setEntries = random.pick([0, 3, 128])
+        sortedSetEntries = random.pick([0, 3, 128])
+        listSize = random.pick([1, 3, -2])
+        streamNodeEntries = random.pick([1, 3, 100])
+        hllSparseBytes = random.pick([30, 3_000])
     }
 }
