@@ -6,7 +6,7 @@
 // with expiry, the effects of a primary, a flush, a new role, and any write in an open slot, where
 // each key has its own rules.
 
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 import RESPCodec
 
 /// The blocked clients of one partition.
@@ -149,6 +149,7 @@ extension StorePartition {
     /// A key has changed, or is about to. The partition must have waiters.
     @inline(never)
     mutating func signalWaiters(of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot) {
+        if Mutant.waiterNotWoken.isPlanted, waiters.unitDepth > 0 { return }
         let key = WaitQueue.Key(bytes: key, hash: hash)
         guard let queue = waiters.queues[layout.place(of: slot)][key], !queue.isReady else {
             return
@@ -218,6 +219,9 @@ extension StorePartition {
         defer { queue.isReady = false }
         var type = storedType(of: queue, in: slot, at: time)
         var ticket: UInt64 = 0
+        if Mutant.lastWaiterFirst.isPlanted, queue.count > 1, let first = queue.first(from: 0) {
+            ticket = first.ticket + 1
+        }
         while type != nil || queue.streamCount > 0, let member = queue.first(from: ticket) {
             ticket = member.ticket + 1
             guard let waiter = member.waiter, let request = waiter.request,
@@ -225,7 +229,8 @@ extension StorePartition {
             else { continue }
             guard
                 request.command.isWrite
-                    ? waiter.isConnected() : servedByteCount < Self.servedByteLimit
+                    ? waiter.isConnected() || Mutant.popForGoneClient.isPlanted
+                    : servedByteCount < Self.servedByteLimit
             else {
                 waiter.suspendAndWake()
                 continue
@@ -257,6 +262,7 @@ extension StorePartition {
             call.waiter = .passUnretained(waiter)
             dispatch(call, into: &reply)
         }
+        if Mutant.servedPopNotRecorded.isPlanted { effects?.handOver(slot: request.slot) }
         endCommand(in: request.slot)
         if reply.hasOverflowed {
             reply.replaceOverflow(since: 0, isOfWrite: request.command.isWrite)

@@ -16,7 +16,8 @@ extension KeyStep {
     /// the second key, and `TAKE` gives a key the value of another one.
     ///
     /// - Returns: Nil for a command that is one step as it stands.
-    static func collectionSteps(_ name: String, _ words: [[UInt8]], _ reply: [UInt8]) -> [KeyStep]? {
+    static func collectionSteps(_ name: String, _ words: [[UInt8]], _ reply: [UInt8]) -> [KeyStep]?
+    {
         func step(_ name: String, _ position: Int, _ arguments: [[UInt8]] = []) -> KeyStep {
             KeyStep(name: name, key: words[position], arguments: arguments, reply: reply)
         }

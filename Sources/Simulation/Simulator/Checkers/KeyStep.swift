@@ -59,7 +59,7 @@ struct KeyStep {
         return steps
     }
 
-    var isRead: Bool { 
+    var isRead: Bool {
         ["GET", "PTTL", "DBSIZE", "EXISTS"].contains(name) || Self.wholeReads.contains(name)
     }
 

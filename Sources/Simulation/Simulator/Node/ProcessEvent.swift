@@ -28,6 +28,8 @@ enum ProcessEvent {
     /// The replicas have all effects up to this offset.
     case released(offset: UInt64)
     case heldCheck
+    /// The I/O thread looks at a client that waits for keys.
+    case blockedCheck(DataRequest)
     case thread(ThreadTask)
     /// The I/O thread wakes, because the topology has changed.
     case refresh
@@ -59,6 +61,7 @@ extension World {
             guard node.process?.nextHeldCheck == time else { return }
             node.process?.nextHeldCheck = nil
             checkHeld(node)
+        case .blockedCheck(let request): checkBlocked(request, at: node)
         case .thread(let task): carryOut(task, at: node)
         case .refresh: refreshGate(node)
         case .dataReport(let report):

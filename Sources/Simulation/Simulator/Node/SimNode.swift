@@ -151,6 +151,10 @@ package final class SimProcess {
     var dataBusyUntil: Int64 = 0
     /// Replies of data clients whose effects are not safe yet.
     var held = HeldReplies<HeldReply>()
+    var blocked = BlockedClients<DataRequest>()
+    /// The same clients, in the order in which they went to sleep.
+    var blockedRequests: [DataRequest] = []
+    let waitCounter = SimWait.Counter()
     var nextHeldCheck: Int64?
     /// Takes the effects in runs that only pretend to have replicas.
     var replicas: SimReplicas?

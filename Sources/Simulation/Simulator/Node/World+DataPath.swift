@@ -139,6 +139,8 @@ extension World {
             call.isPostponed = false
             return postpone(request, at: node)
         }
+        if writer.isEmpty { return block(request, at: node, process) }
+        releaseWaiter(of: request, at: node, process)
         let owned = process.gate.routing.owned
         let reply = DataReply.reply(
             Array(writer.bytes), node: node.index, bootCount: node.bootCount,
@@ -146,13 +148,23 @@ extension World {
         reportThread(of: node, process)
         guard slot != nil else { return answer(request, reply) }
         let place = store.offset > offset ? store.place : nil
+        noteServed(behind: place, at: node, process)
+        send(
+            WrittenReply(
+                request: request, reply: reply, lease: process.gate.replyLease, written: place),
+            since: process.gate.routing.primarySince, at: node, process)
+    }
+
+    /// The reply to a command that was executed leaves, or waits for replicas and the disk.
+    func send(
+        _ written: WrittenReply, since primarySince: Revision, at node: SimNode,
+        _ process: SimProcess
+    ) {
         process.keyDisk?.commit()
-        guard node.process === process else { return answer(request, .closed) }
+        guard node.process === process else { return answer(written.request, .closed) }
         if isSynchronous || hasPromises || persistence == .always {
-            return hold(reply, to: request, behind: place, at: node, process)
+            return hold(written, since: primarySince, at: node, process)
         }
-        let written = WrittenReply(
-            request: request, reply: reply, lease: process.gate.replyLease, written: place)
         guard flushRandom.chance(10) else { return flush(written, of: node) }
         // The thread does not run for a while.
         let duration = flushRandom.exponential(mean: 1_000_000_000)
@@ -185,10 +197,9 @@ extension World {
     }
 
     private func hold(
-        _ reply: DataReply, to request: DataRequest, behind written: StreamPlace?,
-        at node: SimNode, _ process: SimProcess
+        _ composed: WrittenReply, since: Revision, at node: SimNode, _ process: SimProcess
     ) {
-        let since = process.gate.routing.primarySince
+        let (request, reply, written) = (composed.request, composed.reply, composed.written)
         let effects = process.published.effects
         effects.noteWaiting(1)
         process.held.hold(
@@ -234,7 +245,7 @@ extension World {
         refresh(node, process)
     }
 
-    private func refresh(_ node: SimNode, _ process: SimProcess) {
+    func refresh(_ node: SimNode, _ process: SimProcess) {
         let now = node.clock.now(at: time)
         let round = process.published.readers.round
         process.gate.refresh(process.published.serving, clock: { now }) {
@@ -256,14 +267,16 @@ extension World {
             ? executeTransaction(
                 request.commands, in: watch?.session, at: node, process, into: &reply)
             : withCommandFrame(request.commands[0]) { frame in
-                execute(frame, readsCopies: request.readsCopies, at: node, process, into: &reply)
+                execute(frame, of: request, at: node, process, into: &reply)
             }
         if reply.bytes.first == UInt8(ascii: "-"), DataReply.isOutOfMemory(Array(reply.bytes)) {
             for checker in checkers {
                 checker.refusedForMemory(request.commands, by: node, in: self)
             }
         }
-        guard plan.replicaCount > 0, reply.bytes.first != UInt8(ascii: "-") else { return slot }
+        guard plan.replicaCount > 0, !reply.isEmpty, reply.bytes.first != UInt8(ascii: "-") else {
+            return slot
+        }
         trace(.client, node, process.replicator.store.offset) {
             request.commands.map(text).joined(separator: "; ")
                 + " -> \(text([Array(reply.bytes)])) at \(process.replicator.store.offset)"
@@ -343,19 +356,21 @@ extension World {
     }
 
     private func execute(
-        _ frame: CommandFrame, readsCopies: Bool, at node: SimNode, _ process: SimProcess,
+        _ frame: CommandFrame, of request: DataRequest, at node: SimNode, _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
         guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
         guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: id) else {
             return executeOnAllKeys(id, frame, at: node, process, into: &reply)
         }
-        let call = KeyspaceCall(
+        var call = KeyspaceCall(
             id, frame, slot: slot, now: node.clock.wallMilliseconds(at: time))
+        call.waiter = waiter(of: request, at: node, process).map { .passUnretained($0) }
         let routing = process.gate.routing
         guard process.gate.admits(slot, isWrite: id.isWrite) else {
             // As `RESPConnection` does after `READONLY`.
-            guard readsCopies, !id.isWrite, !routing.isSealed, routing.isReplicatedHere(slot),
+            guard request.readsCopies, !id.isWrite, !routing.isSealed,
+                routing.isReplicatedHere(slot),
                 process.keyspace.read(call, into: &reply)
             else {
                 process.gate.refuse(slot, into: &reply)

@@ -154,6 +154,7 @@ extension World {
         for waiting in process.answers { waiting.answer.resume(returning: Self.gone) }
         process.answers = []
         for reply in process.held.removeAll() { answer(reply.request, .closed) }
+        for request in process.blockedRequests { answer(request, .closed) }
         process.published.close()
         for checker in checkers { checker.ended(node, in: self) }
     }

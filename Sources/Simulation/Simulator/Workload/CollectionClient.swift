@@ -18,7 +18,8 @@ extension DataClient {
         "XADD @log * value #", "XADD @log * value #", "XTRIM @log MAXLEN %",
         // Only digests show what these have written.
         "HSETEX @leases PX %00 FIELDS 1 ? #", "HPERSIST @leases FIELDS 1 ?",
-        "XGROUP CREATE @log workers 0 MKSTREAM", "XREADGROUP GROUP workers ? COUNT 2 STREAMS @log >",
+        "XGROUP CREATE @log workers 0 MKSTREAM",
+        "XREADGROUP GROUP workers ? COUNT 2 STREAMS @log >",
         "XAUTOCLAIM @log workers ? %0 0 COUNT 3", "PFADD @visitors #", "SETBIT @bits %%% 1",
         "GEOADD @places % % ?", "ZUNIONSTORE @best 3 @ranks @tags @places",
         "SINTERSTORE @both @tags @seen", "SORT @tags ALPHA STORE @sorted",
@@ -32,7 +33,7 @@ extension DataClient {
 
     /// Pops that wait, and the writes that serve them. A timeout is in seconds.
     private static let queueCommands = [
-        "BLPOP @jobs 0.%", "BLMOVE @jobs @queue LEFT RIGHT 0.%", "BZPOPMIN @due 0.%",
+        "BLPOP @jobs 0.2%", "BLMOVE @jobs @queue LEFT RIGHT 0.2%", "BZPOPMIN @due 0.0%",
         "RPUSH @jobs #", "ZADD @due % ?", "LRANGE @jobs 0 -1",
     ]
 

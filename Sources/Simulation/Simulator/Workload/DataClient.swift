@@ -16,6 +16,8 @@ final class DataRequest {
     var watch: ClientWatch?
     /// Set for the requests of an ``OpenSlotClient``.
     var openSlotCall: OpenSlotCall?
+    /// Of a blocking command, until it has its reply.
+    var wait: SimWait?
     var redirects = 0
     /// When the executing thread took it.
     var begin: Int64 = 0
@@ -130,7 +132,10 @@ extension World {
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
             let isExpected = words.contains("feature") || words.suffix(3) == ["no", "such", "key"]
-            guard usual.contains(words[0]) || isRefused || isExpected || DataReply.isOutOfMemory(bytes) else {
+            guard
+                usual.contains(words[0]) || isRefused || isExpected
+                    || DataReply.isOutOfMemory(bytes)
+            else {
                 return fail("E2", "a data command was answered with \(words)")
             }
             giveUp(request, .refused(nil))

@@ -53,6 +53,12 @@ extension DataClient {
     }
 
     fileprivate func drawRequest(of workload: Workload) -> DataRequest {
+        if draws(workload.blockingShare) {
+            // Few queues make clients meet.
+            let place = random.below(2)
+            let commands = (0..<random.pick([1, 1, 1, 3])).map { _ in drawOnQueue(place) }
+            return DataRequest(client: self, operation: nil, key: place, commands: commands)
+        }
         let place = random.below(Self.keys.count)
         let isCopyRead = random.chance(100)
         let watches = !isCopyRead && random.chance(workload.watchShare)
@@ -104,7 +110,6 @@ extension DataClient {
     }
 
     private func drawCommand(_ place: Int, of workload: Workload) -> Command {
-        if draws(workload.blockingShare) { return drawOnQueue(place) }
         if draws(workload.collectionShare) { return drawOnCollection(place) }
         if random.chance(workload.largeValueShare) { return drawOnLargeValue(place) }
         if random.chance(workload.expiryShare) { return drawOnExpiry(place, "fleeting") }
