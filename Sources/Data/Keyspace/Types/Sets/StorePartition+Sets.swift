@@ -1,5 +1,6 @@
 // The commands on the members of one set, and `SMOVE`.
 
+@_spi(Mutants) import EmberCluster
 import RESPCodec
 
 extension StorePartition {
@@ -107,7 +108,11 @@ extension StorePartition {
         guard var set = place.entry else { return reply.null() }
         withRandomMember(of: set) { partition, name in
             reply.bulk(name)
-            partition.propagate("SREM", call.arguments[1]) { $0.add(name) }
+            if Mutant.randomPopRepeated.isPlanted {
+                partition.propagate(call)
+            } else {
+                partition.propagate("SREM", call.arguments[1]) { $0.add(name) }
+            }
             partition.removeMember(name, fromSet: &set)
         }
         didRemoveMembers(fromSet: set)

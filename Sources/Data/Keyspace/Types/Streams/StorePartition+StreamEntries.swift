@@ -1,3 +1,4 @@
+@_spi(Mutants) import EmberCluster
 import RESPCodec
 
 /// The options of `XADD` and `XTRIM`.
@@ -157,7 +158,7 @@ extension StorePartition {
                 effect.add("MAXLEN")
                 effect.add(length)
             }
-            effect.add(id: id)
+            if Mutant.streamIDRepeated.isPlanted { effect.add("*") } else { effect.add(id: id) }
             for position in first..<frame.count { effect.add(frame[position]) }
         }
         reply.bulk(id: id)
