@@ -147,6 +147,36 @@ import Testing
         #expect((25 * count...byteLimit * count).contains(try #require(Int(usage))), "\(usage)")
     }
 
+    @Test(arguments: [
+        "ZUNIONSTORE d 1 z", "ZRANGESTORE d z 0 -1", "GEORADIUS z 0 0 inf m STORE d",
+        "SUNIONSTORE d s",
+    ])
+    func `a result that memory has no room for changes nothing`(line: String) {
+        let store = store()
+        let name = String(repeating: "x", count: 100_000)
+        for words in [["ZADD", "z", "1", name], ["SADD", "s", name], ["SET", "d", "old"]] {
+            _ = store.send(words)
+        }
+        store.keyspace.limitMemory(to: store.keyspace.bytesUsed() + 50_000)
+        #expect(store.send(line: line).hasPrefix("-OOM"))
+        #expect(store.send(line: "GET d") == "$3\r\nold\r\n")
+        store.keyspace.limitMemory(to: store.keyspace.bytesUsed() + 500_000)
+        #expect(store.send(line: line) == ":1\r\n")
+    }
+
+    @Test func `a write serves blocked pops in order, and their effects do not block`() {
+        let store = store()
+        _ = store.send(line: "ZADD y 1 a 2 b 3 c 4 d")
+        let tape = EffectTape()
+        store.keyspace.setSink(tape)
+        let clients = ["BZPOPMAX x z 0", "BZMPOP 0 1 z MIN COUNT 9", "BZPOPMIN z 0"]
+            .map { BlockedClient(store, $0) }
+        #expect(store.send(line: "ZRANGESTORE z y 2 +inf BYSCORE") == ":3\r\n")
+        #expect(clients.map(\.served) == [["z", "d", "4"], ["z", "b", "2", "c", "3"], nil])
+        var text = TapeText()
+        #expect(text.next(tape) == ["0: ZRANGESTORE z y 1 3; ZPOPMAX z 1; ZPOPMIN z 2"])
+    }
+
     @Test func `a long name of a command must match in every byte`() {
         let store = store()
         #expect(store.send(line: "GeoRadiusByMember_RO g a 1 m") == "*0\r\n")

@@ -71,15 +71,16 @@ extension StorePartition {
             let score = search.storesDistance ? match.distance : match.member.score
             builder.add(Element(match.member.name, score: score))
         }
-        // Sines may differ in their last bit on a replica, so the effects carry the result.
-        if let old = find(call, destination).entry { remove(old) }
-        if let value = builder.finish() {
-            propagateMembers(of: put(value, of: call.arguments[destination], in: call.slot))
+        let value = builder.finish()
+        if let entry = storeResult(value, count: builder.count, call, at: destination, into: &reply)
+        {
+            propagateMembers(of: entry)
         }
-        reply.integer(matches.count)
     }
 
+    /// Sines may differ in their last bit on a replica, so the effects carry the result.
     private func propagateMembers(of entry: Entry) {
+        propagate("DEL", entry.key)
         let set = SortedSet(entry)
         var rank = 0
         while rank < set.count {

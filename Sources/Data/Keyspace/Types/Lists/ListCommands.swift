@@ -7,11 +7,6 @@ extension Command {
     private static let popAccess: KeyAccess = [.readWrite, .access, .delete]
     private static let moved: [KeySpec] = [.at(1, popAccess), .at(2, [.readWrite, .insert])]
 
-    /// The keys behind their number at this position.
-    private static func popped(countedAt position: Int) -> [KeySpec] {
-        [KeySpec(.index(position), .counted(count: 0, first: 1, step: 1), popAccess)]
-    }
-
     private static let listPushes = [
         Command("lpush", -3, [.write, .denyOOM, .fast], keys: pushed, [.write, .list, .fast]) {
             $0.lpush($1, at: .head, into: &$2)
@@ -62,7 +57,7 @@ extension Command {
         Command("rpop", -2, [.write, .fast], keys: [.at(1, popAccess)], [.write, .list, .fast]) {
             $0.lpop($1, at: .tail, into: &$2)
         },
-        Command("lmpop", -4, [.write], keys: popped(countedAt: 1), [.write, .list, .slow]) {
+        Command("lmpop", -4, [.write], keys: [.counted(at: 1, popAccess)], [.write, .list, .slow]) {
             $0.lmpop($1, blocks: false, into: &$2)
         },
         Command("lmove", 5, [.write, .denyOOM], keys: moved, [.write, .list, .slow]) {
@@ -83,7 +78,7 @@ extension Command {
             [.write, .list, .slow, .blocking]
         ) { $0.blpop($1, at: .tail, into: &$2) },
         Command(
-            "blmpop", -5, [.write, .blocking], keys: popped(countedAt: 2),
+            "blmpop", -5, [.write, .blocking], keys: [.counted(at: 2, popAccess)],
             [.write, .list, .slow, .blocking]
         ) { $0.lmpop($1, blocks: true, into: &$2) },
         Command(

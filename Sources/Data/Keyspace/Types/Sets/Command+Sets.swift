@@ -70,9 +70,7 @@ extension Command {
         ) { $0.storeSets($1, .difference, into: &$2) },
         Command(
             "sintercard", -3, [.readOnly],
-            keys: [
-                KeySpec(.index(1), .counted(count: 0, first: 1, step: 1), [.readOnly, .access])
-            ], [.read, .set, .slow]
+            keys: [.counted(at: 1, [.readOnly, .access])], [.read, .set, .slow]
         ) { $0.sintercard($1, into: &$2) },
     ]
 }

@@ -29,14 +29,10 @@ extension StorePartition {
         _ call: KeyspaceCall, _ operation: SetOperation, into reply: inout ReplyWriter
     ) {
         guard let sets = findSets(call, 2..<call.arguments.count, into: &reply) else { return }
-        let old = find(call, 1).entry
         var result = combine(sets, operation)
-        reply.integer(result.count)
-        if let value = result.finish() {
-            put(value, of: call.arguments[1], in: call.slot)
+        let count = result.count
+        if storeResult(result.finish(), count: count, call, at: 1, into: &reply) != nil {
             propagate(call)
-        } else if let old {
-            remove(old)
         }
     }
 

@@ -79,19 +79,20 @@ struct SortedSetBuilder: ValueBuilder {
         members = LargeSortedSet(context)
     }
 
+    var count: Int { members.order.count }
+
     /// Also refuses a score that is not a number.
     @discardableResult
     mutating func add(_ element: Element) -> Bool {
-        let count = members.order.count
+        let oldCount = count
         members.update(element.name) { $0 == nil && !element.score.isNaN ? element.score : nil }
-        guard members.order.count > count else { return false }
+        guard count > oldCount else { return false }
         longestName = max(longestName, element.name.count)
         recordBytes += ScoredMember(element.name, score: element.score).recordByteCount
         return true
     }
 
     mutating func finish() -> StoredValue? {
-        let count = members.order.count
         guard count > 0 else { return nil }
         guard SortedSet.fits(count: count, nameBytes: longestName, recordBytes: recordBytes, limits)
         else { return .object(SortedSetObject(members)) }

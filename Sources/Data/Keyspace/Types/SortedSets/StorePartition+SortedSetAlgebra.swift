@@ -175,9 +175,10 @@ extension StorePartition {
         var builder = SortedSetBuilder(context)
         request.withResult(seed: context.seed) { members in
             for member in members { builder.add(Element(member.name, score: member.score)) }
-            reply.integer(members.count)
         }
-        if store(builder.finish(), call, at: 1) { propagate(call) }
+        if storeResult(builder.finish(), count: builder.count, call, at: 1, into: &reply) != nil {
+            propagate(call)
+        }
     }
 
     mutating func zintercard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {

@@ -186,27 +186,13 @@ extension StorePartition {
         let ranks = request.ranks(in: set)
         var builder = SortedSetBuilder(context)
         set.visit(ranks) { builder.add(Element($0.name, score: $0.score)) }
-        if store(builder.finish(), call, at: 1) {
-            propagate("ZRANGESTORE", frame[1]) {
-                $0.add(frame[2])
-                $0.add(Int64(ranks.lowerBound))
-                $0.add(Int64(ranks.upperBound - 1))
-            }
+        guard storeResult(builder.finish(), count: ranks.count, call, at: 1, into: &reply) != nil
+        else { return }
+        propagate("ZRANGESTORE", frame[1]) {
+            $0.add(frame[2])
+            $0.add(Int64(ranks.lowerBound))
+            $0.add(Int64(ranks.upperBound - 1))
         }
-        reply.integer(ranks.count)
-    }
-
-    /// Replaces the key at a position. Without a value it removes the key and propagates that.
-    ///
-    /// - Returns: Whether there is a value. The caller must then propagate it.
-    mutating func store(_ value: StoredValue?, _ call: KeyspaceCall, at position: Int) -> Bool {
-        let old = find(call, position).entry
-        guard let value else {
-            if let old { remove(old) }
-            return false
-        }
-        put(value, of: call.arguments[position], in: call.slot)
-        return true
     }
 
     mutating func zcount(
