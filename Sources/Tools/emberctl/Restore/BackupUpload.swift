@@ -2,6 +2,7 @@ import APIDocuments
 import EmberCluster
 import HostSystem
 import KeyImport
+import Keyspace
 
 /// The verified files of a backup, as the one run of bytes that an import takes.
 struct BackupUpload {
@@ -28,7 +29,7 @@ struct BackupUpload {
         try backup.verify { key in
             guard key.expiry == 0 || key.expiry >= now else { return }
             // A hash ends with its last field.
-            if !key.hasExpiringFields {
+            if key.payload?.first.flatMap(RDBType.init)?.hasExpiringFields != true {
                 tally.count(in: keySlot(key.name), expiry: key.expiry == 0 ? nil : key.expiry)
             }
             survey.count(key.name, valueByteCount: key.payload?.count ?? 0)
