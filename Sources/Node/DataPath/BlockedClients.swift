@@ -3,9 +3,9 @@ package import EmberCluster
 
 /// The clients of one I/O thread that wait for keys (DESIGN D20).
 ///
-/// Their waiters lie in the partitions, where writes serve them. A partition knows neither the lease
-/// nor the routing. So this type decides when a wait must end because of them, and under which lease
-/// the reply of a served waiter leaves.
+/// Their waiters lie in the partitions, where writes serve them. A partition knows neither the
+/// lease nor the routing. So this type decides when a wait must end because of them, and under
+/// which lease the reply of a served waiter leaves.
 package struct BlockedClients<Client> {
     private struct Entry {
         let client: Client
@@ -15,8 +15,8 @@ package struct BlockedClients<Client> {
         let primarySince: Revision
     }
 
-    /// How often the thread calls ``displaced(by:)``, besides at each new topology. Lower: more work
-    /// on an idle node. Higher: clients of a primary that is cut off hear of it later.
+    /// How often the thread calls ``displaced(by:)``, besides at each new topology. Lower: more
+    /// work on an idle node. Higher: clients of a primary that is cut off hear of it later.
     package static var checkInterval: Duration { .milliseconds(100) }
 
     private var entries: [UInt64: Entry] = [:]
@@ -64,8 +64,8 @@ package struct BlockedClients<Client> {
     /// The lease that the reply of a served waiter depends on. It may have been returned since, as
     /// for any other reply; see ``ServingGate/mayRelease(_:at:)``.
     ///
-    /// - Returns: Nil if another node may have been the primary since the command blocked. The reply
-    ///   must not leave then.
+    /// - Returns: Nil if another node may have been the primary since the command blocked. The
+    ///   reply must not leave then.
     package func replyLease(id: UInt64, _ gate: ServingGate) -> ReplyLease? {
         let lease = gate.replyLease ?? lease
         return lease?.primarySince == entries[id]?.primarySince ? lease : nil

@@ -139,6 +139,35 @@ final class BlockedClient: @unchecked Sendable {
         #expect(waiterCount(store) == 0)
     }
 
+    @Test func `a reader of a stream is woken by the effects of a primary`() throws {
+        let primary = StoreHarness()
+        let replica = StoreHarness()
+        let tape = EffectTape()
+        primary.keyspace.setSink(tape)
+        replica.keyspace.take(.replica)
+        // The tag is that of slot 0.
+        let client = BlockedClient(replica, "XREAD BLOCK 0 STREAMS {06S}s $")
+        #expect(client.reply.isEmpty)
+        _ = primary.send("XADD", "{06S}s", "1-1", "f", "v")
+        var reader = EffectReader()
+        _ = try reader.apply(tape.bytes, to: replica)
+        #expect(client.isWoken)
+        client.retry()
+        #expect(bulks(client.reply) == ["{06S}s", "1-1", "f", "v"])
+    }
+
+    @Test(arguments: ["FLUSHALL", "PEXPIRE s 1"])
+    func `the reader of a group is told when its stream ends without a write`(line: String) {
+        let store = makeStore()
+        _ = store.send(line: "XGROUP CREATE s g $ MKSTREAM")
+        let client = BlockedClient(store, "XREADGROUP GROUP g c BLOCK 0 STREAMS s >")
+        _ = store.send(line: line)
+        _ = store.keyspace.expireSome(now: store.now + 2, limit: 1)
+        #expect(client.isWoken)
+        client.retry()
+        #expect(client.reply == "-UNBLOCKED the stream key no longer exists\r\n")
+    }
+
     @Test func `the deadline is rounded up, and memory is limited`() {
         let store = makeStore()
         let deadlines = ["0", "0.0001", "2", "9223372036854000"].map {

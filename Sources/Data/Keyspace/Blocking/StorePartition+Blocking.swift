@@ -56,7 +56,7 @@ extension StorePartition {
     /// Memory of one key's place in a queue, and of the queue, without the key.
     private static let queueByteCount = 256
     /// When the replies to the waiters of one unit exceed this size, those who only read compose
-    /// their replies themselves. Otherwise one large entry would be copied for each of them at once.
+    /// their replies themselves. Otherwise one large entry would be copied for all at once.
     private static let servedByteLimit = 16 << 20
 
     /// For tests: the number of clients that are in the queues.
@@ -196,8 +196,8 @@ extension StorePartition {
         if waiters.unitDepth == 0, !waiters.ready.isEmpty { serveWaiters() }
     }
 
-    /// A waiter that is served can make further keys ready, as `BLMOVE` does. The loop ends, because
-    /// each waiter is served once.
+    /// A waiter that is served can make further keys ready, as `BLMOVE` does. The loop ends,
+    /// because each waiter is served once.
     private mutating func serveWaiters() {
         var reply = ReplyWriter(capacity: 256)
         var servedByteCount = 0

@@ -95,7 +95,8 @@ enum ClientControlCommands {
     ) throws(CommandError) {
         guard request.count <= 4 else {
             throw .line(
-                "ERR unknown subcommand or wrong number of arguments for 'unblock'. Try CLIENT HELP."
+                "ERR unknown subcommand or wrong number of arguments for 'unblock'. "
+                    + "Try CLIENT HELP."
             )
         }
         let isError = request.count == 4 && request.has("error", at: 3)

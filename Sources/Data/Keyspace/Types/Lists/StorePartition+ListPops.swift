@@ -1,5 +1,5 @@
-// The commands that take items from an end of a list. The effect of a blocking one is the pop or the
-// move that it has made.
+// The commands that take items from an end of a list. The effect of a blocking one is the pop or
+// the move that it has made.
 
 import RESPCodec
 
