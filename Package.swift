@@ -153,7 +153,10 @@ let data: [Target] = [
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests(
-        "KeyspaceTests", ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools", "CommandGrammar"]),
+        "KeyspaceTests",
+        ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools", "CommandGrammar", "RDBSpecimens"]),
+    // A value in each encoding of RDB files.
+    .target(name: "RDBSpecimens", path: "Tests/Data/RDBSpecimens", swiftSettings: strict),
     // Random requests of every command on keys, and the comparison of two servers' replies.
     .target(
         name: "CommandGrammar", dependencies: ["EmberCluster"], path: "Tests/Data/CommandGrammar",
@@ -340,6 +343,7 @@ let checks: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "WireCodec",
             "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem", "JSONCoding",
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
+            "RDBSpecimens",
         ], path: "Tests/Fuzzing", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",

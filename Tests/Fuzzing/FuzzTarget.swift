@@ -36,7 +36,9 @@ var allTargets: [any FuzzTarget.Type] {
     [
         MessageTarget.self, StreamTarget.self, EngineTarget.self, LogTarget.self,
         StateTarget.self, RequestTarget.self, JSONTarget.self, SealedTarget.self,
-        SnapshotTarget.self, SourceTarget.self, KeyLinkTarget.self,
+        SnapshotTarget.self, SourceTarget.self, KeyLinkTarget.self, ListValueTarget.self,
+        SetValueTarget.self, SortedSetValueTarget.self, HashValueTarget.self,
+        StreamValueTarget.self,
     ]
 }
 

@@ -57,6 +57,7 @@ extension RealProcesses.Import {
         let source = Int(redis.port)
         try await ask(source, "setrange large 9000000 x")
         try await ask(source, "rpush list x")
+        try await ask(source, "copy list other db 1")
         try await withNodes(1, options: ["--max-memory", "5000000"]) { nodes in
             let client = nodes[0].client
             try await Cluster.bootstrap([client])
@@ -68,7 +69,8 @@ extension RealProcesses.Import {
             }
             let first = try await plan("")
             #expect(first.contains("no_memory") && first.contains("unsupported_data"), "\(first)")
-            try await ask(source, "del large list")
+            try await ask(source, "del large")
+            try await ask(source, "-n 1 flushdb")
             #expect(try await plan("").contains(#""blockers":[]"#))
             for (rule, need) in [
                 ("-dump", "DUMP"), ("-psync", "PSYNC"), ("-client|pause", "CLIENT PAUSE"),
@@ -139,7 +141,9 @@ extension RealProcesses.Import {
     @Test(
         .enabled(if: !RedisServer.otherPrograms.isEmpty, needsServers),
         arguments: RedisServer.otherPrograms)
-    func `the types of a newer server are left out, and named`(program: String) async throws {
+    func `the types of a newer server are imported, or left out and named`(program: String)
+        async throws
+    {
         let redis = try RedisServer(isCluster: false, options: Self.atOnce, program: program)
         let source = Int(redis.port)
         // Each server knows some of these.
@@ -156,7 +160,11 @@ extension RealProcesses.Import {
             try await Cluster.bootstrap([client])
             let id = try await begin(#"{"source":"127.0.0.1:\#(source)","partial":true}"#, client)
             try await wait(for: "following", id, client)
-            #expect(try await client.get("/v1/imports/\(id)").text.contains("keys of type stream"))
+            let text = try await client.get("/v1/imports/\(id)").text
+            let hasVectors = try await ask(source, "exists v") == "1"
+            #expect(text.contains("keys of type vectorset") == hasVectors)
+            try await eventually(
+                "the stream arrives", holds: { try await client.redis("type", "s") == "stream" })
             try await ask(source, "del s a b v h key:1")
             try await cutOver(id, client)
             try await expectSameKeys(in: [source], and: [client])

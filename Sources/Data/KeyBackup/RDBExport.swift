@@ -29,7 +29,7 @@ package struct RDBExport: Sendable {
 
     private let claim: SlotClaim
     private let loadCount: Int
-    private let limits: RDBSlotReader.Limits
+    private let pieceByteCount: Int
     private var phase = Phase.reading
     private var unread: SlotSet.Slots
     /// Nil after the last slot.
@@ -44,20 +44,22 @@ package struct RDBExport: Sendable {
     /// slot after the other.
     private var checkpointDistance = 1
 
-    /// - Parameter loadCount: ``RDBSource/loadCount`` from before step 2 of the claim.
+    /// - Parameters:
+    ///   - loadCount: ``RDBSource/loadCount`` from before step 2 of the claim.
+    ///   - pieceByteCount: About the size of each step. The store is read in eighths of it.
     package init(
-        _ claim: SlotClaim, loadCount: Int, limits: RDBSlotReader.Limits = RDBSlotReader.Limits()
+        _ claim: SlotClaim, loadCount: Int, pieceByteCount: Int = 8 * RDBSlotReader.usualByteLimit
     ) {
         self.claim = claim
         self.loadCount = loadCount
-        self.limits = limits
+        self.pieceByteCount = pieceByteCount
         unread = claim.slots.slots
         beginNextSlot()
     }
 
-    /// Reads about one piece, or one slot that is copied at one moment.
+    /// Reads about one piece.
     package mutating func next(from source: any RDBSource) -> Step {
-        while case .reading = phase, bytes.count < limits.piece { read(from: source) }
+        while case .reading = phase, bytes.count < pieceByteCount { read(from: source) }
         guard bytes.isEmpty else {
             defer { bytes = [] }
             checksum.update(with: bytes)
@@ -94,34 +96,38 @@ package struct RDBExport: Sendable {
     }
 
     private mutating func beginNextSlot() {
-        reader = unread.next().map { [claim, loadCount, limits] slot in
+        reader = unread.next().map { [claim, loadCount, pieceByteCount] slot in
             RDBSlotReader(
-                slot, generation: claim.generations[slot], loadCount: loadCount, limits: limits)
+                slot, generation: claim.generations[slot], loadCount: loadCount,
+                byteLimit: pieceByteCount / 8)
         }
     }
 
     private mutating func read(from source: any RDBSource) {
         guard var reader else { return phase = .confirming(isLast: true) }
         let (start, hasMark) = (bytes.count, !reader.isWithinRecord)
-        if bytes.isEmpty { bytes.reserveCapacity(2 * limits.piece) }
+        if bytes.isEmpty { bytes.reserveCapacity(2 * pieceByteCount) }
         if hasMark { bytes += repeatElement(0, count: StreamMark.byteCount) }
         switch source.read(&reader, into: &bytes) {
         case .records(0, _): bytes.removeSubrange(start...)
         case .records(let keyCount, let byteCount):
-            let mark = StreamMark.keys(
-                slot: reader.slot.index, keyCount: keyCount, byteCount: byteCount)
-            bytes.replaceSubrange(start..<start + StreamMark.byteCount, with: mark.bytes)
-            unconfirmedByteCount += byteCount
+            fill(start, .keys(slot: reader.slot.index, keyCount: keyCount, byteCount: byteCount))
+        case .largeRecord: fill(start, .largeKey(slot: reader.slot.index))
         case .rest: break
         case .lost:
             bytes.removeSubrange(start...)
             // A checkpoint cannot stand within a record.
             return phase = hasMark ? .confirming(isLast: true) : .ended(isWhole: false)
         }
+        unconfirmedByteCount += bytes.count - start
         guard reader.isAtEnd else { return self.reader = reader }
         beginNextSlot()
-        if unconfirmedByteCount >= checkpointDistance * limits.piece {
+        if unconfirmedByteCount >= checkpointDistance * pieceByteCount {
             phase = .confirming(isLast: false)
         }
+    }
+
+    private mutating func fill(_ place: Int, _ mark: StreamMark) {
+        bytes.replaceSubrange(place..<place + StreamMark.byteCount, with: mark.bytes)
     }
 }

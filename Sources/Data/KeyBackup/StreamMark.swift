@@ -1,10 +1,11 @@
 // The stream of a shard's keys is an RDB file with marks in it. They are auxiliary fields, which
 // servers skip. With them a client can keep the good part of a stream that breaks off, and need not
-// parse the keys.
+// parse the keys, but for large collections.
 //
 //     "REDIS0010" FE 00
 //     FA "ember" 00 slot(2) key count(4) byte count(8)    so many bytes of that slot's keys follow
 //     FA "ember" 01 slot(2) 00000000     checksum(8)      the slots below this one are whole
+//     FA "ember" 02 slot(2) 00000000     0(8)             one key of that slot follows
 //     FF checksum                                         only after the checkpoint of slot 16384
 //
 // Slots are ascending, and one slot may have several runs of keys. The checksum is the CRC-64 of
@@ -16,6 +17,8 @@ import Keyspace
 /// One mark in the stream of a shard's keys.
 enum StreamMark: Hashable {
     case keys(slot: Int, keyCount: Int, byteCount: Int)
+    /// The node sends the value in pieces, and does not know its size beforehand.
+    case largeKey(slot: Int)
     /// The node vouches for all slots of the request that are lower than `end`.
     case checkpoint(end: Int, checksum: UInt64)
 
@@ -31,6 +34,7 @@ enum StreamMark: Hashable {
             switch self {
             case .keys(let slot, let keys, let bytes): (0, slot, keys, UInt64(bytes))
             case .checkpoint(let end, let checksum): (1, end, 0, checksum)
+            case .largeKey(let slot): (2, slot, 0, 0)
             }
         var bytes = Self.prefix
         bytes.append(fields.kind)
@@ -52,6 +56,7 @@ enum StreamMark: Hashable {
         case 0 where slot < HashSlot.count && last <= UInt64(Int.max):
             self = .keys(slot: slot, keyCount: Int(number(at: 3, count: 4)), byteCount: Int(last))
         case 1 where slot <= HashSlot.count: self = .checkpoint(end: slot, checksum: last)
+        case 2 where slot < HashSlot.count: self = .largeKey(slot: slot)
         default: return nil
         }
     }

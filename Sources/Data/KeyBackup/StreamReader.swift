@@ -1,4 +1,5 @@
 import EmberCluster
+import KeyImport
 import Keyspace
 
 /// The bytes of a node are no stream of the slots that were asked for.
@@ -24,6 +25,8 @@ struct StreamReader {
     private var partial: [UInt8] = []
     /// Bytes that are left of the present run of keys.
     private var remaining = 0
+    /// Set within a key whose size is not known.
+    private var largeKey: RDBRecordEnd?
     private var checksum = CRC64()
     /// No further keys may have a lower slot.
     private var lowestSlot = 0
@@ -39,6 +42,7 @@ struct StreamReader {
     mutating func read(_ bytes: UnsafeRawBufferPointer, handle: (Event) throws -> Void) throws {
         var rest = bytes[...]
         while !rest.isEmpty, !isWhole {
+            if largeKey != nil { try measureLargeKey(in: UnsafeRawBufferPointer(rebasing: rest)) }
             if remaining > 0 {
                 let records = UnsafeRawBufferPointer(rebasing: rest.prefix(remaining))
                 checksum.update(with: records)
@@ -58,6 +62,23 @@ struct StreamReader {
         }
     }
 
+    /// Sets ``remaining`` to the number of these bytes that belong to the key.
+    private mutating func measureLargeKey(in bytes: UnsafeRawBufferPointer) throws(DamagedStream) {
+        let end: Int?
+        do throws(ImportError) { end = try largeKey?.find(in: bytes) } catch {
+            throw DamagedStream("the keys were damaged on their way")
+        }
+        remaining = end ?? bytes.count
+        if end != nil { largeKey = nil }
+    }
+
+    private mutating func beginKeys(of slot: Int) throws(DamagedStream) {
+        guard slot >= lowestSlot, HashSlot(slot).map(slots.contains) == true else {
+            throw DamagedStream("keys of slot \(slot) were not expected")
+        }
+        lowestSlot = slot
+    }
+
     private mutating func takeHeader() throws(DamagedStream) {
         guard partial == StreamMark.streamHeader else {
             throw DamagedStream("the reply is no RDB file of a version that this program knows")
@@ -68,11 +89,13 @@ struct StreamReader {
     private mutating func takeMark() throws(DamagedStream) -> Event {
         switch StreamMark(partial) {
         case .keys(let slot, let keyCount, let byteCount)?:
-            guard slot >= lowestSlot, HashSlot(slot).map(slots.contains) == true else {
-                throw DamagedStream("keys of slot \(slot) were not expected")
-            }
-            (lowestSlot, remaining) = (slot, byteCount)
+            try beginKeys(of: slot)
+            remaining = byteCount
             return .keys(slot: slot, keyCount: keyCount)
+        case .largeKey(let slot)?:
+            try beginKeys(of: slot)
+            largeKey = RDBRecordEnd()
+            return .keys(slot: slot, keyCount: 1)
         case .checkpoint(let end, let stated)?:
             guard stated == checksum.value, end >= confirmedEnd else {
                 throw DamagedStream("the keys were damaged on their way")

@@ -49,7 +49,7 @@ extension ImportError: CustomStringConvertible {
         case .damaged(let offset): "the RDB file is damaged at byte \(offset)"
         case .unknownRecord(let code, let offset):
             "the RDB file has a record of the unknown type \(code) at byte \(offset); load it into "
-                + "the server that wrote it, remove what is no string, and import that server"
+                + "the server that wrote it, remove the data of modules, and import that server"
         case .tooLarge(let offset):
             "the RDB file has a string of more than 512 MiB at byte \(offset)"
         case .wrongChecksum: "the checksum of the RDB file is wrong"
@@ -153,12 +153,6 @@ extension LeftOut: CustomStringConvertible {
         let text = String(decoding: example, as: UTF8.self)
         return "\(things), such as '\(text)'"
     }
-}
-
-extension LeftOut {
-    /// The types that this cluster does not store, but for those of modules.
-    static let types: [ValueType] =
-        [.list, .set, .sortedSet, .hash, .stream, .array].filter { !$0.isStored }
 }
 
 extension [LeftOut] {

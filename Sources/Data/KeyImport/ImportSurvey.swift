@@ -38,6 +38,7 @@ package struct ImportSurvey: Hashable, Sendable {
 
     /// About what the store needs for a key beside its name and value.
     private static let keyOverhead = 48
+    private static let storedTypes = ["string", "list", "set", "zset", "hash", "stream"]
 
     package init(sources: [String]) { self.sources = sources }
 
@@ -52,20 +53,26 @@ package struct ImportSurvey: Hashable, Sendable {
     package mutating func count(_ key: ImportedKey, at unixMilliseconds: Int64) {
         guard key.expiry == 0 || key.expiry >= unixMilliseconds else { return }
         let value = key.payload?.withUnsafeBytes { try? ValuePayload.value(in: $0) }
-        if let value { return count(key.name, valueByteCount: value.bytes.count) }
+        if let value {
+            let size = value.type == .string ? value.bytes.count : key.valueByteCount(ifAbove: 0)
+            return count(key.name, valueByteCount: size ?? 0)
+        }
         if blockers.isEmpty { blockers.append(.notTaken("the file has a malformed value")) }
     }
 
-    /// Notes a key of this type, by the reply to `TYPE`. Its size is not known.
-    package mutating func note(_ name: [UInt8], ofType type: String?) {
-        guard let type, type != "string" else {
-            isIncomplete = true
-            return
-        }
+    /// Notes a key that is no string, by the replies to `TYPE` and `MEMORY USAGE`.
+    package mutating func note(_ name: [UInt8], ofType type: String?, usage: Reply) {
         // The key has expired since the scan.
         if type == "none" { return }
-        let kind = LeftOut.types.first { "\($0.name)" == type }.map(LeftOut.Kind.type)
-        leftOut.note(LeftOut(kind ?? .otherType(String(type.prefix(64))), example: name))
+        guard let type else { return isIncomplete = true }
+        guard Self.storedTypes.contains(type) else {
+            let kind: LeftOut.Kind =
+                type == "array" ? .type(.array) : .otherType(String(type.prefix(64)))
+            return leftOut.note(LeftOut(kind, example: name))
+        }
+        guard case .integer(let byteCount) = usage else { return isIncomplete = true }
+        // A collection takes between half and all of its memory in Redis. A blocker must be sure.
+        count(name, valueByteCount: Int(byteCount / 2))
     }
 
     /// Takes the reply to `MODULE LIST`.

@@ -19,6 +19,10 @@ package struct InputBytes: Sendable {
     package mutating func remove(_ count: Int) {
         precondition(count <= self.count, "\(count) bytes of \(self.count)")
         start += count
+        // The memory of a large value is not kept.
+        if start > 16 << 20, start > bytes.count / 2 {
+            (bytes, start) = (Array(bytes[start...]), 0)
+        }
     }
 
     /// The body gets everything that was not taken yet.

@@ -45,20 +45,24 @@ package struct ReplyReader: Sendable {
 
     /// Lists in lists that a server may send; `FUNCTION LIST` has five levels.
     private static let depthLimit = 8
-    /// Of a string, and of all elements of a list together.
+    /// Of all elements of a list together.
     private static let replyByteLimit = 1 << 30
     /// Lines hold numbers and errors.
     private static let lineByteLimit = 64 << 10
     /// About what an element takes beside its bytes.
     private static let elementByteCount = 64
 
-    package init() {}
+    private let stringByteLimit: Int
+
+    package init() { self.init(stringByteLimit: Self.replyByteLimit) }
+
+    init(stringByteLimit: Int) { self.stringByteLimit = stringByteLimit }
 
     package mutating func append(_ bytes: [UInt8]) { input.append(bytes) }
 
     /// Nil when more bytes are needed.
     package mutating func next() throws(ImportError) -> Reply? {
-        while let (token, count) = try input.read(Self.token) {
+        while let (token, count) = try input.read(token) {
             input.remove(count)
             switch token {
             case .list(let count):
@@ -85,12 +89,12 @@ package struct ReplyReader: Sendable {
     }
 
     /// - Returns: The first token and its size; nil while it is incomplete.
-    private static func token(
+    private func token(
         in bytes: UnsafeRawBufferPointer
     ) throws(ImportError) -> (Token, Int)? {
         var end = 0
         while end < bytes.count, bytes[end] != UInt8(ascii: "\r") { end &+= 1 }
-        guard end <= lineByteLimit else { throw .protocolBroken }
+        guard end <= Self.lineByteLimit else { throw .protocolBroken }
         guard end + 1 < bytes.count else { return nil }
         let rest = UnsafeRawBufferPointer(rebasing: bytes[..<end].dropFirst())
         let size = end + 2
@@ -98,15 +102,15 @@ package struct ReplyReader: Sendable {
         case UInt8(ascii: "+"):
             return (.reply(.status(String(decoding: rest, as: UTF8.self))), size)
         case UInt8(ascii: "-"): return (.reply(.error(String(decoding: rest, as: UTF8.self))), size)
-        case UInt8(ascii: ":"): return (.reply(.integer(try number(rest))), size)
+        case UInt8(ascii: ":"): return (.reply(.integer(try Self.number(rest))), size)
         case UInt8(ascii: "$"):
-            let count = Int(try number(rest))
-            guard count <= replyByteLimit else { throw .protocolBroken }
+            let count = Int(try Self.number(rest))
+            guard count <= stringByteLimit else { throw .protocolBroken }
             guard count >= 0 else { return (.reply(.bulk(nil)), size) }
             guard bytes.count - size >= count + 2 else { return nil }
             return (.reply(.bulk(Array(bytes[size..<size + count]))), size + count + 2)
         case UInt8(ascii: "*"):
-            let count = Int(try number(rest))
+            let count = Int(try Self.number(rest))
             return (count > 0 ? .list(count) : .reply(.list([])), size)
         default: throw .protocolBroken
         }

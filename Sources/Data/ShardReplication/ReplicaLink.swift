@@ -40,6 +40,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     private var acknowledged: Instant
     /// Whether the primary waits for the next progress.
     private var wantsAnswer = false
+    /// Digests that the primary has asked for, oldest first.
+    private var digests: [PendingDigest] = []
 
     init(
         id: LinkID, to primary: NodeID, asking request: ReplicaRequest, keptThrough needed: UInt64,
@@ -116,7 +118,8 @@ package struct ReplicaLink: Identifiable, Sendable {
             self.wantsAnswer = self.wantsAnswer || wantsAnswer
         case (.compare(let slot), .following):
             guard unit.isEmpty else { throw .malformed("a question within a unit") }
-            output.add(.digest(slot, store.keyspace.digest(of: slot).digest))
+            digests.append(store.keyspace.beginDigest(of: slot))
+            if digests.count == 1 { continueDigests(in: store.keyspace) }
         case (.refusal(let reason), _): throw .refused(reason)
         default: throw .malformed("a message that a primary does not send now")
         }
@@ -146,6 +149,18 @@ package struct ReplicaLink: Identifiable, Sendable {
         guard phase == .following, let goal, store.offset >= goal.end else { return }
         (current, self.goal) = (goal.heard, nil)
         store.noteCaughtUp()
+    }
+
+    // MARK: Comparing
+
+    var hasPendingDigest: Bool { !digests.isEmpty }
+
+    /// Answers the questions up to the first large slot, and hashes one piece of that.
+    mutating func continueDigests<Partitions>(in keyspace: EmbeddedKeyspace<Partitions>) {
+        while let pending = digests.first, let digest = keyspace.advance(pending) {
+            output.add(.digest(pending.slot, digest))
+            digests.removeFirst()
+        }
     }
 
     // MARK: Acknowledging

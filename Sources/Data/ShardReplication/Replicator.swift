@@ -240,7 +240,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
                 if wasCopying, replicas[index].isComplete {
                     totals.fullTime += replicas[index].since.duration(to: now)
                 }
-                noteDigests(from: index, at: now)
+                if !replicas[index].digests.isEmpty { continueVerification(at: now) }
                 // This may remove an older link. The index is not valid after that.
                 if !wasKnown { noteSynchronisation(on: replicas[index]) }
             }
@@ -333,7 +333,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         primary?.acknowledge(store, every: settings.heartbeatInterval, at: now)
         verification?.loseSilent(at: now)
-        continueVerification()
+        continueDigests(at: now)
         connect(at: now)
     }
 
@@ -367,29 +367,50 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func verify(at now: Instant) {
         verification = Verification(
             of: replicas.filter(\.isComplete).compactMap { $0.replica?.node }, at: now)
-        continueVerification()
+        continueVerification(at: now)
     }
 
-    private func noteDigests(from index: Int, at now: Instant) {
-        guard let node = replicas[index].replica?.node else { return }
-        for answer in replicas[index].takeDigests() {
-            verification?.receive(answer.digest, of: answer.slot, from: node, at: now)
-        }
-        continueVerification()
+    /// Whether the digest of a large slot is being made. Call ``continueDigests(at:)`` soon.
+    package var hasPendingDigest: Bool {
+        verification?.pending != nil || primary?.hasPendingDigest == true
+    }
+
+    /// Takes the next step of such a digest.
+    package func continueDigests(at now: Instant) {
+        primary?.continueDigests(in: store.keyspace)
+        continueVerification(at: now)
+    }
+
+    /// Answers wait in their links until the primary has its own digest.
+    private func continueVerification(at now: Instant) {
+        repeat {
+            if verification?.isDone == true { verification?.pending = nil }
+            if let pending = verification?.pending {
+                guard let digest = store.keyspace.advance(pending.digest) else { return }
+                verification?.expect(digest, at: now)
+            }
+            for index in replicas.indices {
+                guard let node = replicas[index].replica?.node else { continue }
+                for answer in replicas[index].takeDigests() {
+                    verification?.receive(answer.digest, of: answer.slot, from: node, at: now)
+                }
+            }
+        } while askForNextDigest(at: now)
     }
 
     /// Each digest is asked for at the offset that the primary's own has.
-    private func continueVerification() {
-        while let slot = verification?.nextSlot {
-            let (digest, offset) = store.keyspace.digest(of: slot)
-            verification?.expect(digest, at: offset)
-            for index in replicas.indices {
-                guard let node = replicas[index].replica?.node,
-                    verification?.isOpen(for: node) == true
-                else { continue }
-                replicas[index].insert(.compare(slot), at: offset)
-            }
+    ///
+    /// - Returns: False if no slot is due.
+    private func askForNextDigest(at now: Instant) -> Bool {
+        guard let slot = verification?.nextSlot else { return false }
+        let digest = store.keyspace.beginDigest(of: slot)
+        verification?.pending = (digest, now)
+        for index in replicas.indices {
+            guard let node = replicas[index].replica?.node, verification?.isOpen(for: node) == true
+            else { continue }
+            replicas[index].insert(.compare(slot), at: digest.offset)
         }
+        return true
     }
 
     // MARK: Invariants

@@ -16,18 +16,20 @@ package struct Verification: Sendable {
         package fileprivate(set) var failure: LinkEnd?
     }
 
-    /// Questions on the way. Each costs the primary a walk over a slot under its lock, so they do
-    /// not all come at once.
+    /// Questions on the way. Each costs the primary a walk over a slot, so they do not all come at
+    /// once.
     private static let windowLimit = 64
     /// How long an answer may take. A replica may have the effects of seconds to execute first.
     static let timeout = Duration.seconds(5)
 
     package let begun: Instant
     package private(set) var findings: [Finding]
-    /// When the last answer came.
+    /// Silence counts from here on.
     private var heard: Instant
     /// The primary's, by slot.
     private var digests: [SlotDigest] = []
+    /// The primary's next digest, and when the replicas were asked for theirs.
+    var pending: (digest: PendingDigest, since: Instant)?
     package private(set) var keyCount = 0
     /// Of the last slot.
     package private(set) var offset: UInt64 = 0
@@ -55,11 +57,15 @@ package struct Verification: Sendable {
         return HashSlot(digests.count)
     }
 
-    /// The primary's digest of ``nextSlot``.
-    mutating func expect(_ digest: SlotDigest, at offset: UInt64) {
+    /// Takes the result of ``pending``. A replica gets as much time for a large slot again as the
+    /// primary has needed.
+    mutating func expect(_ digest: SlotDigest, at now: Instant) {
+        guard let pending = pending.take() else { return }
         digests.append(digest)
         keyCount += digest.keyCount
-        self.offset = offset
+        offset = pending.digest.offset
+        let time = pending.since.duration(to: now)
+        if time > .zero { heard = max(heard, now.advanced(by: time)) }
     }
 
     /// Answers come in the order of the slots.
@@ -70,16 +76,19 @@ package struct Verification: Sendable {
             isOpen(findings[index]), findings[index].comparedCount == slot.index,
             slot.index < digests.count
         else { return }
-        heard = now
+        heard = max(heard, now)
         findings[index].comparedCount += 1
         findings[index].keyCount += digest.keyCount
-        if digest != digests[slot.index] { findings[index].different.append(slot) }
+        let own = digests[slot.index]
+        if digest != own, digest != .unknown, own != .unknown {
+            findings[index].different.append(slot)
+        }
     }
 
     /// Gives up the replicas that all others wait for, when no answer has come for too long.
     mutating func loseSilent(at now: Instant) {
         let open = findings.filter(isOpen)
-        guard let slowest = open.map(\.comparedCount).min(),
+        guard pending == nil, let slowest = open.map(\.comparedCount).min(),
             heard.duration(to: now) >= Self.timeout
         else { return }
         for finding in open where finding.comparedCount == slowest {

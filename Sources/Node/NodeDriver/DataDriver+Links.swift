@@ -12,7 +12,7 @@ extension DataDriver {
     /// and tasks must have their turn.
     private static var chunkLimit: Int { 4 }
     /// The pause after these. It is long enough for an event loop to poll its sockets.
-    private static var yieldTime: Duration { .microseconds(100) }
+    static var yieldTime: Duration { .microseconds(100) }
 
     // MARK: Events
 

@@ -127,7 +127,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         let due = timers.takeDue(at: now)
         if due == [.batch], sendBatch(at: now) { return armTimer() }
         if due.contains(.batch) { endBatches() }
-        if due.contains(.step) { yielding.removeAll(keepingCapacity: true) }
+        if due.contains(.step) {
+            yielding.removeAll(keepingCapacity: true)
+            if replicator.hasPendingDigest { replicator.continueDigests(at: now) }
+        }
         if due.contains(.drain) { replicator.endTaking(at: now) }
         if due.contains(.tick) || due.contains(.retry) || due.contains(.absence) { tick(at: now) }
         if due.contains(.migrationTick) {
@@ -313,6 +316,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func setTicks(at now: Instant) {
+        if replicator.hasPendingDigest { timers.set(.step, to: now.advanced(by: Self.yieldTime)) }
         if needsTicks {
             timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval))
         }

@@ -108,9 +108,12 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
             var file = RDBFile(now: NodeClock.wallMilliseconds() / 1_000)
             var size = 0
             for slot in (0..<HashSlot.count).lazy.compactMap({ HashSlot($0) }) {
-                keyspace.copyKeys(of: slot, to: &file)
-                guard file.pendingByteCount >= 1 << 20 else { continue }
-                size += try append(file.take(), to: name, at: size)
+                let isWhole = try keyspace.copyKeys(of: slot, to: &file) {
+                    file throws(KeyFilesError) in
+                    guard file.pendingByteCount >= 1 << 20 else { return }
+                    size += try append(file.take(), to: name, at: size)
+                }
+                guard isWhole else { throw .failed("slot \(slot) was emptied meanwhile") }
             }
             size += try append(file.finish(), to: name, at: size)
             // Meanwhile the node may have begun to copy the keys of a primary.

@@ -1,5 +1,6 @@
 @testable import EmberCluster
 import KeyBackup
+import KeyImport
 import Keyspace
 import Testing
 
@@ -25,7 +26,7 @@ struct ExportTests {
 
     private func export() throws -> RDBExport {
         let claim = try SlotClaim(nil, of: log.shards[0], in: log.state, at: log.index)
-        return RDBExport(claim, loadCount: store.loadCount, limits: .tiny)
+        return RDBExport(claim, loadCount: store.loadCount, pieceByteCount: tinyPiece)
     }
 
     /// Runs the export to its end, or for so many pieces.
@@ -44,14 +45,22 @@ struct ExportTests {
     }
 
     /// The file that a client makes of a stream.
-    private func file(of stream: [UInt8]) throws -> (file: ShardFile, bytes: [UInt8]) {
+    ///
+    /// - Parameter cut: The client gets so many bytes at a time.
+    private func file(of stream: [UInt8], cut: Int = 1 << 20) throws -> (
+        file: ShardFile, bytes: [UInt8]
+    ) {
         var plan = BackupPlan(slots: both)
         let node = NodeID(high: 1, middle: 0, low: 0)
         let shard = BackupPlan.Shard(log.shards[0], slots: both, primary: node, replicas: [])
         var receiver = plan.start(in: [shard], openings: [], limit: 1)[0].makeReceiver()
         let output = MemoryOutput()
         var file = try ShardFile(writingTo: output, now: 1)
-        try? stream.withUnsafeBytes { try receiver.receive($0, into: &file) }
+        try? stream.withUnsafeBytes { bytes in
+            for start in stride(from: 0, to: bytes.count, by: cut) {
+                try receiver.receive(.init(rebasing: bytes[start...].prefix(cut)), into: &file)
+            }
+        }
         try file.finish()
         return (file, output.bytes)
     }
@@ -70,9 +79,9 @@ struct ExportTests {
         }
     }
 
-    @Test func `no piece is large, whatever the size of a slot, a key or a value`() throws {
+    @Test func `no piece is large, whatever the size of a slot or a value`() throws {
         for number in 0..<500 { store.execute("SET", "{b}\(number)", "value") }
-        store.execute("SET", "{b}" + Self.large, Self.large)
+        store.execute("SET", "{b}large", Self.large)
         var export = try self.export()
         let pieces = run(&export).pieces
         #expect(pieces.allSatisfy { $0.count < 300 })
@@ -82,7 +91,6 @@ struct ExportTests {
     @Test(arguments: [
         Effect.set("{a}large", String(repeating: "x", count: 1_000)), .append("{a}large", "y"),
         .append("{a}large", String(repeating: "y", count: 5_000)), .delete("{a}large"),
-        .empty(keySlot("{a}"), generation: nil),
     ])
     func `a large value is sent as it was, although it changes meanwhile`(change: Effect) throws {
         var export = try self.export()
@@ -92,6 +100,35 @@ struct ExportTests {
         store.execute("SET", "{a}other", String(repeating: "z", count: 1_000))
         let stream = Array((first + run(&export).pieces).joined())
         #expect(try keys(inFile: stream).first { $0.name == "{a}large" }?.value == Self.large)
+    }
+
+    @Test func `a slot that is emptied within a value is not vouched for`() throws {
+        var export = try self.export()
+        let first = run(&export, pieces: 3).pieces
+        store.apply(.empty(high, generation: log.state.generations[high]))
+        let rest = run(&export)
+        #expect(!rest.isWhole)
+        #expect(try !file(of: Array((first + rest.pieces).joined())).file.slots.contains(high))
+    }
+
+    @Test(arguments: [1, 7, 5_000])
+    func `a large collection is sent as it was, and its end is found`(cut: Int) throws {
+        for number in 0..<20 { store.execute("RPUSH", "{b}list", "\(number)" + Self.large) }
+        store.execute("PEXPIREAT", "{b}list", "4000000000002")
+        let expected = store.dump([Array("{b}list".utf8)], in: low, byteLimit: .max, now: 0).keys[0]
+        var export = try self.export()
+        let first = run(&export, pieces: 1).pieces
+        store.execute("RPOP", "{b}list")
+        let pieces = first + run(&export).pieces
+        #expect(pieces.allSatisfy { $0.count < 15_000 })
+        let (file, bytes) = try self.file(of: Array(pieces.joined()), cut: cut)
+        #expect(file.slots == both)
+        var (check, found) = (FileCheck(slots: both, keyCount: 3), [ImportedKey]())
+        try check.read(bytes) { found.append($0) }
+        try check.finish()
+        #expect(
+            found.contains(
+                ImportedKey(expected.key, payload: expected.payload, expiry: expected.expiry)))
     }
 
     @Test func `a stream breaks off when its store is loaded anew`() throws {

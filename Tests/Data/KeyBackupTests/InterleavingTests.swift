@@ -189,7 +189,7 @@ private final class ModelFetch {
                 fetch.slots, of: source.shard, openRevision: fetch.openRevision,
                 in: cluster.log.state, at: cluster.log.index)
         else { return false }
-        let export = RDBExport(claim, loadCount: node.store.loadCount, limits: .tiny)
+        let export = RDBExport(claim, loadCount: node.store.loadCount, pieceByteCount: tinyPiece)
         stream = (export, node, node.appliedCount + node.backlog.count)
         return true
     }

@@ -126,11 +126,5 @@ struct Log {
     }
 }
 
-extension RDBSlotReader.Limits {
-    /// A few keys make a large slot, and a hundred bytes a large value.
-    static var tiny: Self {
-        var limits = Self()
-        (limits.wholeSlot, limits.piece) = (600, 100)
-        return limits
-    }
-}
+/// With pieces of this size, a few keys make a large slot, and 900 bytes a large string.
+let tinyPiece = 100

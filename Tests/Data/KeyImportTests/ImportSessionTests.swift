@@ -69,7 +69,7 @@ import Testing
         writer.write(ImportedKey([1], payload: nil))
         writer.receive(Array("-ERR max number of clients reached\r\n".utf8))
         #expect(try writer.next() == nil)
-        #expect(writer.takeRequests().isEmpty)
+        #expect(try writer.takeRequests().isEmpty)
         #expect(writer.reset("closed").count == 1)
     }
 

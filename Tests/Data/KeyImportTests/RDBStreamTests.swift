@@ -56,7 +56,7 @@ import Testing
         return found
     }
 
-    @Test func `values that are not stored here are skipped, wherever the bytes are cut`() throws {
+    @Test func `values of all types are found, wherever the bytes are cut`() throws {
         var sample = RDBSample()
         let values = try valuesOfAllTypes()
         for (number, value) in values.enumerated() {
@@ -65,8 +65,14 @@ import Testing
             sample.addKey("after\(number)", sample.string("\(number)"))
         }
         let whole = try items(in: sample.file, pieces: [])
-        #expect(whole.compactMap(\.leftOut?.kind) == values.map { .type($0.type) })
-        #expect(whole.compactMap(\.key?.text) == values.indices.map { "\($0)" })
+        let payloads = whole.compactMap(\.key?.payload)
+        for (number, value) in values.enumerated() {
+            #expect(payloads[2 * number].dropLast(10) == value.payload.dropLast(10))
+            let type = try payloads[2 * number].withUnsafeBytes { try ValuePayload.value(in: $0) }
+                .type
+            #expect(type == value.type)
+        }
+        #expect(payloads.count == 2 * values.count)
         var random = SplitMix64(seed: 3)
         for _ in 0..<20 {
             let pieces = (0..<sample.bytes.count).map { _ in Int.random(in: 1...999, using: &random)
@@ -76,7 +82,7 @@ import Testing
     }
 
     /// No server that writes these is installed where tests run.
-    @Test func `types of newer servers are skipped`() throws {
+    @Test func `types and records of newer servers are found`() throws {
         var redis = RDBSample("REDIS0012")
         let time: [UInt8] = Array(repeating: 9, count: 8)
         let fields = redis.string("field") + redis.string("value")
@@ -86,15 +92,15 @@ import Testing
         redis.add(0xF5, redis.string("library"))
         redis.addKey("k", redis.string("1"))
         let items = try items(in: redis.file, pieces: [])
-        #expect(items.compactMap(\.leftOut?.kind) == [.type(.hash), .type(.hash), .functions])
-        #expect(items.compactMap(\.key?.text) == ["1"])
+        #expect(items.compactMap(\.leftOut?.kind) == [.functions])
+        #expect(items.compactMap(\.key?.payload?.first) == [24, 25, 0])
 
         var valkey = RDBSample("VALKEY080")
         valkey.addKey("expiring", type: 22, [1] + fields + time)
         valkey.add(0xF3, valkey.string("job") + [1, 4, 5])
         valkey.addKey("k", valkey.string("2"))
-        #expect(
-            try KeyImportTests.items(in: valkey.file, pieces: []).compactMap(\.key?.text) == ["2"])
+        let keys = try KeyImportTests.items(in: valkey.file, pieces: []).compactMap(\.key)
+        #expect(keys.map(\.payload?.first) == [22, 0])
     }
 
     @Test func `keys of other databases are named`() throws {
@@ -127,7 +133,9 @@ import Testing
         expect(.unknownRecord(26, offset: valkey.count), valkey + [26])
     }
 
-    @Test func `arrays, streams and metadata of Redis 8.8 are skipped`() throws {
+    @Test func `arrays, vector sets and metadata of Redis 8.8 are skipped, and streams are not`()
+        throws
+    {
         var sample = RDBSample("REDIS0014")
         let (eight, id) = ([UInt8](repeating: 9, count: 8), [UInt8](repeating: 7, count: 16))
         let text = sample.string("text")
@@ -140,14 +148,15 @@ import Testing
         let producers = join([0x40, 100, 0x40, 100, 1], text, [1], text, [1, 1, 1, 0])
         sample.addKey("c", type: 26, join(head, group, producers))
         sample.addKey("d", type: 27, join(head, group, [1], id, producers))
+        sample.addKey("v", type: 7, [0x81, 0xBD, 0xE7, 0x2D, 0xA2, 0xBB, 0x1E, 0xB4, 0, 0])
         sample.add(0xF3, [1, 107, 109, 101, 116, 2, 5, 0])
         sample.addKey("k", sample.string("1"))
         for pieces in [[], [Int](repeating: 1, count: sample.file.count)] {
             let items = try items(in: sample.file, pieces: pieces)
             #expect(
                 items.compactMap(\.leftOut?.kind)
-                    == [.type(.array), .type(.array), .type(.stream), .type(.stream), .moduleData])
-            #expect(items.compactMap(\.key?.text) == ["1"])
+                    == [.type(.array), .type(.array), .otherType("vectorset"), .moduleData])
+            #expect(items.compactMap(\.key?.payload?.first) == [26, 27, 0])
         }
     }
 

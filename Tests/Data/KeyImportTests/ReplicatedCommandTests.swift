@@ -9,7 +9,7 @@ import Testing
         ("SET a 1 PXAT 5", ["a"]), ("INCR a", ["a"]), ("DEL a b c", ["a", "b", "c"]),
         ("MSET a 1 b 2", ["a", "b"]), ("RENAME a b", ["a", "b"]), ("PFADD a x", ["a"]),
         ("BITOP AND a b", ["a"]), ("COPY a b REPLACE", ["b"]), ("XGROUP CREATE a g $", ["a"]),
-        ("SORT a STORE b", ["a", "b"]), ("MSETEX 2 a 1 b 2 EX 5", ["a", "b"]),
+        ("SORT a STORE b", ["b"]), ("MSETEX 2 a 1 b 2 EX 5", ["a", "b"]),
         ("MSETEX 9223372036854775807 a 1", ["a"]),
     ])
     func `a command names every key that it may change`(text: String, keys: [String]) {

@@ -1,5 +1,6 @@
 import EmberCluster
 import Keyspace
+import RESPCodec
 import Testing
 
 /// Which keys of a lost slot are set aside before they are dropped (DESIGN D15).
@@ -204,5 +205,33 @@ import Testing
         node.write()
         node.reassign(from: node.own, to: node.other)
         node.expectDropped()
+    }
+
+    @Test func `a large collection is saved alike, whether or not its slot is needed again`() {
+        let checksums = [false, true].map { isDisplaced in
+            let primary = Primary(isOwner: true)
+            let item = String(repeating: "x", count: 1_000)
+            for number in 0..<200 { _ = primary.store.send("RPUSH", "bar", "\(number)" + item) }
+            _ = primary.store.send("PEXPIREAT", "bar", "4000000000000")
+            let expected = primary.store.keyspace.digest(of: Self.slot).digest
+            primary.reassign(from: primary.own, to: primary.other)
+            if isDisplaced { primary.reassign(from: primary.other, to: primary.own) }
+            primary.follow()
+            var (file, checksum) = ([UInt8](), UInt64(0))
+            primary.store.keyspace.saveOrphans(hasRoom: { _ in true }) {
+                (file, checksum) = ($0, $1)
+                return true
+            }
+            let restored = StoreHarness()
+            _ = restored.send("RPUSH", "bar", "replaced")
+            var parser = RequestParser()
+            while case .request(_, let size) = file.withUnsafeBytes({ parser.next($0) }) {
+                _ = restored.send(raw: Array(file[..<size]))
+                file.removeFirst(size)
+            }
+            #expect(restored.keyspace.digest(of: Self.slot).digest == expected)
+            return checksum
+        }
+        #expect(checksums[0] == checksums[1])
     }
 }

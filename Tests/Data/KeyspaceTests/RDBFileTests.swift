@@ -8,8 +8,10 @@ import Testing
         var file = RDBFile(now: store.now / 1_000)
         var bytes: [UInt8] = []
         for number in 0..<HashSlot.count {
-            store.keyspace.copyKeys(of: HashSlot(number)!, to: &file)
-            if file.pendingByteCount > 1_000 { bytes += file.take() }
+            let isWhole = store.keyspace.copyKeys(of: HashSlot(number)!, to: &file) { file in
+                if file.pendingByteCount > 1_000 { bytes += file.take() }
+            }
+            if !isWhole { Issue.record("slot \(number) is lost") }
         }
         return bytes + file.finish()
     }
@@ -39,6 +41,25 @@ import Testing
             let expected = index % 5 == 0 ? soon + Int64(index) : -1
             #expect(expiry == Array(":\(expected)\r\n".utf8))
         }
+    }
+
+    @Test func `a slot is saved as it was, although clients write between its pieces`() throws {
+        let store = StoreHarness()
+        let item = String(repeating: "x", count: 1_000)
+        for _ in 0..<200 { _ = store.send("RPUSH", "{t}from", item) }
+        var (file, pieceCount) = (RDBFile(now: 1), 0)
+        let isWhole = store.keyspace.copyKeys(of: keySlot("t"), to: &file) { _ in
+            pieceCount += 1
+            _ = store.send("LMOVE", "{t}from", "{t}to", "RIGHT", "LEFT")
+        }
+        #expect(isWhole && pieceCount > 3)
+        let server = try RedisServer(isCluster: false, snapshot: file.finish())
+        let lengths = ["{t}from", "{t}to"].map { [Array("LLEN".utf8), Array($0.utf8)] }
+        #expect(try server.replies(to: lengths) == Array(":200\r\n:0\r\n".utf8))
+        let survivesFlush = store.keyspace.copyKeys(of: keySlot("t"), to: &file) { _ in
+            _ = store.send("FLUSHALL")
+        }
+        #expect(!survivesFlush)
     }
 
     @Test func `a store without keys gives a file that redis-server loads`() throws {

@@ -290,6 +290,24 @@ import Testing
         #expect(verification?.findings.map(\.different) == [[], [keySlot("key5")]])
     }
 
+    @Test func `a large slot is compared in steps, as it was at one offset`() {
+        let world = shard()
+        let (primary, item) = (world.nodes[0], String(repeating: "x", count: 4_000))
+        for _ in 0..<150 { primary.send("RPUSH", "list", item) }
+        #expect(world.converge(0))
+        primary.replicator.verify(at: world.now)
+        var stepCount = 0
+        for index in 0..<1_000 where primary.replicator.verification?.isDone == false {
+            if primary.replicator.hasPendingDigest { stepCount += 1 }
+            primary.send("LSET", "list", "-1", "\(index)")
+            for node in world.nodes { node.replicator.continueDigests(at: world.now) }
+            world.pass(.milliseconds(1))
+        }
+        #expect(stepCount > 1)
+        let finding = primary.replicator.verification?.findings.first
+        #expect(finding?.comparedCount == HashSlot.count && finding?.different == [])
+    }
+
     @Test func `damaged messages end the link and nothing else`() {
         let world = shard()
         var generator = TestGenerator(state: 3)

@@ -45,8 +45,6 @@ package struct RDBStream: Sendable {
 
     /// No server holds more keys. Sums of such counts cannot overflow.
     static let keyCountLimit = 1 << 40
-    /// A request of a client has no more bytes than this.
-    private static let valueByteLimit = 1 << 30
 
     package init() {}
 
@@ -159,7 +157,8 @@ package struct RDBStream: Sendable {
         case 0xF7: result = skip([.length, .moduleParts], leavingOut: LeftOut(.moduleData))
         case 0xF5: result = skip([.string], leavingOut: LeftOut(.functions))
         case 0xF4: result = skip([.length, .length, .length])
-        case 0xF3 where version >= 80: result = skip([.string, .each([.length, .length])])
+        case 0xF3 where version >= RDBType.firstValkeyVersion:
+            result = skip([.string, .each([.length, .length])])
         case 0xF3: result = skip(RDBPart.keyMetadata, leavingOut: LeftOut(.moduleData))
         default: result = try takeKey(code, &cursor)
         }
@@ -199,9 +198,13 @@ package struct RDBStream: Sendable {
         }
         guard let place = try cursor.string() else { return nil }
         let name = try decode(cursor[place], cursor)
-        let leftOut: LeftOut.Kind? =
-            database != 0
-            ? .database(database) : type.valueType.isStored ? nil : .type(type.valueType)
+        var leftOut: LeftOut.Kind? = type.valueType.isStored ? nil : .type(type.valueType)
+        if type == .module2 {
+            var ahead = cursor
+            guard let id = try ahead.length() else { return nil }
+            leftOut = .otherType(RDBType.name(ofModuleType: id))
+        }
+        if database != 0 { leftOut = .database(database) }
         guard let leftOut else {
             if type == .string, let value = try cursor.string() {
                 return .item(.key(finishKey(type, name, cursor[value])))
@@ -237,7 +240,6 @@ package struct RDBStream: Sendable {
         }
         _ = cursor.skip(upTo: UInt64(scanned))
         guard try walk.advance(&cursor) else {
-            guard cursor.position <= Self.valueByteLimit else { throw .tooLarge(offset: offset) }
             step = .value(type, name: name, walk, scanned: cursor.position)
             cursor = start
             return .incomplete

@@ -93,7 +93,9 @@ extension ImportSession {
 
     private func readStream(of number: Int) throws(ImportError) {
         let stream = sources[number].stream
-        while stream.hasCopied || !isFull, !hasEnded, let event = try stream.next() {
+        while stream.isLive ? !holdsCommands(of: number) : stream.hasCopied || !isFull, !hasEnded,
+            let event = try stream.next(isLarge: { largeKeys.contains($0) })
+        {
             try take(event, of: number)
         }
         if let offset = stream.position?.offset {
@@ -119,7 +121,11 @@ extension ImportSession {
             progress.copiedKeyCount += 1
             progress.copyTime = firstKeyAt.duration(to: time.instant)
             guard takesFromUpload(key) else { return }
-            if isCurrent(inSnapshot: key.name, of: number) { write(key) } else { reread(key.name) }
+            guard isCurrent(inSnapshot: key.name, of: number) else { return reread(key.name) }
+            if let offset = sources[number].stream.position?.offset {
+                largeKeys.note(key, of: number, within: offset...offset, readAt: nil)
+            }
+            write(key)
         case .leftOut(let thing): try leaveOut(thing)
         case .keyCount(let count):
             guard upload == nil else { return }
@@ -133,6 +139,7 @@ extension ImportSession {
                 send(sources[number].streamLink.link, bytes)
             }
         case .changed(let names): for name in names { reread(name, namedBy: number) }
+        case .command(let words, let names): forward(words, on: names, of: number)
         case .changedAll: end(.anew("the source was emptied, or its databases were swapped"))
         case .trimmed(let slots): recheck(slots, mayMissDeletions: !followsEveryNode)
         case .emptied(let slots): recheck(slots, mayMissDeletions: true)
@@ -142,7 +149,7 @@ extension ImportSession {
     private func readValues(of number: Int) throws(ImportError) {
         while let answer = try sources[number].values.next(at: time) {
             switch answer {
-            case .key(let key, let isAsking, let sentAt):
+            case .key(let key, let isAsking, let sentAt, let offsets):
                 let slot = sourceSlots[keySlot(key.name).index]
                 // Otherwise a newer value of another node may have been written already.
                 guard slot.changedAt < sentAt, number == (isAsking ? slot.importer : slot.owner)
@@ -150,7 +157,7 @@ extension ImportSession {
                     reread(key.name)
                     continue
                 }
-                try writeValue(key)
+                write(try storedPart(of: key), of: number, within: offsets)
             case .ask(let name):
                 let slot = keySlot(name)
                 if let importer = sourceSlots[slot.index].importer {
@@ -164,13 +171,14 @@ extension ImportSession {
         }
     }
 
-    private func writeValue(_ key: ImportedKey) throws(ImportError) {
+    /// The key without what this cluster does not store.
+    private func storedPart(of key: ImportedKey) throws(ImportError) -> ImportedKey {
         let bare = key.withoutMetadata
         if bare != nil { try leaveOut(LeftOut(.moduleData)) }
-        guard let thing = (bare ?? key).leftOut else { return write(bare ?? key) }
+        guard let thing = (bare ?? key).leftOut else { return bare ?? key }
         try leaveOut(thing)
         // The cluster may have an older value that it could store.
-        write(ImportedKey(key.name, payload: nil))
+        return ImportedKey(key.name, payload: nil)
     }
 
     private func leaveOut(_ thing: LeftOut) throws(ImportError) {
@@ -182,12 +190,13 @@ extension ImportSession {
     ///
     /// - Parameter source: Counts as the owner of a slot that no node claims.
     func reread(_ name: [UInt8], namedBy source: Int? = nil) {
+        largeKeys.forgetCopy(of: name)
         let slot = keySlot(name)
         if sourceSlots[slot.index].owner == nil { sourceSlots[slot.index].owner = source }
         guard let owner = sourceSlots[slot.index].owner else {
             return postpone(name, "no node of the source owns slot \(slot)")
         }
-        sources[owner].values.add(name)
+        if !largeKeys.defers(name, at: readTime) { sources[owner].values.add(name) }
     }
 
     private func postpone(_ name: [UInt8], _ reason: String) {
@@ -203,9 +212,9 @@ extension ImportSession {
 
     func sendReads() {
         for number in sources.indices where sources[number].valuesLink.isOpen && !isFull {
-            send(
-                sources[number].valuesLink.link,
-                sources[number].values.takeRequests(at: time.instant))
+            let requests = sources[number].values.takeRequests(
+                at: time.instant, isLarge: largeKeys.contains)
+            send(sources[number].valuesLink.link, requests)
         }
     }
 }

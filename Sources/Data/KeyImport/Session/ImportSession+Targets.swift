@@ -74,7 +74,7 @@ extension ImportSession {
     }
 
     /// Nil while the slot has no owner, or the routes change.
-    private func target(of slot: HashSlot) -> Int? {
+    func target(of slot: HashSlot) -> Int? {
         guard newRoutes == nil else { return nil }
         if owners[slot.index] == nil {
             progress.trouble = "slot \(slot) has no owner; assign it, and the import goes on"
@@ -88,6 +88,10 @@ extension ImportSession {
             progress.keyCount += 1
             lastTaken = time.instant
             awaitsTargets = !returned.isEmpty || !targets.allSatisfy(\.writer.isIdle)
+        case .advanced: lastTaken = time.instant
+        case .forwarded(let command, let isConfirmed):
+            if isConfirmed { take(.taken, of: number) }
+            check(command, isConfirmed: isConfirmed)
         case .returned(let key, let reason):
             progress.trouble = "node \(targets[number].node.short): \(reason)"
             retryLater(key)
@@ -100,6 +104,7 @@ extension ImportSession {
     }
 
     private func retryLater(_ key: ImportedKey) {
+        largeKeys.forgetCopy(of: key.name)
         returned.append(key)
         returnedByteCount += key.byteCount
     }
@@ -116,7 +121,7 @@ extension ImportSession {
     }
 
     /// A listing follows the earlier writes to its slot on the same connection, so it shows them.
-    func sendWrites() {
+    func sendWrites() throws(ImportError) {
         while targets.allSatisfy({ $0.writer.listingCount < Self.listingLimit }),
             let slot = unlisted.removeFirst()
         {
@@ -128,7 +133,7 @@ extension ImportSession {
         }
         guard time.instant < writeDeadline else { return }
         for number in targets.indices where targets[number].link.isOpen {
-            send(targets[number].link.link, targets[number].writer.takeRequests())
+            send(targets[number].link.link, try targets[number].writer.takeRequests())
         }
     }
 }

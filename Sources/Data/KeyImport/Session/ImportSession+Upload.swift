@@ -17,7 +17,7 @@ struct UploadState {
     let order: ImportUpload
     /// New routes replace these, so every primary must confirm again.
     var targets: [Target] = []
-    /// Keys without an expiry time that were written.
+    /// Keys that were written, and that have no expiry time, also in no field.
     var persistentKeyCount = 0
     /// When all keys were written for the first time.
     var writtenAt: Instant?
@@ -42,7 +42,7 @@ extension ImportSession {
             return false
         }
         if key.expiry == 0 {
-            upload?.persistentKeyCount += 1
+            if !key.hasExpiringFields { upload?.persistentKeyCount += 1 }
         } else if key.expiry < time.unixMilliseconds {
             progress.expiredKeyCount += 1
             return false

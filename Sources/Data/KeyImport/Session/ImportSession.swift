@@ -9,6 +9,9 @@
 // the source again. So it does no harm if a connection breaks, a slot moves or a primary fails in
 // the middle: the key is read and written once more. The cluster has what the source has when no
 // changed key is left and the source changes no more.
+//
+// Large keys are the exception: `ImportSession+LargeKeys.swift` says when their commands are
+// forwarded.
 
 package import EmberCluster
 
@@ -68,6 +71,7 @@ package final class ImportSession {
     var sourceSlots = [SourceSlot](repeating: SourceSlot(), count: HashSlot.count)
     /// Keys that the source did not serve. They are read again within a second.
     var postponed: [[UInt8]] = []
+    var largeKeys = LargeKeys()
 
     var targets: [Target] = []
     /// Position in ``targets`` for each slot.
@@ -147,6 +151,7 @@ package final class ImportSession {
             openSourceLinks()
             openTargetLinks()
             retryReturned()
+            for name in largeKeys.takeDue(at: readTime) { reread(name) }
             try watchUpload()
             guard lastAcknowledgement.duration(to: now.instant) >= Self.acknowledgementInterval
             else { return }
@@ -235,12 +240,12 @@ package final class ImportSession {
             try input()
             adoptRoutes()
             for number in sources.indices where !hasEnded { try read(number) }
+            if !hasEnded {
+                sendReads()
+                try sendWrites()
+            }
         } catch {
             end(.failed(error))
-        }
-        if !hasEnded {
-            sendReads()
-            sendWrites()
         }
         noteProgress()
         checkEnd()
@@ -290,7 +295,9 @@ package final class ImportSession {
     private func noteProgress() {
         progress.byteCount = sources.reduce(0) { $0 + $1.stream.byteCount }
         progress.waitingKeyCount =
-            sources.reduce(returned.count + postponed.count) { $0 + $1.values.backlog }
+            sources.reduce(returned.count + postponed.count + largeKeys.backlog) {
+                $0 + $1.values.backlog
+            }
             + targets.reduce(unlisted.count + refusedListings.count) { $0 + $1.writer.backlog }
         if progress.phase == .copying, progress.waitingKeyCount <= Self.followingBacklog,
             topology != nil, sources.allSatisfy({ $0.isRetired || $0.stream.hasCopied })

@@ -3,8 +3,7 @@ import Keyspace
 import RESPCodec
 
 /// The keys that a command in a replication stream may have changed. The import reads their values
-/// from the source. So the command's result and order do not matter, and reading it twice does no
-/// harm.
+/// from the source, or forwards the command if they are large.
 enum ReplicatedCommand: Hashable, Sendable {
     /// These keys may have changed.
     case changes([[UInt8]])
@@ -36,7 +35,7 @@ enum ReplicatedCommand: Hashable, Sendable {
         case every(Int)
         /// A number, and so many pairs of a key and a value.
         case countedPairs
-        /// The first one, and one behind the word `STORE` or `STOREDIST`.
+        /// The one behind the word `STORE` or `STOREDIST`.
         case stored
     }
 
@@ -127,7 +126,7 @@ enum ReplicatedCommand: Hashable, Sendable {
             let words = (1..<frame.count).filter {
                 equalsIgnoringCase(frame[$0], "store") || equalsIgnoringCase(frame[$0], "storedist")
             }
-            return [1] + words.map { $0 + 1 }
+            return words.map { $0 + 1 }
         }
     }
 

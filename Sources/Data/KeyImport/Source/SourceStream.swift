@@ -20,6 +20,8 @@ package final class SourceStream {
         /// Every key of the snapshot was read.
         case copied
         case changed([[UInt8]])
+        /// As `changed`, with the words of the command.
+        case command([[UInt8]], changes: [[UInt8]])
         case changedAll
         /// The source has removed keys of slots that it does not own.
         case trimmed(SlotSet)
@@ -90,6 +92,9 @@ package final class SourceStream {
     /// Whether the snapshot is read, and the connection brings commands.
     package var isLive: Bool { if case .live = phase { true } else { false } }
 
+    /// Bytes that were received, and that no event has covered yet.
+    var unreadByteCount: Int { input.count }
+
     // MARK: Requests
 
     /// Returns the first bytes for a new connection. A stream that was live goes on where it was.
@@ -134,7 +139,11 @@ package final class SourceStream {
     }
 
     /// Nil when more bytes are needed.
-    package func next() throws(ImportError) -> Event? {
+    ///
+    /// - Parameter isLarge: Whether the commands on a key are needed.
+    package func next(
+        isLarge: ([UInt8]) -> Bool = { _ in false }
+    ) throws(ImportError) -> Event? {
         if let event = pending.take() { return event }
         while true {
             switch phase {
@@ -173,7 +182,10 @@ package final class SourceStream {
                 hasCopied = true
                 return .copied
             case .live:
-                guard let command = try nextCommand() else { return nil }
+                guard let (command, words) = try nextCommand(isLarge) else { return nil }
+                if let words, case .changes(let keys) = command {
+                    return .command(words, changes: keys)
+                }
                 if let event = try self.event(of: command) { return event }
             case .ended: return nil
             }
@@ -249,10 +261,19 @@ package final class SourceStream {
 
     // MARK: Commands
 
-    private func nextCommand() throws(ImportError) -> ReplicatedCommand? {
+    /// - Returns: With the words of a command that changes a large key.
+    private func nextCommand(
+        _ isLarge: ([UInt8]) -> Bool
+    ) throws(ImportError) -> (ReplicatedCommand, words: [[UInt8]]?)? {
+        var words: [[UInt8]]?
         let step = try input.read { (bytes) throws(ImportError) -> (ReplicatedCommand, Int)? in
             switch parser.next(bytes) {
-            case .request(let frame, let consumed): return (ReplicatedCommand(frame), consumed)
+            case .request(let frame, let consumed):
+                let command = ReplicatedCommand(frame)
+                if database == 0, case .changes(let keys) = command, keys.contains(where: isLarge) {
+                    words = (0..<frame.count).map { Array(frame[$0]) }
+                }
+                return (command, consumed)
             case .blank(let consumed): return (.nothing, consumed)
             case .incomplete: return nil
             case .invalid: throw .protocolBroken
@@ -261,7 +282,7 @@ package final class SourceStream {
         guard let (command, count) = step else { return nil }
         input.remove(count)
         position?.offset += Int64(count)
-        return command
+        return (command, words)
     }
 
     private func event(of command: ReplicatedCommand) throws(ImportError) -> Event? {

@@ -14,7 +14,8 @@ struct ValueReader: Sendable {
     }
 
     enum Answer: Hashable, Sendable {
-        case key(ImportedKey, isAsking: Bool, sentAt: Instant)
+        /// - offsets: Of the source's stream before and after the read of a large key.
+        case key(ImportedKey, isAsking: Bool, sentAt: Instant, offsets: ClosedRange<Int64>? = nil)
         /// The slot is open, and the node that imports it may have the key.
         case ask([UInt8])
         /// The slot has another owner, or the source is busy.
@@ -24,11 +25,12 @@ struct ValueReader: Sendable {
     }
 
     private enum Request: Sendable {
-        case read(Read, sentAt: Instant)
+        case read(Read, sentAt: Instant, withOffsets: Bool)
         case listing(HashSlot)
 
         var replyCount: Int {
-            if case .read(let read, _) = self { read.isAsking ? 4 : 2 } else { 1 }
+            guard case .read(let read, _, let withOffsets) = self else { return 1 }
+            return read.isAsking || withOffsets ? 4 : 2
         }
     }
 
@@ -39,7 +41,9 @@ struct ValueReader: Sendable {
     private var listingCount = 0
     private var asked = FIFOQueue<Request>()
     private var unconfirmed = FIFOQueue<(name: [UInt8], answeredAt: Instant)>()
-    private var replies = ReplyReader()
+    /// Requests that ask for offsets.
+    private var offsetRequestCount = 0
+    private var replies = ReplyReader(stringByteLimit: valueByteLimit)
     /// The replies to the first request so far.
     private var parts: [Reply] = []
     private var loginReplies = 0
@@ -52,11 +56,16 @@ struct ValueReader: Sendable {
     /// Maximum number of requests that are under way at a time, and of the bytes that they ask for.
     private static let requestLimit = 1_024
     private static let requestedByteLimit = 8 << 20
+    /// No server holds a larger value.
+    private static let valueByteLimit = 1 << 40
     /// A server does nothing else while it lists a slot.
     private static let listingLimit = 8
 
     /// Keys whose present value was not read yet, and slots that were not listed yet.
     var backlog: Int { waiting.count + asked.count + unlisted.count }
+
+    /// Whether a large key is being read.
+    var awaitsOffsets: Bool { offsetRequestCount > 0 }
 
     mutating func add(_ name: [UInt8], isAsking: Bool = false) {
         let read = Read(name: name, isAsking: isAsking)
@@ -92,14 +101,18 @@ struct ValueReader: Sendable {
     private mutating func repeatRequests() {
         while let request = asked.popFirst() {
             switch request {
-            case .read(let read, _): add(read.name, isAsking: read.isAsking)
+            case .read(let read, _, _): add(read.name, isAsking: read.isAsking)
             case .listing(let slot): list(slot)
             }
         }
-        (replies, parts, listingCount) = (ReplyReader(), [], 0)
+        replies = ReplyReader(stringByteLimit: Self.valueByteLimit)
+        (parts, listingCount, offsetRequestCount) = ([], 0, 0)
     }
 
-    mutating func takeRequests(at now: Instant) -> [UInt8] {
+    /// - Parameter isLarge: Whether the offsets of a key's read are needed.
+    mutating func takeRequests(
+        at now: Instant, isLarge: ([UInt8]) -> Bool = { _ in false }
+    ) -> [UInt8] {
         var bytes: [UInt8] = []
         while listingCount < Self.listingLimit, let slot = unlisted.removeFirst() {
             listingCount += 1
@@ -109,11 +122,16 @@ struct ValueReader: Sendable {
         let limit = min(Self.requestLimit, max(1, Self.requestedByteLimit / usualByteCount))
         while asked.count < limit, let read = reads.popFirst() {
             waiting.remove(read)
-            asked.append(.read(read, sentAt: now))
+            let withOffsets = !read.isAsking && isLarge(read.name)
+            let info = withOffsets ? request("INFO", "replication") : []
+            if withOffsets { offsetRequestCount += 1 }
+            asked.append(.read(read, sentAt: now, withOffsets: withOffsets))
+            bytes += info
             for command in ["DUMP", knowsExpiryTime ? "PEXPIRETIME" : "PTTL"] {
                 if read.isAsking { bytes += request("ASKING") }
                 appendRequest([Array(command.utf8), read.name], to: &bytes)
             }
+            bytes += info
         }
         return bytes
     }
@@ -134,7 +152,7 @@ struct ValueReader: Sendable {
             defer { parts.removeAll(keepingCapacity: true) }
             // A request that throws stays first, and the next connection repeats it.
             let answer = try answer(to: request, at: now)
-            _ = asked.popFirst()
+            if case .read(_, _, true)? = asked.popFirst() { offsetRequestCount -= 1 }
             if let answer { return answer }
         }
         return nil
@@ -144,14 +162,14 @@ struct ValueReader: Sendable {
     private mutating func answer(
         to request: Request, at now: ImportTime
     ) throws(ImportError) -> Answer? {
-        guard case .read(let read, let sentAt) = request else {
+        guard case .read(let read, let sentAt, let withOffsets) = request else {
             guard let names = parts[0].strings else { throw parts[0].error ?? .protocolBroken }
             listingCount -= 1
             return .names(names)
         }
         for case .error(let reason) in parts { return try answer(to: read, refused: reason) }
         let key: ImportedKey
-        switch (parts[read.isAsking ? 1 : 0], parts[parts.count - 1]) {
+        switch (parts[parts.count == 4 ? 1 : 0], parts[withOffsets ? 2 : parts.count - 1]) {
         case (.bulk(nil), _), (.bulk, .integer(-2)): key = ImportedKey(read.name, payload: nil)
         case (.bulk(let value?), .integer(let time)):
             let base = knowsExpiryTime ? 0 : now.unixMilliseconds
@@ -161,7 +179,19 @@ struct ValueReader: Sendable {
         }
         usualByteCount = max(key.payload?.count ?? 0, usualByteCount * 7 / 8, 1)
         unconfirmed.append((read.name, now.instant))
-        return .key(key, isAsking: read.isAsking, sentAt: sentAt)
+        let offsets = withOffsets ? try Self.offsets(parts[0], parts[3]) : nil
+        return .key(key, isAsking: read.isAsking, sentAt: sentAt, offsets: offsets)
+    }
+
+    /// A server executes requests that arrive together without a break, so both are usually equal.
+    private static func offsets(
+        _ before: Reply, _ after: Reply
+    ) throws(ImportError) -> ClosedRange<Int64> {
+        let offsets = [before, after].compactMap { reply in
+            SourceReport.fields(in: reply.text ?? "")["master_repl_offset"].flatMap { Int64($0) }
+        }
+        guard offsets.count == 2, offsets[0] <= offsets[1] else { throw .protocolBroken }
+        return offsets[0]...offsets[1]
     }
 
     private mutating func answer(
@@ -201,6 +231,9 @@ extension ImportedKey {
         guard let payload, let code = payload.first else { return nil }
         guard let type = RDBType(code, version: ValuePayload.version(of: payload) ?? 0) else {
             return LeftOut(.otherType("number \(code)"), example: name)
+        }
+        if let module = payload.withUnsafeBytes(ValuePayload.moduleTypeName) {
+            return LeftOut(.otherType(module), example: name)
         }
         return type.valueType.isStored ? nil : LeftOut(.type(type.valueType), example: name)
     }

@@ -1,11 +1,16 @@
 import EmberCluster
 
-/// Writes keys to one primary of this cluster, many at a time.
+/// Writes keys to one primary of this cluster, many at a time, in the order of the calls.
 ///
-/// A write sets the key to a value or removes it, whatever it was before, so it may be repeated.
-struct KeyWriter: Sendable {
+/// A write sets the key to a value or removes it, whatever it was before, so it may be repeated. A
+/// large value is written as `DEL`, commands that each add a piece, and its expiry.
+struct KeyWriter {
     enum Answer {
         case taken
+        /// The primary has taken more of a large value than ever before.
+        case advanced
+        /// A forwarded command is answered, or never will be.
+        case forwarded(ForwardedCommand, isConfirmed: Bool)
         /// The primary did not take the key now. It may do so later, or another one may.
         case returned(ImportedKey, reason: String)
         /// The keys of a slot; nil if the primary does not serve it now.
@@ -17,17 +22,21 @@ struct KeyWriter: Sendable {
 
     private enum Request: Sendable {
         case write(ImportedKey)
+        /// One command of the large value with this number. Its last command counts as `write`.
+        case piece(of: Int, byteCount: Int)
+        case forward(ForwardedCommand)
         case listing(HashSlot)
         case confirmation(replicaCount: Int)
     }
 
     let node: NodeID
+    private var unsent = FIFOQueue<Request>()
     private var asked = FIFOQueue<Request>()
-    private var requests: [UInt8] = []
+    private var large = LargeWrites()
     private var replies = ReplyReader()
     /// Replies to ``TargetFence`` that are missing.
     private var fenceReplyCount = TargetFence.requests.count
-    /// The replies to the first listing or confirmation so far.
+    /// The replies to the first request so far.
     private var parts: [Reply] = []
     /// Slots whose keys are being listed.
     private(set) var listingCount = 0
@@ -50,39 +59,27 @@ struct KeyWriter: Sendable {
 
     init(to node: NodeID) { self.node = node }
 
-    var isIdle: Bool { asked.isEmpty }
+    var isIdle: Bool { asked.isEmpty && unsent.isEmpty }
     /// Keys that are not answered.
-    var backlog: Int { asked.count }
+    var backlog: Int { unsent.count + asked.count - large.pendingCommandCount }
 
     mutating func write(_ key: ImportedKey) {
-        if let payload = key.payload {
-            requests += "*6\r\n$7\r\nRESTORE\r\n".utf8
-            appendWord(key.name, to: &requests)
-            appendNumberWord(key.expiry)
-            appendWord(payload, to: &requests)
-            requests += "$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n".utf8
-        } else {
-            requests += "*2\r\n$3\r\nDEL\r\n".utf8
-            appendWord(key.name, to: &requests)
-        }
         pendingByteCount += key.byteCount
-        asked.append(.write(key))
+        unsent.append(.write(key))
     }
 
-    /// A node lists any slot, also one that it has given away. So a read before the listing and one
-    /// after it show that the node serves the slot.
+    mutating func forward(_ command: ForwardedCommand) {
+        pendingByteCount += command.byteCount
+        unsent.append(.forward(command))
+    }
+
     mutating func list(_ slot: HashSlot) {
-        var probe: [UInt8] = []
-        appendRequest([Array("EXISTS".utf8), Self.name(of: Self.probes[slot.index])], to: &probe)
-        requests += probe + listingRequest(for: slot) + probe
         listingCount += 1
-        asked.append(.listing(slot))
+        unsent.append(.listing(slot))
     }
 
-    /// Only a primary with a lease answers both requests without an error.
     mutating func confirm(replicaCount: Int) {
-        requests += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
-        asked.append(.confirmation(replicaCount: replicaCount))
+        unsent.append(.confirmation(replicaCount: replicaCount))
     }
 
     private static func answer(_ replies: [Reply], replicaCount: Int) -> Answer {
@@ -95,12 +92,6 @@ struct KeyWriter: Sendable {
             : .unconfirmed(reason: "a replica does not have all keys yet")
     }
 
-    private mutating func appendNumberWord(_ number: Int64) {
-        var digits: [UInt8] = []
-        appendDigits(number, to: &digits)
-        appendWord(digits, to: &requests)
-    }
-
     /// The first bytes for a new connection.
     mutating func greeting(_ credentials: SourceCredentials?) -> [UInt8] {
         let requests = TargetFence.requests(after: credentials)
@@ -108,10 +99,63 @@ struct KeyWriter: Sendable {
         return Array(requests.joined())
     }
 
-    mutating func takeRequests() -> [UInt8] {
-        guard fenceReplyCount == 0 else { return [] }
-        defer { requests = [] }
-        return requests
+    /// - Throws: ``ImportError/notTaken(_:)`` for a large value that is malformed.
+    mutating func takeRequests() throws(ImportError) -> [UInt8] {
+        var bytes: [UInt8] = []
+        while fenceReplyCount == 0, let next = unsent.first {
+            switch next {
+            case .write(let key) where large.takes(key):
+                guard try writePieces(of: key, to: &bytes) else { return bytes }
+            case .write(let key): Self.writeWhole(key, to: &bytes)
+            case .forward(let command): command.write(to: &bytes)
+            case .listing(let slot):
+                // A node lists any slot, also one that it has given away. So a read before the
+                // listing and one after it show that the node serves the slot.
+                var probe: [UInt8] = []
+                let name = Self.name(of: Self.probes[slot.index])
+                appendRequest([Array("EXISTS".utf8), name], to: &probe)
+                bytes += probe + listingRequest(for: slot) + probe
+            case .confirmation(let replicaCount):
+                // Only a primary with a lease answers both requests without an error.
+                bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
+            case .piece: preconditionFailure("a piece is made when it is sent")
+            }
+            asked.append(next)
+            _ = unsent.popFirst()
+        }
+        return bytes
+    }
+
+    private static func writeWhole(_ key: ImportedKey, to bytes: inout [UInt8]) {
+        guard let payload = key.payload else {
+            bytes += "*2\r\n$3\r\nDEL\r\n".utf8
+            return appendWord(key.name, to: &bytes)
+        }
+        var expiry: [UInt8] = []
+        appendDigits(key.expiry, to: &expiry)
+        bytes += "*6\r\n$7\r\nRESTORE\r\n".utf8
+        appendWord(key.name, to: &bytes)
+        appendWord(expiry, to: &bytes)
+        appendWord(payload, to: &bytes)
+        bytes += "$7\r\nREPLACE\r\n$6\r\nABSTTL\r\n".utf8
+    }
+
+    /// - Returns: Whether the value is written to its end.
+    private mutating func writePieces(
+        of key: ImportedKey, to bytes: inout [UInt8]
+    ) throws(ImportError) -> Bool {
+        while large.hasRoom {
+            guard let commands = try large.nextCommands(of: key) else {
+                let last = key.expiry == 0 ? ["PERSIST"] : ["PEXPIREAT", "\(key.expiry)"]
+                var words = last.map { Array($0.utf8) }
+                words.insert(key.name, at: 1)
+                appendRequest(words, to: &bytes)
+                return true
+            }
+            bytes += commands.bytes
+            for size in commands.sizes { asked.append(.piece(of: large.number, byteCount: size)) }
+        }
+        return false
     }
 
     mutating func receive(_ bytes: [UInt8]) { replies.append(bytes) }
@@ -129,18 +173,27 @@ struct KeyWriter: Sendable {
             case .write(let key)?:
                 _ = asked.popFirst()
                 pendingByteCount -= key.byteCount
-                guard case .error(let reason) = reply else { return .taken }
-                if reason.hasPrefix(Self.permanentError) { throw .notTaken(reason) }
+                let refusal = try Self.refusal(in: reply)
+                guard let reason = large.endValue() ?? refusal else { return .taken }
                 return .returned(key, reason: reason)
+            case .piece(let number, let byteCount)?:
+                _ = asked.popFirst()
+                let refusal = try Self.refusal(in: reply)
+                if large.answer(of: number, byteCount: byteCount, refusal) { return .advanced }
+            case .forward(let command)?:
+                parts.append(reply)
+                guard parts.count == command.replyCount else { continue }
+                defer { parts = [] }
+                _ = asked.popFirst()
+                pendingByteCount -= command.byteCount
+                return .forwarded(command, isConfirmed: command.isConfirmed(by: parts))
             case .listing(let slot)?:
                 parts.append(reply)
                 guard parts.count == 3 else { continue }
                 defer { parts = [] }
                 _ = asked.popFirst()
                 listingCount -= 1
-                if case .error(let reason) = parts[1], reason.hasPrefix(Self.permanentError) {
-                    throw .notTaken(reason)
-                }
+                _ = try Self.refusal(in: parts[1])
                 return .listed(slot, parts.allSatisfy { $0.error == nil } ? parts[1].strings : nil)
             case .confirmation(let replicaCount)?:
                 parts.append(reply)
@@ -153,14 +206,23 @@ struct KeyWriter: Sendable {
         return nil
     }
 
+    /// An error that may pass; nil for any other reply.
+    private static func refusal(in reply: Reply) throws(ImportError) -> String? {
+        guard case .error(let reason) = reply else { return nil }
+        if reason.hasPrefix(permanentError) { throw .notTaken(reason) }
+        return reason
+    }
+
     /// The connection has ended.
     ///
     /// - Returns: The answers to the requests that it has left open.
     mutating func reset(_ reason: String) -> [Answer] {
         var answers: [Answer] = []
-        while let request = asked.popFirst() {
+        while let request = asked.popFirst() ?? unsent.popFirst() {
             switch request {
             case .write(let key): answers.append(.returned(key, reason: reason))
+            case .piece: break
+            case .forward(let command): answers.append(.forwarded(command, isConfirmed: false))
             case .listing(let slot): answers.append(.listed(slot, nil))
             case .confirmation: answers.append(.unconfirmed(reason: reason))
             }

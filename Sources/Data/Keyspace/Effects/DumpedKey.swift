@@ -7,10 +7,13 @@ import RESPCodec
 /// A key with its value.
 package struct DumpedKey: Hashable, Sendable {
     package let key: [UInt8]
-    /// The value as `DUMP` gives it.
+    /// The value as `DUMP` gives it. Empty for a value that is too large, which no store takes.
     package let payload: [UInt8]
     /// In Unix milliseconds; 0 if the key does not expire.
     package let expiry: Int64
+
+    package static let tooLarge =
+        "the value has more than 512 MiB and stays where it is; a migration of its slot moves it"
 
     package init(_ key: [UInt8], payload: [UInt8], expiry: Int64) {
         self.key = key
@@ -66,8 +69,9 @@ extension EmbeddedKeyspace {
             guard byteCount < byteLimit else { break }
             count += 1
             guard seen.insert(key).inserted else { continue }
-            let found = withPartition(of: slot) { $0.dump(key, in: slot, now: now) }
-            guard let found else { continue }
+            let taken = withPartition(of: slot) { $0.detach(key, in: slot, now: now) }
+            guard let (value, expiry) = taken else { continue }
+            let found = DumpedKey(key, payload: value.payload(), expiry: expiry ?? 0)
             dumped.append(found)
             byteCount += key.count + found.payload.count
         }
@@ -80,6 +84,7 @@ extension EmbeddedKeyspace {
     package func restore(
         _ dumped: DumpedKey, in slot: HashSlot, replaces: Bool, now: Int64
     ) -> String? {
+        guard !dumped.payload.isEmpty else { return "ERR " + DumpedKey.tooLarge }
         var words = [
             Array("RESTORE".utf8), dumped.key, Array("\(dumped.expiry)".utf8), dumped.payload,
             Array("ABSTTL".utf8),
@@ -106,15 +111,35 @@ extension EmbeddedKeyspace {
     }
 }
 
+/// The value of a key, apart from its partition. Clients need not wait while it is dumped.
+enum DetachedValue {
+    case dumped([UInt8])
+    case object(ValueObject)
+
+    /// - Parameter byteLimit: No server takes a longer argument.
+    /// - Returns: No bytes if the payload of a collection exceeds the limit.
+    func payload(byteLimit: Int = RDBString.byteLimit) -> [UInt8] {
+        switch self {
+        case .dumped(let payload): return payload
+        case .object(let object):
+            let payload = ValuePayload.dump { $0.write(object, byteLimit: byteLimit) }
+            return payload.count > byteLimit ? [] : payload
+        }
+    }
+}
+
 extension StorePartition {
-    fileprivate mutating func dump(_ key: [UInt8], in slot: HashSlot, now: Int64) -> DumpedKey? {
+    /// Nil for a missing key.
+    mutating func detach(
+        _ key: [UInt8], in slot: HashSlot, now: Int64
+    ) -> (value: DetachedValue, expiry: Int64?)? {
         // The lookup removes a key that has expired.
         defer { endCommand(in: slot) }
-        return key.withUnsafeBytes { name in
-            guard let entry = find(name, in: slot, now: now).entry else { return nil }
-            return DumpedKey(
-                key, payload: ValuePayload.dump(entry),
-                expiry: contents.expiries.when(entry) ?? 0)
+        guard let entry = key.withUnsafeBytes({ find($0, in: slot, now: now).entry }) else {
+            return nil
         }
+        let value: DetachedValue =
+            entry.isObject ? .object(entry.object().copy()) : .dumped(ValuePayload.dump(entry))
+        return (value, contents.expiries.when(entry))
     }
 }

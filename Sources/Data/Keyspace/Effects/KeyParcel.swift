@@ -13,7 +13,7 @@ package struct KeyParcel: Sendable {
     }
 
     package let key: [UInt8]
-    /// The value as `DUMP` gives it.
+    /// The value as `DUMP` gives it. Empty for a value that is too large, which no server takes.
     package let payload: [UInt8]
     /// In milliseconds; 0 if the key does not expire.
     package let timeToLive: Int64
@@ -28,7 +28,15 @@ extension EmbeddedKeyspace {
 
     /// Packs a key; nil if there is none.
     package func pack(_ key: [UInt8], in slot: HashSlot, now: Int64) -> KeyParcel? {
-        withPartition(of: slot) { $0.pack(key, in: slot, now: now) }
+        let found = withPartition(of: slot) { partition in
+            partition.detach(key, in: slot, now: now).map { taken in
+                (taken, key.withUnsafeBytes { partition.watch($0, in: slot, now: now) })
+            }
+        }
+        guard let ((value, expiry), watch) = found else { return nil }
+        return KeyParcel(
+            key: key, payload: value.payload(), timeToLive: expiry.map { max(1, $0 - now) } ?? 0,
+            watch: watch)
     }
 
     /// Removes a key that has arrived at another server.
@@ -50,21 +58,9 @@ extension EmbeddedKeyspace {
 
 extension StorePartition {
     // A lookup removes a key that has expired, and that effect must reach the sink.
-
     fileprivate mutating func contains(_ key: [UInt8], in slot: HashSlot, now: Int64) -> Bool {
         defer { endCommand(in: slot) }
         return key.withUnsafeBytes { find($0, in: slot, now: now, isRead: true).entry != nil }
-    }
-
-    fileprivate mutating func pack(_ key: [UInt8], in slot: HashSlot, now: Int64) -> KeyParcel? {
-        defer { endCommand(in: slot) }
-        return key.withUnsafeBytes { name in
-            guard let entry = find(name, in: slot, now: now).entry else { return nil }
-            return KeyParcel(
-                key: key, payload: ValuePayload.dump(entry),
-                timeToLive: contents.expiries.when(entry).map { max(1, $0 - now) } ?? 0,
-                watch: watch(name, in: slot, now: now))
-        }
     }
 }
 

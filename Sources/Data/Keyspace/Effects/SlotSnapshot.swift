@@ -74,6 +74,12 @@ final class SlotSnapshot: @unchecked Sendable {
     /// Whether the last piece has ended within a value.
     var isWithinValue: Bool { current != nil }
 
+    /// The bytes that are left of the string within which the last piece has ended; nil if it has
+    /// not ended within a string.
+    var unreadStringByteCount: Int? {
+        if case .string(_, let range, _)? = current?.source { range.count } else { nil }
+    }
+
     /// Memory of what waits for the reader, without shared values.
     var byteCount: Int { passedByteCount + small.byteCount + (catchUp?.byteCount ?? 0) }
 }
@@ -212,6 +218,8 @@ extension StorePartition {
         let seed = SlotDigest.seed(of: entry, expiry: expiry)
         guard isLargeString else {
             let output = ValueOutput(snapshot.form, key: entry.key, seed: seed)
+            // The pieces replace what the receiver has, as `RESTORE` does for a small value.
+            if snapshot.form == .commands { output.command("DEL") { _ in } }
             return .object(entry.object().snapshot(for: output), output)
         }
         if Mutant.piecesMix.isPlanted { snapshot.catchUp?.isDeaf = true }
@@ -322,6 +330,26 @@ extension StorePartition {
                 key, to: piece, expiry: Mutant.piecesLoseExpiry.isPlanted ? nil : value.expiry)
         }
         bytes += scratch.bytes
+    }
+}
+
+extension EmbeddedKeyspace {
+    /// Reads a snapshot to its end, and ends it. `take` gets each piece under no lock.
+    ///
+    /// - Returns: False if the slot has lost its keys before the end.
+    func drain<Failure>(
+        _ snapshot: SlotSnapshot, _ take: ([UInt8]) throws(Failure) -> Void
+    ) throws(Failure) -> Bool {
+        defer { withPartition(of: snapshot.slot) { $0.end(snapshot) } }
+        while true {
+            let step = withPartition(of: snapshot.slot) { partition -> ([UInt8], Bool)? in
+                guard snapshot.state == .running else { return nil }
+                return (partition.read(snapshot).bytes, snapshot.isAtEnd)
+            }
+            guard let (bytes, isLast) = step else { return false }
+            try take(bytes)
+            if isLast { return true }
+        }
     }
 }
 

@@ -5,15 +5,40 @@
 import EmberCluster
 import RESPCodec
 
-/// Orphaned keys, as the commands that restore them.
+/// The orphaned keys of a slot that was needed for others at once.
 struct OrphanedKeys {
-    var commands: [UInt8] = []
-    /// The same keys have the same sum, in whatever order a process finds them.
-    var checksum: UInt64 = 0
+    /// A large collection. It shares its chunks, so any thread may turn it into commands.
+    fileprivate struct Collection {
+        let key: [UInt8]
+        let expiry: Int64?
+        let seed: HashSeed
+        let value: ValueObject
+    }
 
-    static func += (left: inout OrphanedKeys, right: OrphanedKeys) {
-        left.commands += right.commands
-        left.checksum &+= right.checksum
+    /// Restore the other keys.
+    fileprivate var commands: [UInt8] = []
+    fileprivate var digest = SlotDigest()
+    fileprivate var collections: [Collection] = []
+
+    fileprivate var byteCount: Int {
+        collections.reduce(commands.count) { $0 + $1.value.byteCount }
+    }
+
+    /// Appends the commands that restore the keys, and returns the sum of their digest.
+    fileprivate func write(to bytes: inout [UInt8]) -> UInt64 {
+        bytes += commands
+        var sum = digest.sum
+        for collection in collections {
+            let output = collection.key.withUnsafeBytes { ValueOutput(.commands, key: $0) }
+            output.command("DEL") { _ in }
+            output.write(collection.value)
+            if let expiry = collection.expiry { output.command("PEXPIREAT") { $0.add(expiry) } }
+            bytes += output.take()
+            let hash = ValueOutput(.digest, seed: collection.seed)
+            hash.write(collection.value)
+            sum &+= hash.digest
+        }
+        return sum
     }
 }
 
@@ -36,16 +61,24 @@ extension StorePartition {
     }
 
     private func orphans(at place: Int) -> OrphanedKeys {
+        var keys = OrphanedKeys()
         var commands = ReplyWriter()
-        var checksum: UInt64 = 0
         contents.tables[place].forEach { entry in
-            let start = commands.count
-            commands.restore(entry, expiry: contents.expiries.when(entry))
-            let command = UnsafeRawBufferPointer(rebasing: commands.bytes[start...])
-            checksum &+= SipHash.hash(command, seed: HashSeed(low: 0, high: 0))
+            let expiry = contents.expiries.when(entry)
+            guard entry.isObject, entry.byteCount > Self.orphanPieceByteCount else {
+                commands.restore(entry, expiry: expiry)
+                return keys.digest += SlotDigest(of: entry, expiry: expiry)
+            }
+            keys.collections.append(
+                OrphanedKeys.Collection(
+                    key: Array(entry.key), expiry: expiry,
+                    seed: SlotDigest.seed(of: entry, expiry: expiry), value: entry.object().copy()))
         }
-        return OrphanedKeys(commands: Array(commands.bytes), checksum: checksum)
+        keys.commands = Array(commands.bytes)
+        return keys
     }
+
+    private static let orphanPieceByteCount = 64 << 10
 
     /// The keys of one partition that go into the next file.
     fileprivate struct OrphanBatch {
@@ -58,7 +91,7 @@ extension StorePartition {
     /// All displaced keys, and whole slots until the batch has `byteLimit` bytes or more.
     fileprivate func nextOrphans(byteLimit: Int) -> OrphanBatch {
         var batch = OrphanBatch(displacedCount: keeping.displaced.count)
-        batch.byteCount = keeping.displaced.reduce(0) { $0 + $1.commands.count }
+        batch.byteCount = keeping.displaced.reduce(0) { $0 + $1.byteCount }
         guard keeping.hasOutdated else { return batch }
         for (place, record) in keeping.records.enumerated()
         where batch.byteCount < byteLimit && record.outdatedSince != nil && isOrphaned(place) {
@@ -75,13 +108,20 @@ extension StorePartition {
         return record.outdatedSince != nil && record.generation == slot.generation
     }
 
-    /// Takes the slots that have changed out of the batch.
-    fileprivate func orphans(of batch: inout OrphanBatch) -> OrphanedKeys {
-        var keys = OrphanedKeys()
+    /// Takes the slots that have changed out of the batch, and begins to read the others.
+    fileprivate mutating func snapshots(
+        of batch: inout OrphanBatch
+    ) -> [(commands: SlotSnapshot, digest: SlotSnapshot)] {
         batch.slots.removeAll { !isUnchanged($0) }
-        for displaced in keeping.displaced.prefix(batch.displacedCount) { keys += displaced }
-        for slot in batch.slots { keys += orphans(at: slot.place) }
-        return keys
+        return batch.slots.map {
+            let (slot, limit) = (
+                layout.slot(partition: index, place: $0.place), Self.orphanPieceByteCount
+            )
+            return (
+                snapshot(of: slot, as: .commands, byteLimit: limit),
+                snapshot(of: slot, as: .digest, byteLimit: limit)
+            )
+        }
     }
 
     fileprivate mutating func release(_ batch: OrphanBatch) {
@@ -101,11 +141,10 @@ extension EmbeddedKeyspace {
     /// needs no room for them in a rewrite. Two calls must not overlap.
     ///
     /// - Parameters:
-    ///   - byteLimit: No further slot is added beyond it. Clients of a partition wait while its
-    ///     keys are copied.
+    ///   - byteLimit: No further slot is added beyond it.
     ///   - hasRoom: Whether so many bytes fit on the disk.
-    ///   - write: Gets `RESTORE` commands and their checksum, under no lock. Returns whether they
-    ///     are durable.
+    ///   - write: Gets the commands that restore the keys, under no lock, and a checksum that does
+    ///     not depend on their order. Returns whether they are durable.
     package func saveOrphans(
         byteLimit: Int = 16 << 20, hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool
     ) {
@@ -117,11 +156,23 @@ extension EmbeddedKeyspace {
             return batch
         }
         guard byteCount > 0, hasRoom(byteCount) else { return }
-        var keys = OrphanedKeys()
+        var (commands, checksum) = ([UInt8](), UInt64(0))
         for index in batches.indices {
-            keys += partitions.withPartition(index) { $0.orphans(of: &batches[index]) }
+            let (displaced, slots) = partitions.withPartition(index) { partition in
+                (
+                    Array(partition.keeping.displaced.prefix(batches[index].displacedCount)),
+                    partition.snapshots(of: &batches[index])
+                )
+            }
+            for keys in displaced { checksum &+= keys.write(to: &commands) }
+            for slot in slots {
+                // A slot that is emptied meanwhile is displaced, and the next call saves it.
+                guard drain(slot.commands, { commands += $0 }), drain(slot.digest, { _ in })
+                else { return }
+                checksum &+= slot.digest.digest.sum
+            }
         }
-        guard !keys.commands.isEmpty, write(keys.commands, keys.checksum) else { return }
+        guard !commands.isEmpty, write(commands, checksum) else { return }
         for (index, batch) in batches.enumerated() {
             partitions.withPartition(index) { $0.release(batch) }
         }

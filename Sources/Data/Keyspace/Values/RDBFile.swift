@@ -1,4 +1,5 @@
 // A file in the format of Redis' snapshots (RDB). Every server since Redis 7.0 loads version 10.
+// Only Redis 7.4 and later know the type of a hash with expiring fields.
 //
 //     "REDIS0010"
 //     FA name value            a fact about the writer; there may be any number of them
@@ -14,7 +15,7 @@ package import EmberCluster
 package struct RDBFile: Sendable {
     private var checksum = CRC64()
     /// The bytes that were composed since the last ``take()``.
-    private var bytes: [UInt8]
+    fileprivate var bytes: [UInt8]
 
     /// Begins the file.
     ///
@@ -23,11 +24,6 @@ package struct RDBFile: Sendable {
 
     /// Size of the piece that ``take()`` would return now.
     package var pendingByteCount: Int { bytes.count }
-
-    /// - Parameter expiry: In Unix milliseconds.
-    fileprivate mutating func add(_ entry: Entry, expiry: Int64?) {
-        Self.append(entry, expiry: expiry, to: &bytes)
-    }
 
     /// Returns the next piece of the file.
     package mutating func take() -> [UInt8] {
@@ -99,17 +95,24 @@ extension RDBFile {
 }
 
 extension EmbeddedKeyspace {
-    /// Adds the keys of the slot if it is served here.
+    /// Adds the keys of the slot as they are now, if it is served here. Clients go on meanwhile.
     ///
-    /// Clients of its partition wait meanwhile. So keys that belong together (`{tag}`) are of one
-    /// moment, and no key is in the file twice, which Redis would refuse to load.
-    package func copyKeys(of slot: HashSlot, to file: inout RDBFile) {
-        withPartition(of: slot) { partition in
-            let place = layout.place(of: slot)
-            guard partition.keeping.isServed(place) else { return }
-            partition.contents.tables[place].forEach { entry in
-                file.add(entry, expiry: partition.contents.expiries.when(entry))
-            }
+    /// - Parameter flush: Is called after each piece, under no lock, and may take from the file.
+    /// - Returns: False if the slot has lost its keys meanwhile. The file is of no use then.
+    package func copyKeys<Failure>(
+        of slot: HashSlot, to file: inout RDBFile,
+        flush: (inout RDBFile) throws(Failure) -> Void
+    ) throws(Failure) -> Bool {
+        let snapshot = withPartition(of: slot) { partition -> SlotSnapshot? in
+            guard partition.keeping.isServed(layout.place(of: slot)),
+                partition.keyCount(in: slot) > 0
+            else { return nil }
+            return partition.snapshot(of: slot, as: .rdb, byteLimit: RDBSlotReader.usualByteLimit)
+        }
+        guard let snapshot else { return true }
+        return try drain(snapshot) { piece throws(Failure) in
+            file.bytes += piece
+            try flush(&file)
         }
     }
 }

@@ -167,7 +167,12 @@ final class ValueOutput {
     /// Writes the whole collection of an entry.
     func write(_ entry: Entry) {
         guard entry.isObject else { return entry.type.codec!.write(entry.value, self) }
-        var snapshot = entry.object().snapshot(for: self)
-        while snapshot.write(to: self) {}
+        write(entry.object())
+    }
+
+    /// Writes the whole collection, or stops when more than `byteLimit` bytes are pending.
+    func write(_ object: ValueObject, byteLimit: Int = .max) {
+        var snapshot = object.snapshot(for: self)
+        while snapshot.write(to: self), pendingByteCount <= byteLimit {}
     }
 }

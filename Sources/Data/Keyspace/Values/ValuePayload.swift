@@ -17,11 +17,13 @@ package enum ValuePayloadError: Error, Hashable, Sendable {
 /// Writes and reads the payloads of `DUMP` and `RESTORE`.
 package enum ValuePayload {
     /// The version that Redis 7.0 writes. Every later server reads it.
-    static let version: UInt16 = 10
+    package static let version: UInt16 = 10
     /// The version of Redis 7.4, which is the first one with expiry times of fields.
     static let fieldExpiryVersion: UInt16 = 12
     /// The versions of Redis up to 8.8 and of Valkey 9.
     package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
+    /// Compression makes a string at most so many times shorter.
+    package static let compressionLimit = LZF.ratioLimit
     fileprivate static let trailerByteCount = 10
 
     /// The payload of a string.
@@ -36,10 +38,14 @@ package enum ValuePayload {
 
     /// The payload of an entry's value.
     static func dump(_ entry: Entry) -> [UInt8] {
-        guard entry.type != .string else { return dump(entry.value) }
+        entry.type == .string ? dump(entry.value) : dump { $0.write(entry) }
+    }
+
+    /// The payload of the collection that `write` writes.
+    static func dump(_ write: (ValueOutput) -> Void) -> [UInt8] {
         let output = ValueOutput(.rdb)
         output.bytes.append(0)
-        output.write(entry)
+        write(output)
         var bytes = output.take()
         bytes[0] = output.rdbType.rawValue
         seal(&bytes, output.rdbType == .hashExpiring2 ? fieldExpiryVersion : version)

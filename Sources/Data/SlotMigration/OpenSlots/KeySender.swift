@@ -350,7 +350,9 @@ final class KeySender<Partitions: PartitionAccess, Log: BacklogAccess> {
         } else if let error, taken.isEmpty {
             let reason = "the target has answered \(error)"
             // As in any migration, an operator has to decide about keys that do not fit.
-            if isStalled, error.hasPrefix("OOM "), let job = assignment.finishingJob {
+            let isLasting =
+                isStalled && error.hasPrefix("OOM ") || error.hasSuffix(DumpedKey.tooLarge)
+            if isLasting, let job = assignment.finishingJob {
                 let failure = ClusterError.notReady("slot \(slot) stays open: \(reason)")
                 propose(.endJob(job, .failed(failure), at: wallClock()))
             }

@@ -54,10 +54,11 @@ extension SourceClient {
         _ conversation: Conversation, _ survey: inout ImportSurvey, until end: Instant
     ) async throws(ImportError) -> Int? {
         func ask(_ command: String, _ names: [[UInt8]]) async throws(ImportError) -> [Reply] {
-            try await conversation.replies(
+            let words = command.split(separator: " ").map { Array($0.utf8) }
+            return try await conversation.replies(
                 to: names.map { name in
                     var bytes: [UInt8] = []
-                    appendRequest([Array(command.utf8), name], to: &bytes)
+                    appendRequest(words + [name], to: &bytes)
                     return bytes
                 })
         }
@@ -76,8 +77,10 @@ extension SourceClient {
                     others.append(name)
                 }
             }
-            for (name, reply) in zip(others, try await ask("TYPE", others)) {
-                survey.note(name, ofType: reply.text)
+            let types = try await ask("TYPE", others)
+            let usages = try await ask("MEMORY USAGE", others)
+            for (name, (type, usage)) in zip(others, zip(types, usages)) {
+                survey.note(name, ofType: type.text, usage: usage)
             }
             (cursor, seen) = (next, seen + names.count)
         } while cursor != "0" && NodeClock.now() < end

@@ -129,6 +129,7 @@ struct KeyShipment: Sendable {
             throw .interrupted("this node does not serve the slot any more")
         }
         guard let parcel = server.keyspace.pack(key, in: slot, now: now) else { return nil }
+        guard !parcel.payload.isEmpty else { throw .interrupted(DumpedKey.tooLarge) }
         try await target.send(KeyDelivery.request(for: parcel, replaces: order.replaces))
         if order.copies { return nil }
         switch try remove(parcel) {

@@ -28,8 +28,7 @@ struct BackupUpload {
         var tally = KeyTally(at: now)
         try backup.verify { key in
             guard key.expiry == 0 || key.expiry >= now else { return }
-            // A hash ends with its last field.
-            if key.payload?.first.flatMap(RDBType.init)?.hasExpiringFields != true {
+            if !key.hasExpiringFields {
                 tally.count(in: keySlot(key.name), expiry: key.expiry == 0 ? nil : key.expiry)
             }
             survey.count(key.name, valueByteCount: key.payload?.count ?? 0)

@@ -1,0 +1,128 @@
+import EmberCluster
+import RESPCodec
+
+/// A command of a source's stream that this cluster executes on its copy of a large key.
+///
+/// The cluster executes it later than the source did, and the key or a field may have expired in
+/// between. So the expiry of each key is read behind the command, and the replies are checked.
+struct ForwardedCommand: Sendable {
+    private(set) var words: [[UInt8]]
+    /// The keys that it changes, with their copies as they are after it.
+    private(set) var keys: [(name: [UInt8], copy: LargeKeys.Copy)]
+    private let name: String
+
+    /// These do the same to the same value, at any time and in any server.
+    private static let deterministic = Set(
+        """
+        append bitfield setbit setrange linsert lpop lpush lpushx lrem lset ltrim rpop rpush rpushx
+        sadd srem hdel hmset hpersist hset hsetnx zadd zincrby zpopmax zpopmin zrem zremrangebylex
+        zremrangebyrank zremrangebyscore xack xclaim xdel xgroup xsetid
+        """.split(whereSeparator: \.isWhitespace).map(String.init))
+
+    /// Returns what does the same here as a command of the source. Keys that no result has must be
+    /// read again.
+    ///
+    /// - Parameter copy: Nil for a key on which the command cannot be executed.
+    static func all(
+        for words: [[UInt8]], copy: ([UInt8]) -> LargeKeys.Copy?
+    ) -> [ForwardedCommand] {
+        func on(_ place: Int, _ command: [[UInt8]]) -> [ForwardedCommand] {
+            guard place < words.count, let copy = copy(words[place]) else { return [] }
+            var forwarded = ForwardedCommand(command, keys: [(words[place], copy)])
+            return forwarded.adapt() ? [forwarded] : []
+        }
+        switch (word(words[0]), words.count) {
+        case ("smove", 4):
+            return on(1, [Array("SREM".utf8), words[1], words[3]])
+                + on(2, [Array("SADD".utf8), words[2], words[3]])
+        case ("lmove", 5), ("rpoplpush", 3):
+            if let from = copy(words[1]), let to = copy(words[2]),
+                keySlot(words[1]) == keySlot(words[2])
+            {
+                return [ForwardedCommand(words, keys: [(words[1], from), (words[2], to)])]
+            }
+            let isLeft = words.count == 5 && word(words[3]) == "left"
+            return on(1, [Array((isLeft ? "LPOP" : "RPOP").utf8), words[1]])
+        case ("xgroup", _): return on(2, words)
+        default: return on(1, words)
+        }
+    }
+
+    private init(_ words: [[UInt8]], keys: [(name: [UInt8], copy: LargeKeys.Copy)]) {
+        self.words = words
+        self.keys = keys
+        name = Self.word(words[0])
+    }
+
+    private static func word(_ bytes: [UInt8]) -> String {
+        String(decoding: bytes.prefix(32), as: UTF8.self).lowercased()
+    }
+
+    /// Notes what a command on one key does to expiry times.
+    ///
+    /// - Returns: False if its result here could differ without a sign of that.
+    private mutating func adapt() -> Bool {
+        switch name {
+        case "persist": keys[0].copy.expiry = 0
+        case "pexpireat":
+            guard words.count > 2, let time = words[2].withUnsafeBytes(parseDecimal), time > 0
+            else { return false }
+            keys[0].copy.expiry = time
+        case "hpexpireat": keys[0].copy.hasExpiringFields = true
+        // It would count from 0 in a field that has just expired.
+        case "hincrby": return !keys[0].copy.hasExpiringFields
+        case "hsetex":
+            let options = words.dropFirst(2).lazy.map(Self.word).prefix { $0 != "fields" }
+            if options.contains("keepttl") { return !keys[0].copy.hasExpiringFields }
+            if options.contains("ex") || options.contains("px") { return false }
+            keys[0].copy.hasExpiringFields = true
+        case "xadd", "xtrim": return makeTrimmingExact()
+        default: return Self.deterministic.contains(name)
+        }
+        return true
+    }
+
+    /// A source states the exact result of trimming, and keeps options that clients may not add.
+    private mutating func makeTrimmingExact() -> Bool {
+        var place = 2
+        while place < words.count {
+            switch Self.word(words[place]) {
+            case "~": return false
+            case "nomkstream": place += 1
+            case "maxlen", "minid":
+                let sign = place + 1 < words.count ? Self.word(words[place + 1]) : ""
+                place += sign == "=" ? 3 : sign == "~" ? 1 : 2
+            case "keepref": words.remove(at: place)
+            case "limit": words.removeSubrange(place..<min(words.count, place + 2))
+            default: return true
+            }
+        }
+        return true
+    }
+
+    // MARK: Requests and replies
+
+    var replyCount: Int { 1 + keys.count }
+
+    /// About what it takes until it is answered.
+    var byteCount: Int { words.reduce(200) { $0 + $1.count + 48 } }
+
+    func write(to bytes: inout [UInt8]) {
+        appendRequest(words, to: &bytes)
+        for key in keys { appendRequest([Array("PEXPIRETIME".utf8), key.name], to: &bytes) }
+    }
+
+    /// Whether the command has done here what it did at the source.
+    func isConfirmed(by replies: [Reply]) -> Bool {
+        switch (name, replies[0]) {
+        case (_, .error), ("hsetex", .integer(0)), ("hsetnx", .integer(0)): return false
+        case ("hpexpireat", .list(let results)), ("hpersist", .list(let results)):
+            // The field is missing.
+            if results.contains(.integer(-2)) { return false }
+        default: break
+        }
+        return zip(keys, replies.dropFirst()).allSatisfy { key, reply in
+            reply == .integer(key.copy.expiry == 0 ? -1 : key.copy.expiry)
+        }
+    }
+}

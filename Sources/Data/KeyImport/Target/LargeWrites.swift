@@ -1,0 +1,95 @@
+import Keyspace
+import RESPCodec
+
+/// The large values of one connection, while their pieces are sent and answered. Values are
+/// numbered in the order in which they begin.
+struct LargeWrites {
+    /// `RESTORE` of a larger value would hold its partition for more than a few milliseconds.
+    private static let wholeByteLimit = 128 << 10
+    /// Bytes of pieces that are not answered. Lower: the primary waits for this node.
+    private static let pendingByteLimit = 1 << 20
+
+    /// Of the value that began last.
+    private(set) var number = 0
+    private(set) var pendingCommandCount = 0
+    private var pendingByteCount = 0
+    /// The rest of that value; nil when it is sent to its end.
+    private var pieces: ValuePieces?
+    /// The first error for the value that is being answered.
+    private var failure: (number: Int, reason: String)?
+    /// Commands of that value that the primary has taken.
+    private var takenCount = 0
+    /// The most commands that it has taken of values which then failed, since the last success.
+    private var failedCount = 0
+
+    var hasRoom: Bool { pendingByteCount < Self.pendingByteLimit }
+
+    /// Whether the next key to send goes in pieces.
+    func takes(_ key: ImportedKey) -> Bool {
+        key.payload?.count ?? 0 > Self.wholeByteLimit
+            || key.valueByteCount(ifAbove: Self.wholeByteLimit) != nil
+    }
+
+    /// Returns the next commands for the key, and the size of each; nil after the last.
+    mutating func nextCommands(
+        of key: ImportedKey
+    ) throws(ImportError) -> (bytes: [UInt8], sizes: [Int])? {
+        var bytes: [UInt8] = []
+        do throws(ValuePayloadError) {
+            if pieces == nil {
+                pieces = try ValuePieces(of: key.name, payload: key.payload ?? [])
+                number += 1
+                appendRequest([Array("DEL".utf8), key.name], to: &bytes)
+            } else if failure?.number != number, let commands = try pieces?.next() {
+                bytes = commands
+            } else {
+                pieces = nil
+                return nil
+            }
+        } catch {
+            throw .notTaken("a large value is malformed")
+        }
+        let sizes = Self.sizes(ofCommands: bytes)
+        pendingCommandCount += sizes.count
+        pendingByteCount += bytes.count
+        return (bytes, sizes)
+    }
+
+    private static func sizes(ofCommands bytes: [UInt8]) -> [Int] {
+        bytes.withUnsafeBytes { bytes in
+            var parser = RequestParser()
+            var (sizes, start) = ([Int](), 0)
+            while case .request(_, let size) = parser.next(.init(rebasing: bytes[start...])) {
+                sizes.append(size)
+                start += size
+            }
+            // A primary refuses what its parser does, with one error.
+            return start < bytes.count ? sizes + [bytes.count - start] : sizes
+        }
+    }
+
+    /// Takes the reply to a command.
+    ///
+    /// - Returns: Whether that is progress. A value that fails at the same place again makes none.
+    mutating func answer(of number: Int, byteCount: Int, _ refusal: String?) -> Bool {
+        pendingCommandCount -= 1
+        pendingByteCount -= byteCount
+        if let refusal, failure == nil { failure = (number, refusal) }
+        guard failure == nil else { return false }
+        takenCount += 1
+        return takenCount > failedCount
+    }
+
+    /// The last command of a key is answered.
+    ///
+    /// - Returns: Why a piece of its value was refused, if one was.
+    mutating func endValue() -> String? {
+        if failure != nil {
+            failedCount = max(failedCount, takenCount)
+        } else if takenCount > 0 {
+            failedCount = 0
+        }
+        takenCount = 0
+        return failure.take()?.reason
+    }
+}
