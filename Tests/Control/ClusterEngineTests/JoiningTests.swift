@@ -140,8 +140,10 @@ import Testing
         let cluster = VirtualCluster(nodes: 2, seed: 31, settings: .brisk)
         cluster.run(for: .milliseconds(200))
         _ = cluster.meet(1, 0)
+        cluster.run(for: .seconds(1))
         let shard = try #require(cluster.state(0)?.nodes[cluster.id(0)]).shard
         _ = cluster.answer(0, .propose(.replicate(cluster.id(1), shard, expecting: nil)))
+        try #require(cluster.state(0)?.role(of: cluster.id(1)) == .replica)
         let targets = cluster.nodes.map(\.address).map {
             JoinTarget(host: $0.host, respPort: $0.respPort, busPort: $0.busPort)
         }

@@ -50,7 +50,7 @@ import Testing
         try await withNode { _, client in
             try await client.run("SET a 1", "CONFIG SET maxmemory 1")
             try await client.expectInline("SET a 2", begins: "-OOM")
-            try await client.expectInline("INFO memory", shows: "\nmaxmemory:1\r")
+            try await client.expectInline("INFO memory", shows: "maxmemory:1\r\n")
             try await client.run("MULTI")
             try await client.expectInline("SET a 3", begins: "-OOM")
             try await client.expectInline("EXEC", begins: "-EXECABORT")

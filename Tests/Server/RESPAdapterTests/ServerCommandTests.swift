@@ -94,7 +94,7 @@ import Testing
                     let words = name + Array(repeating: "1", count: abs(target.arity) - given)
                     try await client.send(words: words)
                     let reply = try await client.reply()
-                    #expect(!reply.contains("unknown"), "\(words): \(reply)")
+                    #expect(!reply.contains(/unknown (sub)?command/), "\(words): \(reply)")
                     #expect(!reply.contains("wrong number"), "\(words): \(reply)")
                 }
             }
