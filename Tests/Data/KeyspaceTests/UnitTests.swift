@@ -50,6 +50,11 @@ import Testing
         #expect(isUnchanged(after: ["SET", "k", "text", "EX", "100"]) { _ = $0.send(command) })
     }
 
+    @Test func `a new group changes a watched stream`() {
+        let entry = ["XADD", "k", "1", "f", "v"]
+        #expect(!isUnchanged(after: entry) { _ = $0.send("XGROUP", "CREATE", "k", "g", "0") })
+    }
+
     @Test func `a key that is missing changes when it is made, not when it is removed`() {
         #expect(isUnchanged { _ = $0.send("DEL", "k") })
         #expect(isUnchanged { _ = $0.send("FLUSHALL") })

@@ -19,6 +19,12 @@ protocol StreamNamed {
     var name: [UInt8] { get }
 }
 
+extension StreamNamed {
+    fileprivate func compareName(with other: UnsafeRawBufferPointer) -> Int {
+        name.withUnsafeBytes { compareBytes($0, other) }
+    }
+}
+
 struct StreamConsumer: StreamNamed {
     let name: [UInt8]
     /// Unix milliseconds of its last read or claim.
@@ -130,11 +136,11 @@ struct ConsumerGroup: StreamNamed {
 extension PagedList where Element: StreamNamed {
     /// The place of the name, or the place where it belongs.
     func lowerBound(named name: UnsafeRawBufferPointer) -> Index {
-        lowerBound { !$0.name.lexicographicallyPrecedes(name) }
+        lowerBound { $0.compareName(with: name) >= 0 }
     }
 
     func index(named name: UnsafeRawBufferPointer) -> Index? {
         let index = lowerBound(named: name)
-        return index != endIndex && self[index].name.elementsEqual(name) ? index : nil
+        return index != endIndex && self[index].compareName(with: name) == 0 ? index : nil
     }
 }
