@@ -137,7 +137,7 @@ import Testing
         }
         var survey = ImportSurvey(sources: [])
         survey.count([1, 2], valueByteCount: 950)
-        survey.note([3], ofType: "vectorset")
+        survey.note([3], ofType: "vectorset", usage: .integer(100))
         let vectors = LeftOut(.otherType("vectorset"), example: [3])
         #expect(blockers(survey, lenient: false) == [.leavesOut(vectors), .notEmpty(7)])
         #expect(blockers(survey, lenient: true).isEmpty)

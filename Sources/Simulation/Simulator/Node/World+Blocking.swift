@@ -122,7 +122,7 @@ extension World {
             return end(request, timeout, at: node, process)
         }
         // The thread hears of a closed socket later than the partition can.
-        if request.client.random.chance(50) { wait.connection.isOpen = false }
+        if request.client.random.chance(120) { wait.connection.isOpen = false }
         schedule(.blockedCheck(request), for: node, at: time + Self.blockedCheckInterval)
     }
 
