@@ -29,7 +29,9 @@ import Testing
         }
 
         /// The units since the last call.
-        func effects() -> [String] { text.next(tape).map { String($0.drop { $0 != " " }.dropFirst()) } }
+        func effects() -> [String] {
+            text.next(tape).map { String($0.drop { $0 != " " }.dropFirst()) }
+        }
 
         func expire(limit: Int = 100) -> Int {
             defer { store.checkInvariants() }

@@ -19,10 +19,7 @@ struct CommandWriter: ~Copyable {
     }
 
     mutating func add(_ number: some BinaryInteger) {
-        withUnsafeTemporaryAllocation(byteCount: decimalByteLimit, alignment: 1) { digits in
-            let count = writeDecimal(Int64(number), to: digits.baseAddress!)
-            add(UnsafeRawBufferPointer(rebasing: digits[..<count]))
-        }
+        withDecimalText(Int64(number)) { add($0) }
     }
 
     /// The text reads back as the same number.

@@ -242,7 +242,14 @@ extension StorePartition {
         var piece = SlotSnapshot.Piece(keyCount: value.hasBegun ? 0 : 1)
         let hasMore = read(&value, of: snapshot, into: &piece.bytes)
         value.hasBegun = true
-        if hasMore { snapshot.current = value }
+        if hasMore {
+            snapshot.current = value
+        } else if case .object(_, let output) = value.source, output.firstExpiry != nil {
+            // A hash needs all its expiry times until its last piece. Freeing them may take long.
+            let rest = SlotSnapshot(snapshot.slot, form: snapshot.form, byteLimit: 0)
+            rest.current = consume value
+            contents.lazyFree?(0) { rest.current = nil }
+        }
         return piece
     }
 

@@ -83,3 +83,12 @@ enum TimeUnit {
     case seconds
     case milliseconds
 }
+
+/// Calls `body` with the digits of a number.
+@inline(__always)
+func withDecimalText(_ value: Int64, _ body: (UnsafeRawBufferPointer) -> Void) {
+    withUnsafeTemporaryAllocation(byteCount: decimalByteLimit, alignment: 1) { digits in
+        let count = writeDecimal(value, to: digits.baseAddress!)
+        body(UnsafeRawBufferPointer(start: digits.baseAddress, count: count))
+    }
+}

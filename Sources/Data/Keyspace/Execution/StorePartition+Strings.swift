@@ -134,9 +134,7 @@ extension StorePartition {
         guard !overflow else {
             return reply.error("ERR increment or decrement would overflow")
         }
-        withUnsafeTemporaryAllocation(byteCount: decimalByteLimit, alignment: 1) { digits in
-            let count = writeDecimal(sum, to: digits.baseAddress!)
-            let text = UnsafeRawBufferPointer(rebasing: digits[..<count])
+        withDecimalText(sum) { text in
             propagateString(of: setValue(text, of: call.arguments[1], in: call.slot, at: place))
         }
         reply.integer(sum)

@@ -23,14 +23,14 @@ final class ValueOutput {
     private(set) var type = ValueType.string
     /// As `begin` has announced it.
     private(set) var elementCount = 0
+    /// Nil unless the value is a hash whose fields expire. The RDB form counts from this time.
+    private(set) var firstExpiry: Int64?
 
     private let key: [UInt8]
     private let seed: HashSeed
     /// The number of parts whose order is hashed.
     private var rank: UInt64 = 0
     private var hashedByteCount = 0
-    /// The RDB form states the expiry times of fields relative to this one.
-    private var firstExpiry: Int64?
     private var commands = ReplyWriter(capacity: 16)
     /// Elements that wait for the one command which adds them.
     private var arguments = CommandWriter()
@@ -70,7 +70,7 @@ final class ValueOutput {
     ///   - count: The number of elements, or of a stream's listpacks.
     ///   - firstExpiry: No field of the hash expires earlier; nil if none expires.
     func begin(_ type: ValueType, count: Int, firstExpiry: Int64? = nil) {
-        (self.type, elementCount) = (type, count)
+        (self.type, elementCount, self.firstExpiry) = (type, count, firstExpiry)
         guard form == .rdb else { return }
         switch type {
         case .list: rdbType = .list
@@ -80,7 +80,6 @@ final class ValueOutput {
         case .stream: rdbType = .stream2
         case .string, .module, .array: preconditionFailure("a \(type) is no collection")
         }
-        self.firstExpiry = firstExpiry
         if let firstExpiry { withUnsafeBytes(of: firstExpiry.littleEndian) { bytes += $0 } }
         RDBString.appendLength(count, to: &bytes)
     }

@@ -26,7 +26,7 @@ extension CommandFamily {
             "hgetall <key>",
             "hkeys <key>",
             "hvals <key>",
-            "hscan <key> <cursor> [MATCH <glob>] [COUNT (1000 | <count>)] [9: COUNT 999 | TYPE hash]",
+            "hscan <key> <cursor> [MATCH <glob>] [COUNT <count>] [9: COUNT 999 | TYPE hash]",
             "hrandfield <key> [<signedCount> [WITHVALUES]]",
 
             "hexpire <key> <seconds> [<condition>] <fields>",

@@ -20,7 +20,7 @@ extension CommandFamily {
             "sismember <key> <any>",
             "smismember <key> {<any>}",
             "smembers <key>",
-            "sscan <key> <cursor> [MATCH <glob>] [COUNT (1000 | <count>)] [9: COUNT 999 | NOVALUES]",
+            "sscan <key> <cursor> [MATCH <glob>] [COUNT <count>] [9: COUNT 999 | NOVALUES]",
             "srandmember <key> [<signedCount>]",
             "sunion {<key>}",
             "sinter {<key>}",

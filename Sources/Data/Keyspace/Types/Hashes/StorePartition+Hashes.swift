@@ -53,7 +53,7 @@ extension StorePartition {
 
     mutating func hincrbyfloat(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let (key, name, amount) = (call.arguments[1], call.arguments[2], call.arguments[3])
-        // Redis checks the increment before it looks at the key.
+        // Redis checks the increment before the key.
         let alone = addFloats(nil, amount)
         guard alone != .invalidIncrement else {
             return reply.error("ERR value is not a valid float")

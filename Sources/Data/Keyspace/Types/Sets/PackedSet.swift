@@ -193,12 +193,3 @@ extension EncodingLimits {
     /// No setting makes a packed hash or set larger, since a write may move all its bytes.
     static let packedByteLimit = 1 << 20
 }
-
-/// Calls `body` with the digits of a number.
-@inline(__always)
-func withDecimalText(_ value: Int64, _ body: (UnsafeRawBufferPointer) -> Void) {
-    withUnsafeTemporaryAllocation(byteCount: decimalByteLimit, alignment: 1) { digits in
-        let count = writeDecimal(value, to: digits.baseAddress!)
-        body(UnsafeRawBufferPointer(start: digits.baseAddress, count: count))
-    }
-}
