@@ -99,6 +99,8 @@ import Testing
             #expect(store.send("EXISTS", "{a}new") == (room < 1_000_000 ? ":0\r\n" : ":1\r\n"))
             #expect(store.keyspace.bytesUsed() <= limit)
             #expect(store.send(line: "SETBIT {a} 8000000 1") == ":0\r\n")
+            store.keyspace.limitMemory(to: nil)
+            #expect(store.send(line: "SETBIT {a} 80000000 1") == ":0\r\n")
         }
     }
 

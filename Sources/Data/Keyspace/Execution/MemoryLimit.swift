@@ -76,6 +76,7 @@ extension EmbeddedKeyspace {
         forEachPartition {
             $0.memory.limitOfStore = byteCount ?? .max
             $0.memory.byteCount = byteCount == nil ? .max : 0
+            $0.memory.ceiling = .max
         }
         _ = hasMemory(for: 0)
     }
