@@ -118,6 +118,39 @@ import Testing
         #expect(store.send("EXISTS", "{a}new") == ":0\r\n")
     }
 
+    @Test(arguments: [
+        "SUNIONSTORE {a}new {a}set", "ZUNIONSTORE {a}new 1 {a}set", "ZRANGESTORE {a}new {a}z 0 -1",
+        "SORT {a}set ALPHA STORE {a}new", "COPY {a}z {a}new REPLACE",
+        "GEOSEARCHSTORE {a}new {a}z FROMLONLAT 1 1 BYRADIUS 9 km",
+    ])
+    func `a stored collection counts with its own size, not with that of its source`(line: String) {
+        let store = StoreHarness()
+        let names = (0..<100).map { "\($0)" + String(repeating: "m", count: 1_000) }
+        _ = store.send(["SADD", "{a}set"] + names)
+        _ = store.send(["GEOADD", "{a}z"] + names.flatMap { ["1", "1", $0] })
+        _ = store.send("SET", "{a}new", "old")
+        store.keyspace.limitMemory(to: store.keyspace.bytesUsed() + 50_000)
+        #expect(store.send(line: line) == refusal)
+        #expect(store.send("GET", "{a}new") == "$3\r\nold\r\n")
+        #expect(store.send(line: "ZRANGESTORE {a}few {a}z 0 2") == ":3\r\n")
+        #expect(store.send(line: "RENAME {a}z {a}y") == "+OK\r\n")
+        _ = store.send(line: "RENAME {a}y {a}z")
+        store.keyspace.limitMemory(to: store.keyspace.bytesUsed() + 300_000)
+        #expect(store.send(line: line).hasPrefix(":1"))
+        store.checkInvariants()
+    }
+
+    @Test func `commands that only remove are deletions, which a full disk admits`() {
+        let deletions = Set(CommandTable.standard.all.filter(\.id.isDeletion).map(\.fullName))
+        let expected = """
+            del unlink getdel flushall lpop rpop blpop brpop lmpop blmpop lrem ltrim hdel srem \
+            spop zrem zpopmin zpopmax bzpopmin bzpopmax zmpop bzmpop zremrangebyrank \
+            zremrangebyscore zremrangebylex xdel xtrim
+            """
+        #expect(expected.split(separator: " ").filter { !deletions.contains(String($0)) } == [])
+        #expect(deletions.isDisjoint(with: ["rename", "smove", "lmove", "sort", "getex"]))
+    }
+
     @Test func `a store without a limit has none`() {
         let store = StoreHarness()
         #expect(store.keyspace.hasMemory(for: .max))

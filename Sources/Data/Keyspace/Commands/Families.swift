@@ -15,6 +15,7 @@ extension Command {
         moreKeys,
         bitmaps,
         hyperLogLogs,
+        sorting,
         lists,
         hashes,
         expiringFields,

@@ -52,7 +52,7 @@ extension StorePartition {
     ) -> Place? {
         let place = find(call, position)
         guard let entry = place.entry, entry.type != type else { return place }
-        reply.error("WRONGTYPE Operation against a key holding the wrong kind of value")
+        reply.refuseWrongType()
         return nil
     }
 
@@ -64,6 +64,12 @@ extension StorePartition {
         let entry = setValue(value, of: call.arguments[1], in: call.slot, at: place)
         removeExpiry(of: entry)
         return entry
+    }
+}
+
+extension ReplyWriter {
+    mutating func refuseWrongType() {
+        error("WRONGTYPE Operation against a key holding the wrong kind of value")
     }
 }
 

@@ -75,6 +75,8 @@ extension StorePartition {
             if let entry = place.entry { remove(entry) }
             return reply.ok()
         }
+        // Elements can take much more memory than their encoding.
+        guard admitGrowth(value.byteCount, call, into: &reply) else { return }
         let entry = put(value, of: call.arguments[1], in: call.slot)
         if time > 0 { setExpiry(of: entry, to: when) }
         clock.setIdleSeconds(of: entry, to: options.idleSeconds)

@@ -16,12 +16,7 @@ extension StorePartition {
             reply.integer(0)
             return nil
         }
-        let byteCount =
-            switch value {
-            case .packed(_, let bytes): bytes.count
-            case .object(let object): object.byteCount
-            }
-        guard admitGrowth(byteCount, call, into: &reply) else { return nil }
+        guard admitGrowth(value.byteCount, call, into: &reply) else { return nil }
         reply.integer(count)
         return put(value, of: call.arguments[position], in: call.slot)
     }

@@ -1,5 +1,19 @@
 extension CommandFamily {
     package static let sort = CommandFamily(
         "sort", key: "list",
-        rows: [])
+        pools: [
+            "source": "<key> | <key:set> | <key:zset>",
+            "number": "20: <-20..20> | 6: <-9..9>.<0..99> | <float> | <odd>",
+            "options": """
+            [BY (9: nosort | w_*)] [LIMIT <index> <count>] [ASC | DESC] [ALPHA]
+            """,
+        ],
+        rows: [
+            "2: rpush <key> {<number>}9",
+            "2: sadd <key:set> {<number>}9",
+            "2: zadd <key:zset> {<-5..5> <number>}9",
+            "3: (sort | sort_ro) <source> <options>",
+            "3: sort <source> <options> STORE <key:any>",
+            "sort <source> {(STORE <key> | GET '#' | DESC | LIMIT 1 2)}",
+        ])
 }

@@ -60,6 +60,29 @@ import Testing
         try expectRepliesOfRedis(to: requests)
     }
 
+    @Test func `the key behind the last STORE of SORT must be in the slot`() {
+        let store = StoreHarness()
+        #expect(store.send(line: "SORT {a} STORE {a}1 STORE {b}").hasPrefix("-CROSSSLOT"))
+        #expect(store.send(line: "SORT {a} BY store STORE {b} STORE {a}1") == ":0\r\n")
+        #expect(store.send(line: "SORT {a} STORE by STORE {b}").hasPrefix("-CROSSSLOT"))
+    }
+
+    @Test(arguments: ["RENAME", "COPY"], [1, 200])
+    func `a key and its fields expire under their new name`(command: String, fieldCount: Int) {
+        var store = StoreHarness()
+        _ = store.send(
+            ["HSET", "{k}a", "kept", "v"] + (0..<fieldCount).flatMap { ["f\($0)", "v"] })
+        _ = store.send(line: "HPEXPIRE {k}a 100 FIELDS 1 f0")
+        _ = store.send(line: "PEXPIRE {k}a 900")
+        _ = store.send(command, "{k}a", "{k}b")
+        _ = store.send(line: "HSET {k}a f0 again")
+        #expect(store.send(line: "PTTL {k}b") == ":900\r\n")
+        store.now += 200
+        #expect(store.keyspace.expireSome(now: store.now, limit: 9) > 0)
+        #expect(store.send(line: "HLEN {k}b") == ":\(fieldCount)\r\n")
+        store.checkInvariants()
+    }
+
     @Test func `reads and writes end the idle time of a key, and questions about it do not`() {
         var store = StoreHarness()
         _ = store.send("SET", "k", "v")

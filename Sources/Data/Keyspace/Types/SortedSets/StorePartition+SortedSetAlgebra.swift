@@ -213,7 +213,7 @@ extension StorePartition {
         for position in first..<first + Int(keyCount) {
             let entry = find(call, position).entry
             guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
-                reply.error("WRONGTYPE Operation against a key holding the wrong kind of value")
+                reply.refuseWrongType()
                 return nil
             }
             request.operands.append(Operand(entry))

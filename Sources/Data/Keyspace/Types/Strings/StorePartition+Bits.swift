@@ -77,16 +77,10 @@ extension StorePartition {
             sources.append(Bitmap(place.entry).bytes)
         }
         let count = sources.reduce(0) { max($0, $1.count) }
-        let old = find(call, 2).entry
-        if count > 0 {
-            guard admitGrowth(count, call, into: &reply) else { return }
-            let result = operation.combine(sources, count: count)
-            put(.packed(.string, result), of: call.arguments[2], in: call.slot)
-            propagate(call)
-        } else if let old {
-            remove(old)
-        }
-        reply.integer(count)
+        guard admitGrowth(count, call, into: &reply) else { return }
+        let result =
+            count > 0 ? StoredValue.packed(.string, operation.combine(sources, count: count)) : nil
+        if storeResult(result, count: count, call, at: 2, into: &reply) != nil { propagate(call) }
     }
 }
 
