@@ -108,9 +108,10 @@ extension KeySpec.Start {
         case .index(let index): return index
         case .unknown: return nil
         case .keyword(let word, let from):
+            // The last argument is no keyword, since no key follows it. It may be a key.
             let places =
                 from > 0
-                ? stride(from: from, to: frame.count, by: 1)
+                ? stride(from: from, to: frame.count - 1, by: 1)
                 : stride(from: frame.count + from, to: 1, by: -1)
             return places.first { word.equalsIgnoringCase(frame[$0]) }.map { $0 + 1 }
         }

@@ -88,11 +88,10 @@ import Testing
     @Test func `a search stores only into a key that routing has seen`() {
         let store = store()
         _ = store.send(line: "GEOADD g 0 0 a")
-        for options in ["STORE a STORE b", "STORE storedist"] {
-            #expect(store.send(line: "GEORADIUS g 0 0 1 km \(options)") == "-ERR syntax error\r\n")
-        }
+        #expect(store.send(line: "GEORADIUS g 0 0 1 km STORE a STORE b") == "-ERR syntax error\r\n")
+        #expect(store.send(line: "GEORADIUS g 0 0 1 km STORE storedist") == ":1\r\n")
         #expect(store.send(line: "GEORADIUS g 0 0 1 km STORE a STOREDIST b") == ":1\r\n")
-        #expect(store.send(line: "EXISTS a storedist") == ":0\r\n")
+        #expect(store.send(line: "EXISTS a b storedist") == ":2\r\n")
     }
 
     @Test func `a set is packed within both limits, and keeps its expiry when it grows`() {
