@@ -53,6 +53,8 @@ import RedisTools
                 print("round \(round): \(difference)")
             }
             round += 1
+            if round % 100 == 0 { print("\(comparison.requestCount) requests so far") }
+            fflush(nil)
         }
         print(
             "\(comparison.requestCount) requests, \(comparison.validCount) of them valid: "

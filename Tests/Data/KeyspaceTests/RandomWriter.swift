@@ -12,6 +12,8 @@ struct RandomWriter {
     /// All requests so far.
     private(set) var history: [Request] = []
     private var generator: CommandGenerator
+    /// Blocked clients, which later writes serve. The oldest give up.
+    private var waiters: [Waiter] = []
 
     /// - Parameter families: Nil means all, with large values.
     init(seed: UInt64, families: [CommandFamily]? = nil) {
@@ -46,8 +48,10 @@ struct RandomWriter {
     }
 
     private mutating func send(_ request: Request, to store: borrowing StoreHarness) {
-        var reader = ReplyReader(
-            request.mayBlock ? store.unitReplies(.allSlots, [request]) : store.reply(to: request))
+        let waiter = request.mayBlock ? Waiter(isConnected: { true }, wake: {}) : nil
+        var reader = ReplyReader(store.reply(to: request, waiter: waiter))
+        if let waiter, reader.isAtEnd { waiters.append(waiter) }
+        if waiters.count > 12 { store.keyspace.release(waiters.removeFirst()) }
         guard request.name == "dump", let payload = try? reader.next().strings.first else { return }
         generator.remember(payload: payload)
     }

@@ -43,9 +43,14 @@ struct StoreHarness: ~Copyable {
         String(decoding: reply(to: words), as: UTF8.self)
     }
 
-    func reply(to words: [[UInt8]]) -> [UInt8] {
+    /// - Parameter waiter: Lets the command block. The reply is empty if it does.
+    func reply(to words: [[UInt8]], waiter: Waiter? = nil) -> [UInt8] {
         var reply = ReplyWriter(version: version)
-        withCommandFrame(words) { execute($0, into: &reply) }
+        withCommandFrame(words) { frame in
+            guard var call = call(frame, into: &reply) else { return }
+            call.waiter = waiter.map { .passUnretained($0) }
+            keyspace.execute(call, into: &reply)
+        }
         return Array(reply.bytes)
     }
 

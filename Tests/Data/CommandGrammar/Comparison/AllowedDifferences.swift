@@ -4,7 +4,7 @@ struct AllowedDifference: Sendable {
     let commands: String
     let agree: @Sendable (Request, Reply, Reply) -> Bool
 
-    /// This is the whole list. Each row says why.
+    /// With ``isLeftOut(_:)`` this is the whole list. Each row says why.
     private static let all: [AllowedDifference] = [
         // The order is that of a hash table.
         .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
@@ -36,8 +36,12 @@ struct AllowedDifference: Sendable {
         .init("dbsize cluster|countkeysinslot") { $0.shape },
         .init(commands: "cluster|getkeysinslot") { _, one, other in one.marker == other.marker },
         // They show how a value is stored. Each server restores the payloads of the other.
-        .init("dump memory|usage object|encoding object|refcount") { $0.shape },
+        .init("dump object|encoding object|refcount") { $0.shape },
         .init("xinfo|stream") { $0.without(["radix-tree-keys", "radix-tree-nodes"]) },
+        // Redis 7.0 also measures a key that has expired.
+        .init(commands: "memory|usage") { _, ours, theirs in
+            ours.marker != ":" || theirs.marker == ":"
+        },
         // Redis reads the clock for it ten times a second, and shares it among small integers.
         .init("object|idletime") { $0.shape },
         // `BY` leaves a set in the order of its hash table.
@@ -45,6 +49,18 @@ struct AllowedDifference: Sendable {
             request.has("by") && one.shape == other.shape
         },
     ]
+
+    /// Requests that are not compared, because a node refuses them and Redis does not.
+    static func isLeftOut(_ request: Request) -> Bool {
+        switch request.name {
+        // Redis lets the expiry time overflow, and answers OK without a key.
+        case "restore", "restore-asking": Int64(request.word(2)) ?? 0 > .max - 1 << 44
+        // Redis takes a negative cursor as a huge one.
+        case "scan": request.word(1).hasPrefix("-")
+        case "sscan", "hscan", "zscan": request.word(2).hasPrefix("-")
+        default: false
+        }
+    }
 
     private static let byCommand = Dictionary(
         uniqueKeysWithValues: all.flatMap { row in

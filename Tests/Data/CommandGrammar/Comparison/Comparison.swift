@@ -6,7 +6,7 @@ package struct Comparison {
     /// The settings that rounds use in turn. Small values cross the second ones.
     private static var limits: [(name: String, values: [Int])] {
         [
-            ("hash-max-listpack-entries", [128, 4]), ("hash-max-listpack-value", [64, 8]),
+            ("hash-max-listpack-entries", [512, 4]), ("hash-max-listpack-value", [64, 8]),
             ("set-max-intset-entries", [512, 4]), ("zset-max-listpack-entries", [128, 4]),
             ("zset-max-listpack-value", [64, 8]), ("list-max-listpack-size", [-2, 3]),
             ("stream-node-max-entries", [100, 3]), ("hll-sparse-max-bytes", [3_000, 60]),
@@ -73,7 +73,7 @@ package struct Comparison {
                 let info = try theirs.replies(to: [Request(words: "COMMAND", "INFO", name)])[0]
                 isDrawn[name] = info.elements.first?.elements.isEmpty == false
             }
-            return isDrawn[name] == true
+            return isDrawn[name] == true && !AllowedDifference.isLeftOut(request)
         }
     }
 
