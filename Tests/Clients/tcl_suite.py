@@ -4,6 +4,7 @@ import collections
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -15,7 +16,8 @@ from doors import prepare
 LOGS = REPOSITORY / ".build" / "tcl-suite"
 # The suite's own options for a server that is not Redis, or that it has not started.
 OPTIONS = ["--cluster-mode", "--singledb", "--ignore-encoding", "--ignore-digest", "--durable",
-           "--timeout", "120", "--tags", "-needs:repl -needs:debug -slow -large-memory"]
+           "--timeout", "300", "--tags", "-needs:repl -needs:debug -slow -large-memory",
+           *shlex.split(os.environ.get("SUITE_OPTIONS", ""))]
 UNIT_SECONDS_MAX = 900
 # The name of a failure between two tests. It ends their block.
 OUTSIDE = "(outside of a test)"

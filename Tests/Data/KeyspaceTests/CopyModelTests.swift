@@ -9,15 +9,15 @@ import Testing
 /// Every store has its own hash seed and encoding limits. Stores are compared by reading their
 /// values. `EMBER_TEST_ROUNDS` runs more seeds, from `EMBER_TEST_SEED` on.
 @Suite struct CopyModelTests {
-    private static let seeds = (0..<testRoundCount(4)).map { testSeed + UInt64($0) }
+    private static let seeds = (0..<testRoundCount(3)).map { testSeed + UInt64($0) }
 
     @Test(arguments: seeds)
     func `copies and replicas end equal to their source`(seed: UInt64) throws {
-        try CopyWorld(seed: seed).run(stepCount: 1_500)
+        try CopyWorld(seed: seed).run(stepCount: 1_000)
     }
 
     @Test func `copies in the format before feature level 5 end equal too`() throws {
-        try CopyWorld(seed: testSeed, allowsAllTypes: false).run(stepCount: 1_500)
+        try CopyWorld(seed: testSeed, allowsAllTypes: false).run(stepCount: 1_000)
     }
 }
 

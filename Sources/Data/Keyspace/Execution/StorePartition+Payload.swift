@@ -10,7 +10,7 @@ private struct RestoreOptions {
     /// stored, because this store has no eviction.
     init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         var position = 4
-        var hasHint = false
+        var (hasIdleTime, hasFrequency) = (false, false)
         while position < frame.count {
             let option = frame[position]
             let following = position + 1 < frame.count ? frame[position + 1] : nil
@@ -18,21 +18,21 @@ private struct RestoreOptions {
                 replaces = true
             } else if equalsIgnoringCase(option, "absttl") {
                 isAbsolute = true
-            } else if equalsIgnoringCase(option, "idletime"), !hasHint, let following {
+            } else if equalsIgnoringCase(option, "idletime"), !hasFrequency, let following {
                 guard let value = integerArgument(following, into: &reply) else { return nil }
                 guard value >= 0 else {
                     reply.error("ERR Invalid IDLETIME value, must be >= 0")
                     return nil
                 }
-                (hasHint, idleSeconds) = (true, value)
+                (hasIdleTime, idleSeconds) = (true, value)
                 position += 1
-            } else if equalsIgnoringCase(option, "freq"), !hasHint, let following {
+            } else if equalsIgnoringCase(option, "freq"), !hasIdleTime, let following {
                 guard let value = integerArgument(following, into: &reply) else { return nil }
                 guard 0...255 ~= value else {
                     reply.error("ERR Invalid FREQ value, must be >= 0 and <= 255")
                     return nil
                 }
-                hasHint = true
+                hasFrequency = true
                 position += 1
             } else {
                 reply.error("ERR syntax error")
