@@ -27,7 +27,7 @@ package enum DataTask: Sendable {
     case proposalEnded(ClusterCommand, isDecided: Bool)
     /// Asks for a report when all earlier tasks are done.
     case barrier(Int)
-    /// No I/O thread writes any more after the seal with this nonce. Asks for the types of the keys.
+    /// Asks for the types of the keys. No I/O thread writes after the seal with this nonce.
     case checkKeys(after: UInt64)
     /// The stream has effects that a link waits for.
     case effectsAppended

@@ -1,6 +1,6 @@
 import RESPCodec
 
-/// The subcommands of `FUNCTION`. A node has no functions, but tools that reset a server flush them.
+/// The subcommands of `FUNCTION`. A node has none, but tools that reset a server flush them.
 enum FunctionCommands {
     static func help(_: Request, into reply: inout ReplyWriter) {
         writeHelp(
