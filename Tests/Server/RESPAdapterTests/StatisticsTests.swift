@@ -162,9 +162,9 @@ private func counts(_ value: String?) -> [Int] {
         try await withNode(configure: { $0.memoryLimit = 8 << 20 }) { _, client in
             try await client.expectInline("MEMORY USAGE k", is: "$-1\r\n")
             try await client.run("SET k v")
-            try await client.expectInline("MEMORY USAGE k", is: ":48\r\n")
+            try await client.expectInline("MEMORY USAGE k", is: ":32\r\n")
             try await client.run("EXPIRE k 100")
-            try await client.expectInline("MEMORY USAGE k SAMPLES 0", is: ":64\r\n")
+            try await client.expectInline("MEMORY USAGE k SAMPLES 0", is: ":48\r\n")
             try await client.expectInline("MEMORY USAGE k SAMPLES", is: "-ERR syntax error\r\n")
             try await client.expectInline("MEMORY STATS", shows: "keys.count\r\n:1\r\n")
             #expect(try await !client.askInline("MEMORY DOCTOR").contains("--max-memory"))

@@ -16,8 +16,8 @@ struct KeyTally {
 
     /// - Parameter expiry: In Unix milliseconds; nil for a key that never expires.
     mutating func count(in slot: HashSlot, expiry: Int64?) {
-        let life = Self.lifeClass(seconds: expiry.map { (max($0, start) - start) / 1_000 } ?? .max)
-        counts[slot.index * Self.classCount + life] &+= 1
+        let column = Self.ttlClass(seconds: expiry.map { (max($0, start) - start) / 1_000 } ?? .max)
+        counts[slot.index * Self.classCount + column] &+= 1
     }
 
     /// The slots that have fewer keys than cannot have expired by `now`, and how many they lack.
@@ -27,7 +27,7 @@ struct KeyTally {
         of slots: SlotSet, found: [UInt64], at now: Int64
     ) -> (slots: SlotSet, keyCount: UInt64) {
         let elapsed = max(0, now - start) / 1_000 + Self.clockMargin
-        let classes = (Self.lifeClass(seconds: elapsed) + 1)..<Self.classCount
+        let classes = (Self.ttlClass(seconds: elapsed) + 1)..<Self.classCount
         var shortage = (slots: SlotSet(), keyCount: UInt64.zero)
         for slot in slots.slots {
             let row = slot.index * Self.classCount
@@ -39,7 +39,7 @@ struct KeyTally {
         return shortage
     }
 
-    private static func lifeClass(seconds: Int64) -> Int {
+    private static func ttlClass(seconds: Int64) -> Int {
         min(Int64.bitWidth - seconds.leadingZeroBitCount, classCount - 1)
     }
 }
