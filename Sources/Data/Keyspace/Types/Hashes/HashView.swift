@@ -2,12 +2,12 @@
 /// the hash changes.
 struct HashView {
     private let entry: Entry
-    private let now: Int64
+    private let time: Int64
 
     /// - Parameter now: In Unix milliseconds.
     init(_ entry: Entry, now: Int64) {
         self.entry = entry
-        self.now = now
+        time = now
     }
 
     private var object: HashObject { entry.object(as: HashObject.self) }
@@ -15,7 +15,7 @@ struct HashView {
 
     /// As with keys, a field is gone after the millisecond at which it expires.
     @inline(__always)
-    private func isLive(_ expiry: Int64?) -> Bool { now <= expiry ?? .max }
+    private func isLive(_ expiry: Int64?) -> Bool { time <= expiry ?? .max }
 
     /// False if certainly no field has an expiry time.
     @inline(__always)
@@ -33,7 +33,7 @@ struct HashView {
 
     var count: Int {
         guard !entry.isObject else {
-            return object.count - (object.expiries?.count(before: now) ?? 0)
+            return object.count - (object.expiries?.count(before: time) ?? 0)
         }
         var count = 0
         packed.forEach { if isLive($0.expiry) { count &+= 1 } }
@@ -61,7 +61,7 @@ struct HashView {
                 count += 1
             }
         } else if let expiries = object.expiries {
-            count = min(limit, expiries.count(before: now))
+            count = min(limit, expiries.count(before: time))
             for rank in 0..<count { Pack.append(expiries[rank].name, to: &names) }
         }
         return names
