@@ -186,7 +186,7 @@ extension StorePartition {
         guard movesGroup || !claim.claimed.isEmpty || !claim.dropped.isEmpty else { return }
         didChange(place.entry)
         if !claim.claimed.isEmpty {
-            propagateDelivery(claim.claimed, to: claim.consumer, at: claim.now, in: place)
+            propagateDelivery(claim.claimed, to: claim.consumer, at: call.time, in: place)
         } else if movesGroup {
             propagate("XSETID", place.entry.key) { $0.addState(of: place.group) }
         }
