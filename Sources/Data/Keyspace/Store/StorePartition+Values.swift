@@ -38,7 +38,7 @@ extension StorePartition {
         if let old = contents.tables[place].find(key, hash: hash)?.entry {
             willChange(old)
             removeExpiry(of: old)
-            entry.clock = clock.now
+            entry.clock = clock.seconds
             replace(old, by: entry)
         } else {
             insert(entry, into: place)
@@ -166,7 +166,7 @@ extension StorePartition {
 
     private mutating func insert(_ entry: Entry, into place: Int) {
         if !snapshots.isEmpty { preserve(entry, isNew: true) }
-        entry.clock = clock.now
+        entry.clock = clock.seconds
         contents.insert(entry, into: place)
     }
 

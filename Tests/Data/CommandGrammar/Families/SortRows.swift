@@ -3,7 +3,8 @@ extension CommandFamily {
         "sort", key: "list",
         pools: [
             "source": "<key> | <key:set> | <key:zset>",
-            "number": "20: <-20..20> | 6: <-9..9>.<0..99> | <float> | <odd>",
+            // None is out of range: that sets `errno` in Redis, and its next `SORT` fails too.
+            "number": "40: <-20..20> | 12: <-9..9>.<0..99> | inf | -inf | nan | 0x10 | 2: <odd>",
             "options": """
             [BY (9: nosort | w_*)] [LIMIT <index> <count>] [ASC | DESC] [ALPHA]
             """,

@@ -9,28 +9,28 @@ struct AccessClock {
     private static let idleLimit = mask - 3_600
 
     /// Effects have no time, so they get that of the last command or tick. 0 before the first one.
-    private(set) var now: UInt32 = 0
+    private(set) var seconds: UInt32 = 0
     /// The first tick. It stands for the access of keys that were loaded before it.
     private var start: UInt32?
 
     /// - Parameter time: In Unix milliseconds.
     @inline(__always)
     mutating func set(to time: Int64) {
-        now = UInt32(truncatingIfNeeded: UInt64(bitPattern: time) / 1_000)
+        seconds = UInt32(truncatingIfNeeded: UInt64(bitPattern: time) / 1_000)
     }
 
     mutating func tick(at time: Int64) {
         set(to: time)
-        start = start ?? now
+        start = start ?? seconds
     }
 
     func idleSeconds(of entry: Entry) -> Int {
-        let idle = (now &- (entry.clock == 0 ? start ?? now : entry.clock)) & Self.mask
+        let idle = (seconds &- (entry.clock == 0 ? start ?? seconds : entry.clock)) & Self.mask
         return idle > Self.idleLimit ? 0 : Int(idle)
     }
 
-    func setIdleSeconds(of entry: Entry, to seconds: Int64) {
-        entry.clock = now &- UInt32(min(seconds, Int64(Self.idleLimit)))
+    func setIdleSeconds(of entry: Entry, to idle: Int64) {
+        entry.clock = seconds &- UInt32(min(idle, Int64(Self.idleLimit)))
     }
 }
 
