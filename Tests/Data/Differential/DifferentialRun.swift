@@ -36,7 +36,8 @@ import RedisTools
         _ program: String, with other: String, _ generator: CommandGenerator, count: Int
     ) throws -> Bool {
         let clock = try FrozenClock(milliseconds: generator.now - 9_000)
-        let redis = try RedisServer(program: other, clock: clock)
+        let redis = try RedisServer(
+            options: ["--enable-debug-command", "yes"], program: other, clock: clock)
         defer { redis.crash() }
         let node = try NodeProcess(program, clock: clock)
         defer { node.end() }
@@ -44,6 +45,8 @@ import RedisTools
         let theirs = try ServerConnection(port: redis.port)
         try theirs.takeAllSlots { try clock.set(milliseconds: generator.now) }
         try ours.takeAllSlots {}
+        // In the background, Redis 8 removes a field one millisecond before its commands do.
+        _ = try theirs.replies(to: [Request(words: "DEBUG", "SET-ACTIVE-EXPIRE", "0")])
         var comparison = Comparison(ours, with: theirs, generator: generator, setClocks: clock.set)
         var round = 0
         while comparison.requestCount < count, comparison.differences.count < 30 {

@@ -54,10 +54,14 @@ package struct Comparison {
             throw ComparisonFailure(description: "a server refuses the setup: \(error)")
         }
         history = []
+        // Later versions have another error for `COPY … DB`.
+        if try draws("hexpire") { isDrawn["copy"] = false }
         for index in 0..<batchCount {
             if index == 0 || generator.below(4) == 0 { generator.chooseRows() }
             generator.now += Int64([0, 1, 1_000, generator.below(3_000)][generator.below(4)])
+            let reads = try fieldReads()
             try setClocks(generator.now)
+            _ = try theirs.replies(to: reads)
             guard try compare(batch()) else { return }
         }
         if let difference = try ours.firstDifference(from: theirs) {
@@ -65,15 +69,28 @@ package struct Comparison {
         }
     }
 
-    /// Leaves out commands that the other server does not know.
     private mutating func batch() throws -> [Request] {
-        try (0..<50).map { _ in generator.next() }.filter { request in
-            let name = request.name
-            if isDrawn[name] == nil {
-                let info = try theirs.replies(to: [Request(words: "COMMAND", "INFO", name)])[0]
-                isDrawn[name] = info.elements.first?.elements.isEmpty == false
-            }
-            return isDrawn[name] == true && !AllowedDifference.isLeftOut(request)
+        try (0..<50).map { _ in generator.next() }
+            .filter { try draws($0.name) && !AllowedDifference.isLeftOut($0) }
+    }
+
+    /// Commands that the other server does not know are left out.
+    private mutating func draws(_ name: String) throws -> Bool {
+        if isDrawn[name] == nil {
+            let info = try theirs.replies(to: [Request(words: "COMMAND", "INFO", name)])[0]
+            isDrawn[name] = info.elements.first?.elements.isEmpty == false
+        }
+        return isDrawn[name] == true
+    }
+
+    /// Reads of all fields of all hashes, if fields can expire. Redis counts an expired field, and
+    /// lets commands change it, until something has read it.
+    private mutating func fieldReads() throws -> [Request] {
+        guard try draws("hpttl") else { return [] }
+        let keys = try theirs.replies(to: [Request(words: "KEYS", "*")])[0].strings
+        let fields = try theirs.replies(to: keys.map { Request(words: "HKEYS") + [$0] })
+        return zip(keys, fields).map { key, fields in
+            Request(words: "HMGET") + [key] + fields.strings
         }
     }
 
@@ -100,7 +117,10 @@ package struct Comparison {
             requestCount += 1
             if !our.isError { validCount += 1 }
             guard request.name == "dump" else { continue }
-            for payload in our.strings + their.strings { generator.remember(payload: payload) }
+            // Types from 22 on have fields that expire. Redis would restore expired ones.
+            for payload in our.strings + their.strings where payload[0] < 22 {
+                generator.remember(payload: payload)
+            }
         }
         return true
     }
