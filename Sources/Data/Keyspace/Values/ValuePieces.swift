@@ -84,7 +84,12 @@ package struct ValuePieces {
     ) throws(ValuePayloadError) -> Source {
         var decoder = decoder
         while !decoder.isAtEnd, output.pendingByteCount < byteLimit {
-            try decoder.readPart(&reader) { output.add($0) }
+            try decoder.readPart(&reader) { element in
+                // Valkey has later times than `HPEXPIREAT` takes here.
+                var element = element
+                element.expiry = element.expiry.map { min($0, ExpiryIndex.timeLimit) }
+                output.add(element)
+            }
         }
         guard decoder.isAtEnd else { return .elements(decoder, position: reader.position) }
         guard reader.isAtEnd else { throw .badFormat }
