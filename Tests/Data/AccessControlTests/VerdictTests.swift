@@ -25,10 +25,8 @@ import Testing
             CommandSpec("select", 2, [], [.fast, .connection]),
             CommandSpec("auth", -2, .noAuth, [.fast, .connection]),
             CommandSpec("eval", -3, [], keys: [counted], [.slow, .scripting]),
-            CommandSpec("hset", -4, [], keys: [.at(1, .update)], [.write, .hash, .fast]),
-            CommandSpec(
-                "copy", -3, [], keys: [.at(1, .access), .at(2, .update)],
-                [.keyspace, .write, .slow]),
+            CommandSpec("object", -2, [], .slow), CommandSpec("xgroup", -2, [], .slow),
+            CommandSpec("xinfo", -2, [], .slow),
             channels("publish", 3, .first), channels("subscribe", -2, .all),
             channels("psubscribe", -2, .patterns),
         ])
@@ -63,9 +61,18 @@ import Testing
         }
     }
 
+    /// Not the commands on the expiry of fields, which Redis 7.0 lacks, nor those whose keys stand
+    /// behind a keyword or a count that random words do not have.
+    private static let specs = table.all.filter { spec in
+        let isNewer = ["expire", "ttl", "persist", "etex", "getdel"].contains {
+            spec.categories.contains(.hash) && spec.fullName.contains($0)
+        }
+        return !isNewer && !table.isContainer(spec.id)
+            && (!spec.hasMovableKeys || spec.fullName == "eval")
+    }
+
     private static func request(_ random: inout SplitMix64) -> [String] {
         let favourites = ["set", "mset", "eval", "copy", "publish", "subscribe", "psubscribe"]
-        let specs = table.all.filter { $0.container != nil || table.subcommands(of: $0.id).isEmpty }
         let name = random.next() % 2 == 0 ? random.pick(favourites) : random.pick(specs).fullName
         let arity = specs.first { $0.fullName == name }!.arity
         var words = name.split(separator: "|").map(String.init)

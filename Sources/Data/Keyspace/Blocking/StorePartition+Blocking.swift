@@ -227,11 +227,11 @@ extension StorePartition {
             guard let waiter = member.waiter, let request = waiter.request,
                 waiter.state == .waiting, request.type == type || request.type == .stream
             else { continue }
-            guard
+            var mayRun =
                 request.command.isWrite
-                    ? waiter.isConnected() || Mutant.popForGoneClient.isPlanted
-                    : servedByteCount < Self.servedByteLimit
-            else {
+                ? waiter.isConnected() : servedByteCount < Self.servedByteLimit
+            if Mutant.popForGoneClient.isPlanted { mayRun = true }
+            guard mayRun else {
                 waiter.suspendAndWake()
                 continue
             }

@@ -176,7 +176,8 @@ extension StorePartition {
 
     @inline(never)
     mutating func preserve(_ entry: Entry, isNew: Bool) {
-        if isNew ? Mutant.newKeysCopied.isPlanted : Mutant.keysNotSaved.isPlanted { return }
+        if Mutant.newKeysCopied.isPlanted, isNew { return }
+        if Mutant.keysNotSaved.isPlanted, !isNew { return }
         sweepSnapshots()
         for snapshot in snapshots where snapshot.slot.rawValue == entry.slot {
             guard let position = snapshot.position, entry.hash.bitReversed >= position,
@@ -190,6 +191,9 @@ extension StorePartition {
     private mutating func save(_ entry: Entry, in snapshot: SlotSnapshot) {
         let expiry = contents.expiries.when(entry)
         if let source = share(entry, expiry: expiry, with: snapshot) {
+            var expiry = expiry
+            if Mutant.piecesLoseExpiry.isPlanted, !entry.isObject { expiry = nil }
+            if Mutant.collectionLosesExpiry.isPlanted, entry.isObject { expiry = nil }
             return snapshot.large.append(
                 SlotSnapshot.LargeValue(key: Array(entry.key), expiry: expiry, source: source))
         }
@@ -305,9 +309,7 @@ extension StorePartition {
             if snapshot.form == .rdb, !value.hasBegun {
                 value.appendHead(output.rdbType, to: &bytes)
             }
-            if snapshot.form == .commands, !hasMore, let expiry = value.expiry,
-                !Mutant.collectionLosesExpiry.isPlanted
-            {
+            if snapshot.form == .commands, !hasMore, let expiry = value.expiry {
                 output.command("PEXPIREAT") { $0.add(expiry) }
             }
             if snapshot.form == .digest, !hasMore {
@@ -333,8 +335,7 @@ extension StorePartition {
         scratch.removeAll()
         value.key.withUnsafeBytes { key in
             guard !value.hasBegun else { return scratch.append(piece, to: key) }
-            scratch.set(
-                key, to: piece, expiry: Mutant.piecesLoseExpiry.isPlanted ? nil : value.expiry)
+            scratch.set(key, to: piece, expiry: value.expiry)
         }
         bytes += scratch.bytes
     }

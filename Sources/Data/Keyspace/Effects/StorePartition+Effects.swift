@@ -190,9 +190,8 @@ extension StorePartition {
         _ command: CommandID, _ arguments: CommandFrame, in slot: HashSlot, isOfCopy: Bool = false,
         into reply: inout ReplyWriter
     ) {
-        guard partialSlot != slot || isOfCopy || Mutant.partialSlotTakesEffects.isPlanted else {
-            return
-        }
+        if Mutant.partialSlotTakesEffects.isPlanted { partialSlot = nil }
+        guard partialSlot != slot || isOfCopy else { return }
         // The primary may hear of the feature level first.
         if !allowsAllTypes, command.needsAllTypes { setAllowsAllTypes(true) }
         dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)

@@ -26,7 +26,8 @@ final class WatchChecker: Checker {
         in world: World
     ) {
         guard world.plan.workload.watchShare > 0 else { return }
-        for step in KeyStep.steps(of: commands, reply) ?? [] where !step.isRead && step.name != "OTHER" {
+        let steps = KeyStep.steps(of: commands, reply) ?? []
+        for step in steps where !step.isRead && step.name != "OTHER" {
             writeCount += 1
             lastWrites[step.key] = writeCount
         }

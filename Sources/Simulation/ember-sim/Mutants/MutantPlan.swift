@@ -31,6 +31,28 @@ enum MutantPlan {
         case .fileNotFlushed, .directoryNotFlushed, .appliedBeforeDurable:
             ["raft-storage", "raft-3"]
         case .badRecordAccepted, .failedFlushIgnored: ["raft-storage", "swarm"]
+        case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
+        case .silentFounderIgnored, .promiseNotAwaited, .survivorsIgnored, .removedNodeReturns,
+            .predecessorForgotten, .layoutIgnoresZones:
+            ["founders"]
+        case .silenceTakenForUpgrade: ["versions"]
+        case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
+        case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
+            .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
+            ["stale-reads", "lease-drift"]
+        case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
+        case .stuckThreadKeepsLease: ["stuck-threads"]
+        case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
+        case .leaseEndsLate: ["meetings", "joining", "raft-3"]
+        case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
+        case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
+        default: scenarios(forKeys: mutant)
+        }
+    }
+
+    /// The bugs of the store, of replication and of migration.
+    private static func scenarios(forKeys mutant: Mutant) -> [String] {
+        switch mutant {
         case .oldKeysServed: ["slots-return"]
         case .backlogSentAgain, .effectsSkipped, .forkIgnored, .copyMissesEffects, .copyOffByOne,
             .unfinishedInSync, .handoverEarly, .leastDataWins, .formerPrimaryHeard,
@@ -59,21 +81,7 @@ enum MutantPlan {
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
             ["open-slots"]
         case .commitBeforeFlush: ["blackouts"]
-        case .replyWithoutLease: ["failovers", "lease-drift", "stale-reads"]
-        case .silentFounderIgnored, .promiseNotAwaited, .survivorsIgnored, .removedNodeReturns,
-            .predecessorForgotten, .layoutIgnoresZones:
-            ["founders"]
-        case .silenceTakenForUpgrade: ["versions"]
-        case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
-        case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
-            .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
-            ["stale-reads", "lease-drift"]
-        case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
-        case .stuckThreadKeepsLease: ["stuck-threads"]
-        case .engineSpeaksForThreads: ["slots-return", "stale-reads"]
-        case .leaseEndsLate: ["meetings", "joining", "raft-3"]
-        case .leaseBeforeRouting, .answerBeforeView: ["raft-3"]
-        case .unlistedLacksMigration, .commitBeforeReplicas: ["late-replicas"]
+        default: preconditionFailure("\(mutant) has no scenario")
         }
     }
 }
