@@ -104,7 +104,7 @@ package struct Comparison {
             theirReplies = theirReplies.dropFirst(replies.count)
             let their = replies[replies.count == 1 ? 0 : 1]
             var difference = Difference(request, our, their)
-            if replies.count > 1, difference == nil {
+            if replies.count > 2, difference == nil {
                 let count = Reply(marker: ":", bytes: Array("\(our.strings.count)".utf8))
                 difference = Difference(steps[index][4], count, replies[4])
             }
@@ -125,9 +125,12 @@ package struct Comparison {
         return true
     }
 
-    /// What the other server gets for a request. It answers `SPOP` and takes that back. Then it
-    /// removes the members that ours has chosen, which it must all have.
+    /// What the other server gets for a request. If these are several, the request is the second.
     private static func steps(for request: Request, answered reply: Reply) -> [Request] {
+        // `SORT` of Redis 7.0 reads the `errno` of an earlier command. Parsing a cursor clears it.
+        if request.name.hasPrefix("sort") { return [Request(words: "SSCAN", "none", "0"), request] }
+        // It answers `SPOP` and takes that back. Then it removes the members that ours has chosen,
+        // which it must all have.
         guard request.name == "spop", !reply.strings.isEmpty else { return [request] }
         let key = request[1]
         let saved = key.contains(UInt8(ascii: "}")) ? key + [0x27] : [0x7B] + key + [0x7D]
