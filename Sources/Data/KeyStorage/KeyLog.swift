@@ -93,6 +93,9 @@ package struct KeyLog<Storage: Disk> {
     /// Size of the last whole base.
     package var baseByteCount: Int { bases.byteCount }
 
+    /// Bytes of the keys in that base, without the effects between them.
+    var baseKeyByteCount: Int { bases.keyByteCount }
+
     /// Whether a segment was written since the last flush began.
     package var isFlushDue: Bool { !dirty.isEmpty }
 

@@ -26,6 +26,8 @@ struct KeyLogBases {
     private(set) var start = KeyLogMark(number: 1, offset: 0, position: 0)
     /// Bytes from `start` to the end of that base.
     private(set) var byteCount = 0
+    /// Bytes of the keys in the last whole base; 0 if that is a copy of another store.
+    private(set) var keyByteCount = 0
     /// Where the last base begins, if it is not whole. The next process continues it.
     private(set) var begun: KeyLogMark?
     /// Bytes of the keys that this base has so far.
@@ -57,6 +59,7 @@ struct KeyLogBases {
         case .whole:
             guard let first = unfinished?.last ?? begun else { return }
             whole = (first, mark)
+            keyByteCount = unfinished == nil ? copiedByteCount : 0
             if let number = (try? JournalPlace(payload))?.setAsideNumber {
                 setAside = (first.number, SetAsideID(.diverged, number))
             }

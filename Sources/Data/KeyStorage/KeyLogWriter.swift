@@ -76,6 +76,8 @@ package struct KeyLogWriter<Storage: Disk> {
     /// The kernel has the stream up to this offset.
     private var writtenOffset: UInt64
     private var budget = KeyDiskBudget()
+    /// Estimates of a new base: the last one, and the largest since the last base began.
+    private var estimates = (last: 0, largest: Int.max)
     private var isFlushing = false
     private var isRemoving = false
     /// Whether the next flush is the periodic one, which includes the checkpoint.
@@ -118,7 +120,9 @@ package struct KeyLogWriter<Storage: Disk> {
     private mutating func writeBatch() throws(KeyLogError) {
         if !batch.isEmpty {
             try checkFloor()
+            let wasUnderWay = log.isBaseUnderWay
             try log.write(batch)
+            if !wasUnderWay, log.isBaseUnderWay { estimates.largest = estimates.last }
             budget.freeByteCount -= batch.byteCount
             budget.checkByteCount -= batch.byteCount
             writtenOffset = batch.end
@@ -142,8 +146,13 @@ package struct KeyLogWriter<Storage: Disk> {
 
     /// - Parameter keyByteCount: Upper estimate of a new base.
     mutating func checkSpace(keyByteCount: Int) {
+        estimates = (keyByteCount, max(estimates.largest, keyByteCount))
+        // The commands of a stream can take many times its memory. Without this factor, each new
+        // base would look like one whose keys are mostly gone.
+        let expansion = max(1, log.baseKeyByteCount / max(1, estimates.largest))
         budget = KeyDiskBudget(
-            disk.space(), for: log, keyByteCount: keyByteCount, isFreeing: isRemoving, settings)
+            disk.space(), for: log, keyByteCount: keyByteCount, expansion: expansion,
+            isFreeing: isRemoving, settings)
         updateState()
     }
 
