@@ -237,13 +237,14 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         guard let sender, case .draining(let pause) = sender.phase, pause <= revision else {
             return
         }
-        // Keys may still expire. Count again until the count and the offset belong together.
+        // Keys and fields may still expire. Repeat until count, sample and offset belong together.
         var (count, end, sample) = (0, store.offset, SlotSample?.none)
         repeat {
             count = keyCount(in: sender.portion)
             sample = store.keyspace.sample(of: sender.portion, from: pause)
             end = store.offset
         } while keyCount(in: sender.portion) != count
+            || store.keyspace.sample(of: sender.portion, from: pause) != sample
         self.sender?.finish(pause, keyCount: count, sample: sample, at: end)
     }
 
