@@ -168,6 +168,21 @@ final class BlockedClient: @unchecked Sendable {
         #expect(client.reply == "-UNBLOCKED the stream key no longer exists\r\n")
     }
 
+    @Test func `a large entry is not copied for all groups at once`() {
+        let store = makeStore()
+        for group in 0..<3 { _ = store.send(line: "XGROUP CREATE s g\(group) $ MKSTREAM") }
+        let clients = (0..<3).map { (group: Int) in
+            BlockedClient(store, "XREADGROUP GROUP g\(group) c BLOCK 0 STREAMS s >")
+        }
+        _ = store.send("XADD", "s", "1-1", "f", String(repeating: "v", count: 8 << 20))
+        let areServed = clients.map { $0.servedText != nil }
+        #expect(areServed == [true, true, false])
+        #expect(clients[2].isWoken)
+        clients[2].retry()
+        let byteCount = clients[2].reply.utf8.count
+        #expect(byteCount > 8 << 20)
+    }
+
     @Test func `the deadline is rounded up, and memory is limited`() {
         let store = makeStore()
         let deadlines = ["0", "0.0001", "2", "9223372036854000"].map {

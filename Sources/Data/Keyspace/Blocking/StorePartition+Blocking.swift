@@ -55,7 +55,7 @@ func timeoutArgument(
 extension StorePartition {
     /// Memory of one key's place in a queue, and of the queue, without the key.
     private static let queueByteCount = 256
-    /// When the replies to the waiters of one unit exceed this size, those who only read compose
+    /// When the replies to the waiters of one unit exceed this size, readers of streams compose
     /// their replies themselves. Otherwise one large entry would be copied for all at once.
     private static let servedByteLimit = 16 << 20
 
@@ -227,9 +227,8 @@ extension StorePartition {
             guard let waiter = member.waiter, let request = waiter.request,
                 waiter.state == .waiting, request.type == type || request.type == .stream
             else { continue }
-            var mayRun =
-                request.command.isWrite
-                ? waiter.isConnected() : servedByteCount < Self.servedByteLimit
+            let hasRoom = request.type != .stream || servedByteCount < Self.servedByteLimit
+            var mayRun = hasRoom && (!request.command.isWrite || waiter.isConnected())
             if Mutant.popForGoneClient.isPlanted { mayRun = true }
             guard mayRun else {
                 waiter.suspendAndWake()
