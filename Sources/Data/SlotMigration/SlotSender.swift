@@ -300,8 +300,7 @@ package struct SlotSender: Identifiable, Sendable {
     ) {
         guard position < slots.count else { return secure(inRound: 0) }
         var bytes: [UInt8] = []
-        // The rate limit does not apply to effects, or a busy slot would never be whole.
-        let isLimited = !cursor.isCatchingUp
+        let isLimited = !cursor.isUrgent
         let offset = keyspace.copyKeys(
             of: slots[position], from: &cursor, byteLimit: byteLimit, into: &bytes)
         part = Part(offset: offset, bytes: bytes, completed: cursor.isAtEnd ? slots[position] : nil)

@@ -22,8 +22,9 @@ package struct SlotCursor: Sendable {
     /// Whether the receiver may have a part of the slot.
     fileprivate var hasBegun = false
     package fileprivate(set) var isAtEnd = false
-    /// Whether the snapshot is copied, and the next parts hold effects.
-    package fileprivate(set) var isCatchingUp = false
+    /// Whether no rate limit may delay the next part. It holds effects, or more than 64 MiB of them
+    /// wait in memory. Otherwise a busy slot would never be whole.
+    package fileprivate(set) var isUrgent = false
 
     /// Begins with the first key.
     package init() {}
@@ -46,8 +47,12 @@ struct CatchUp {
 
 extension EmbeddedKeyspace {
     /// Upper estimate of the bytes of a copy of all slots. A key's command has up to 96 bytes more
-    /// than its memory, and a slot's generation has 16.
-    package var copyByteCount: Int { bytesUsed() + 96 * storedKeyCount() + 16 * HashSlot.count }
+    /// than its memory, large collections know their own surplus, and a slot's generation has 16.
+    package var copyByteCount: Int {
+        var count = 16 * HashSlot.count
+        forEachPartition { count += $0.bytesUsed + 96 * $0.keyCount + $0.contents.copyOverhead }
+        return count
+    }
 
     /// Appends the units of the next part of the slot's copy.
     ///
@@ -107,7 +112,7 @@ extension StorePartition {
         }
         guard let snapshot = cursor.snapshot else { return }
         let pieces = nextPieces(of: snapshot)
-        cursor.isCatchingUp = snapshot.isAtEnd
+        cursor.isUrgent = snapshot.isAtEnd || snapshot.byteCount > 64 << 20
         cursor.isAtEnd = snapshot.isAtEnd && snapshot.catchUp?.effects.isEmpty != false
         if Mutant.catchUpCut.isPlanted { cursor.isAtEnd = snapshot.isAtEnd }
         let hasMarks = withGeneration && snapshot.catchUp?.isRepeated == false

@@ -15,7 +15,7 @@
 // bytes, value bytes, value capacity. Its key begins at 28.
 //
 // The value is a string, a small collection in packed form, or a reference to a `ValueObject` and
-// the memory that is counted for it. A value is overwritten in place while it fits; otherwise the
+// the sizes that are counted for it. A value is overwritten in place while it fits; otherwise the
 // entry moves to a new block. The bytes of a pinned entry are never overwritten; see `EntryPins`.
 
 /// A reference to one block. Trivial to copy: the ``StorePartition`` that made it frees it.
@@ -23,7 +23,7 @@ struct Entry: Equatable {
     static let headerBytes = 16
     static let noExpiry = UInt32.max
     /// The value of an entry that refers to an object.
-    static let objectByteCount = 16
+    static let objectByteCount = 24
     private static let wideHeaderBytes = 28
 
     let base: UnsafeMutableRawPointer
@@ -162,7 +162,7 @@ struct Entry: Equatable {
         valueBase.storeBytes(of: address, as: UInt.self)
         setBits(41, 1, to: 1)
         type = object.type
-        countedByteCount = object.byteCount
+        (countedByteCount, countedCopyOverhead) = (object.byteCount, 0)
     }
 
     @inline(__always) var reference: Unmanaged<ValueObject> {
@@ -173,6 +173,12 @@ struct Entry: Equatable {
     var countedByteCount: Int {
         get { valueBase.loadUnaligned(fromByteOffset: 8, as: Int.self) }
         nonmutating set { valueBase.storeBytes(of: newValue, toByteOffset: 8, as: Int.self) }
+    }
+
+    /// ``ValueObject/copyOverhead(keyByteCount:)``, as the partition has counted it.
+    var countedCopyOverhead: Int {
+        get { valueBase.loadUnaligned(fromByteOffset: 16, as: Int.self) }
+        nonmutating set { valueBase.storeBytes(of: newValue, toByteOffset: 16, as: Int.self) }
     }
 
     // MARK: The header

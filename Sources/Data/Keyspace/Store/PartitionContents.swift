@@ -18,6 +18,8 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
     /// Tables that no command can reach and that must still be freed. Their keys may still be in
     /// ``expiries``.
     private var dropped: [SlotTable] = []
+    /// The sum of ``ValueObject/copyOverhead(keyByteCount:)``.
+    var copyOverhead = 0
     var pins = EntryPins()
     /// Frees large values. Nil: the thread that removes them does.
     var lazyFree: LazyFree?
@@ -102,7 +104,8 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
         if entry.isObject { freeObject(entry) } else { pins.free(entry) }
     }
 
-    private func freeObject(_ entry: Entry) {
+    private mutating func freeObject(_ entry: Entry) {
+        copyOverhead -= entry.countedCopyOverhead
         guard entry.countedByteCount > 256 << 10, let lazyFree else { return entry.free() }
         // Nothing else changes the object.
         nonisolated(unsafe) let object = entry.reference

@@ -89,9 +89,12 @@ extension StorePartition {
         noteChange(of: entry)
         if entry.type == .hash { indexExpiries(of: entry) }
         guard entry.isObject else { return }
-        let byteCount = entry.reference._withUnsafeGuaranteedRef { $0.byteCount }
+        let (byteCount, overhead) = entry.reference._withUnsafeGuaranteedRef {
+            ($0.byteCount, $0.copyOverhead(keyByteCount: entry.keyCount))
+        }
+        contents.copyOverhead &+= overhead &- entry.countedCopyOverhead
         contents.entryGrew(at: place(of: entry), by: byteCount &- entry.countedByteCount)
-        entry.countedByteCount = byteCount
+        (entry.countedByteCount, entry.countedCopyOverhead) = (byteCount, overhead)
     }
 
     /// Removes the entry from its table and the expiry queue, and frees it. The effect of the

@@ -13,6 +13,9 @@ class ValueObject {
     /// The reply to `OBJECT ENCODING`.
     var encoding: StaticString { preconditionFailure("a subclass has the encoding") }
 
+    /// An estimate of the bytes that the commands of a copy have beyond ``byteCount``. O(1).
+    func copyOverhead(keyByteCount: Int) -> Int { 8 * count }
+
     func copy() -> ValueObject { preconditionFailure("a subclass makes the copy") }
 
     /// Calls ``ValueOutput/begin(_:count:firstExpiry:)``, and returns the value as it is now.

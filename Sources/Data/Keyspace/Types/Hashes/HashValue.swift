@@ -47,6 +47,11 @@ final class HashObject: ValueObject {
     override var byteCount: Int { fields.byteCount + (expiries?.byteCount ?? 0) + 160 }
     override var encoding: StaticString { "hashtable" }
 
+    /// Each field that expires has an `HPEXPIREAT` of its own.
+    override func copyOverhead(keyByteCount: Int) -> Int {
+        16 * count + (expiries?.count ?? 0) * (64 + keyByteCount)
+    }
+
     override func copy() -> ValueObject { HashObject(fields, expiries: expiries) }
 
     override func snapshot(for output: ValueOutput) -> any ValueSnapshot {

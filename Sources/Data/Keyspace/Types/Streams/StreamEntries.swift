@@ -24,6 +24,10 @@ struct StreamEntries {
     private(set) var chunks = PagedList<StreamChunk>()
     private(set) var count = 0
     private var packedByteCount = 0
+    /// The bytes that the shared names of the last chunk add to each `XADD` of a copy.
+    private var namesByteCount = 0
+    /// The mean of that number over the entries.
+    private(set) var meanNamesByteCount = 0.0
 
     /// An array and the allocator add 48 bytes to a chunk.
     var byteCount: Int { chunks.byteCount + chunks.count * 48 + packedByteCount }
@@ -125,6 +129,7 @@ struct StreamEntries {
             // The chunks of a stream tend to have the same size.
             capacity = min(chunks[last].packedByteCount * 33 / 32, StreamChunk.byteLimit)
         }
+        namesByteCount = names.reduce(0) { $0 + $1.count + 16 }
         let chunk = StreamChunk(base: id, names: names, capacity: capacity)
         packedByteCount += chunk.packedByteCount
         chunks.append(chunk)
@@ -139,6 +144,7 @@ struct StreamEntries {
         chunks[last].append(id, body: body, hasNames: hasNames)
         packedByteCount += chunks[last].packedByteCount
         count += 1
+        meanNamesByteCount += (Double(namesByteCount) - meanNamesByteCount) / Double(count)
     }
 
     /// See ``StreamChunk/adoptSize(ofNode:entryCount:lastID:)``.

@@ -13,7 +13,7 @@ struct StreamValue {
     /// The number of entries that the stream ever had.
     var entriesAdded: UInt64 = 0
     private(set) var groups = PagedList<ConsumerGroup>()
-    private var groupByteCount = 0
+    private(set) var groupByteCount = 0
 
     var byteCount: Int { entries.byteCount + groups.byteCount + groupByteCount }
 
@@ -121,6 +121,11 @@ final class StreamObject: ValueObject {
     override var count: Int { value.entries.count }
     override var byteCount: Int { 32 + MemoryLayout<StreamValue>.size + value.byteCount }
     override var encoding: StaticString { "stream" }
+
+    /// Each entry has an `XADD` of its own. A pending entry takes about twice its memory.
+    override func copyOverhead(keyByteCount: Int) -> Int {
+        count * (56 + keyByteCount + Int(value.entries.meanNamesByteCount)) + value.groupByteCount
+    }
 
     override func copy() -> ValueObject { StreamObject(value) }
 
