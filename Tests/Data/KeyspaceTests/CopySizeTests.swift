@@ -10,7 +10,8 @@ import Testing
         "XADD KEY 1700000000000-N temperature 1 humidity 2 pressure 3",
     ])
     func `a copy of many short elements is not larger than its estimate`(template: String) {
-        let (store, key) = (StoreHarness(), "a:key:that:is:longer:than:its:elements")
+        let store = StoreHarness()
+        let key = "a:key:that:is:longer:than:its:elements"
         let empty = store.keyspace.copyByteCount
         for number in 1...2_000 {
             let words = template.split(separator: " ").map { word in
