@@ -1,6 +1,7 @@
 """The measurements of Tests/Benchmarks/datatypes, which installs what they need."""
 
 import contextlib
+import math
 import os
 import random
 import re
@@ -94,27 +95,29 @@ ROWS = {
 
 
 def bytes_per_element(started, requests, count):
-    """By the name of the server."""
-    for _, port in started:
-        # The first requests make buffers, and bring code into memory.
-        load(port, [*requests[:1_000], [b"FLUSHALL"]])
-    time.sleep(REST_SECONDS)
-    before = [resident_mb(server.process.pid) for server, _ in started]
-    for _, port in started:
-        load(port, requests)
-    time.sleep(REST_SECONDS)
-    return {server.name: (resident_mb(server.process.pid) - empty) * 1e6 / count
-            for (server, _), empty in zip(started, before)}
+    """The growth by the second half of the requests, by the name of the server.
+
+    An empty server is no baseline: it has free memory from its start, which it uses or returns.
+    """
+    resident = []
+    for half in (requests[:len(requests) // 2], requests[len(requests) // 2:]):
+        for _, port in started:
+            load(port, half)
+        time.sleep(REST_SECONDS)
+        resident.append([resident_mb(server.process.pid) for server, _ in started])
+    # Few elements may fit into free memory. That is no result.
+    return {server.name: (after - before) * 1e6 / count if after > before else math.nan
+            for (server, _), before, after in zip(started, *resident)}
 
 
 def measure_memory(arguments, table, directory, scale):
     count = ELEMENTS // scale
     for what, make in ROWS.items():
-        requests, results = list(make(count)), {}
+        requests, results = list(make(2 * count)), {}
         for _ in range(arguments.rounds):
             with servers(arguments.program, directory) as started:
                 for name, size in bytes_per_element(started, requests, count).items():
-                    results.setdefault(name, []).append(max(size, 0.1))
+                    results.setdefault(name, []).append(size)
         medians = {name: statistics.median(sizes) for name, sizes in results.items()}
         report(f"{what}: " + ", ".join(f"{name} {size:.1f}" for name, size in medians.items()))
         ours = results.pop("ember-node")
