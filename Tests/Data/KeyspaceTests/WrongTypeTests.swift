@@ -1,18 +1,10 @@
-import EmberCluster
-@testable import Keyspace
-import RESPCodec
 import Testing
 
-/// Commands of strings on a key that holds something else. No command makes such a key yet, so the
-/// test marks a string as a hash.
+/// Commands of strings on a key that holds something else.
 @Suite struct WrongTypeTests {
     private func reply(to words: [String]) -> String {
         let store = StoreHarness(partitionCount: 1)
-        _ = store.send("SET", "k", "1")
-        store.keyspace.partitions.withPartition(0) { partition in
-            let key = Array("k".utf8)
-            key.withUnsafeBytes { partition.find($0, in: keySlot("k"), now: 0).entry!.type = .hash }
-        }
+        _ = store.send("HSET", "k", "f", "1")
         return store.send(words)
     }
 

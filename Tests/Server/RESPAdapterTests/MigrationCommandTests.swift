@@ -193,7 +193,7 @@ import Testing
                 + "$16\r\nnetwork-bytes-in\r\n:\(metrics[2])\r\n"
                 + "$17\r\nnetwork-bytes-out\r\n:\(metrics[3])\r\n"
         }
-        let (bar, foo) = (entry(5_061, 2, 160, 61, 10), entry(12_182, 1, 112, 29, 5))
+        let (bar, foo) = (entry(5_061, 2, 128, 61, 10), entry(12_182, 1, 96, 29, 5))
         try await withNode { _, client in
             try await client.expect("SET", "bar", "1", is: "+OK\r\n")
             try await client.expect("SET", "{bar}2", "1", is: "+OK\r\n")

@@ -20,6 +20,11 @@ import Testing
         .filter { !$0.flags.contains(.noAuth) }
         .map { spec in
             let name = spec.fullName.split(separator: "|").map(String.init)
+            // The keys of these stand behind a keyword.
+            if name == ["xread"] { return (spec, name + ["STREAMS", "1", "1"]) }
+            if name == ["xreadgroup"] {
+                return (spec, name + ["GROUP", "1", "1", "STREAMS", "1", "1"])
+            }
             return (spec, name + repeatElement("1", count: max(0, abs(spec.arity) - name.count)))
         }
 

@@ -53,13 +53,14 @@ struct SlotTraffic {
             let first = Average(total: elapsed == nil ? nil : 0)
             averages = Array(repeating: first, count: slotCount)
         }
+        let seconds = elapsed.map { $0 / .seconds(1) }
+        let share = Float(min(1, (elapsed ?? .zero) / Self.span))
         for place in averages.indices {
             let (before, after) = (averages[place].total, total(place))
             averages[place].total = after
-            guard let elapsed, let before else { continue }
-            let share = Float(min(1, elapsed / Self.span))
+            guard let seconds, let before else { continue }
             let bytes = Double(after >= before ? after - before : after)
-            let rate = Float(bytes / (elapsed / .seconds(1)))
+            let rate = Float(bytes / seconds)
             averages[place].rate += (rate - averages[place].rate) * share
             averages[place].coverage += (1 - averages[place].coverage) * share
         }
