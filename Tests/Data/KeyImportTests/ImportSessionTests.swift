@@ -1,4 +1,5 @@
 import EmberCluster
+import Keyspace
 import Testing
 
 @testable import KeyImport
@@ -71,6 +72,23 @@ import Testing
         #expect(try writer.next() == nil)
         #expect(try writer.takeRequests().isEmpty)
         #expect(writer.reset("closed").count == 1)
+    }
+
+    @Test func `an error that follows from a refused piece does not end the import`() throws {
+        let value = [UInt8](repeating: 120, count: 200_000)
+        let payload = value.withUnsafeBytes { ValuePayload.dump($0) }
+        var writer = KeyWriter(to: NodeID(high: 1, middle: 0, low: 0))
+        writer.write(ImportedKey([1], payload: payload))
+        writer.receive(Array("+OK\r\n:0\r\n".utf8))
+        #expect(try writer.next() == nil)
+        _ = try writer.takeRequests()
+        // The replies to DEL, APPEND and PERSIST.
+        writer.receive(Array("-TRYAGAIN later\r\n-ERR too long\r\n:0\r\n".utf8))
+        guard case .returned(_, let reason)? = try writer.next() else {
+            Issue.record("the key was not returned")
+            return
+        }
+        #expect(reason == "TRYAGAIN later")
     }
 
     @Test func `a file that ends too early is damaged`() throws {

@@ -178,7 +178,8 @@ struct KeyWriter {
                 return .returned(key, reason: reason)
             case .piece(let number, let byteCount)?:
                 _ = asked.popFirst()
-                let refusal = try Self.refusal(in: reply)
+                // A piece that follows a refused one may get any error.
+                let refusal = try large.hasFailed ? nil : Self.refusal(in: reply)
                 if large.answer(of: number, byteCount: byteCount, refusal) { return .advanced }
             case .forward(let command)?:
                 parts.append(reply)

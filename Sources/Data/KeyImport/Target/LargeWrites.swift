@@ -22,6 +22,9 @@ struct LargeWrites {
     /// The most commands that it has taken of values which then failed, since the last success.
     private var failedCount = 0
 
+    /// Whether the primary has refused a piece of the value that is being answered.
+    var hasFailed: Bool { failure != nil }
+
     var hasRoom: Bool { pendingByteCount < Self.pendingByteLimit }
 
     /// Whether the next key to send goes in pieces.
