@@ -47,6 +47,9 @@ final class ValueOutput {
         self.seed = seed
     }
 
+    /// The bytes of the key that each command repeats; 0 in the other forms.
+    var keyByteCount: Int { key.count }
+
     /// How much was written or hashed since the last ``take()``.
     var pendingByteCount: Int {
         bytes.count + commands.count + arguments.byteCount + hashedByteCount

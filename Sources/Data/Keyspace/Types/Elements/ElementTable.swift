@@ -22,7 +22,7 @@ struct ElementTable {
     private static let mergeLimit = 16
     /// The first write after a copy duplicates this many buckets: some 20 KiB.
     private static let bucketsPerPage = 64
-    /// ``drain(_:)`` hands out about this many bytes a call.
+    /// ``drain(overhead:_:)`` hands out about this many bytes a call.
     private static let drainByteLimit = 32 << 10
 
     /// The result of a search. It is valid until the table changes.
@@ -161,8 +161,10 @@ struct ElementTable {
     /// Hands out some elements and releases their pages. After the first call, the table is good
     /// for nothing but further calls.
     ///
+    /// - Parameter overhead: The bytes that `body` may write beside each element.
     /// - Returns: Whether elements are left.
     mutating func drain(
+        overhead: Int = 0,
         _ body: (_ name: UnsafeRawBufferPointer, _ value: UnsafeRawBufferPointer) -> Void
     ) -> Bool {
         var (bytes, visited) = (0, 0)
@@ -170,7 +172,7 @@ struct ElementTable {
             bucketCount -= 1
             visit(bucketCount) { name, value in
                 body(name, value)
-                bytes += name.count + value.count + 1
+                bytes += name.count + value.count + overhead + 1
                 visited += 1
             }
             if bucketCount % Self.bucketsPerPage == 0 { pages.removeLast() }

@@ -64,7 +64,9 @@ final class HashObject: ValueObject {
         let expiries: ExpiryIndex?
 
         mutating func write(to output: ValueOutput) -> Bool {
-            fields.drain { [expiries] in
+            // A field that expires takes two commands, and each repeats the key.
+            let overhead = expiries == nil ? 0 : 2 * output.keyByteCount
+            return fields.drain(overhead: overhead) { [expiries] in
                 output.add(Element($0, value: $1, expiry: expiries?.when($0)))
             }
         }
