@@ -23,8 +23,10 @@ package struct KeyspaceMemory: Hashable, Sendable {
     package fileprivate(set) var expiries = 0
     /// The headers of the keys.
     package fileprivate(set) var headers = 0
+    /// Former values and effects that wait for running copies.
+    package fileprivate(set) var snapshots = 0
 
-    package var overhead: Int { tables + expiries + headers }
+    package var overhead: Int { tables + expiries + headers + snapshots }
     package var dataset: Int { used - overhead }
 }
 
@@ -62,6 +64,7 @@ extension EmbeddedKeyspace {
             sum.tables += $0.contents.tablesByteCount
             sum.expiries += $0.contents.expiries.byteCount
             sum.headers += $0.keyCount * Entry.headerBytes
+            sum.snapshots += $0.snapshots.reduce(0) { $0 + $1.byteCount }
         }
         return sum
     }

@@ -21,7 +21,9 @@ final class MemoryChecker: Checker {
             let steps = KeyStep.steps(of: commands, reply),
             steps.contains(where: { ["SET", "APPEND", "INCR"].contains($0.name) })
         else { return }
-        let used = process.keyspace.bytesUsed()
+        // A running copy keeps the former value and the effect. They count for the next write.
+        let memory = process.keyspace.memory()
+        let used = memory.used - memory.snapshots
         guard used > limit + Self.slack else { return }
         world.fail("W7", "n\(node.index) takes a write with \(used) bytes used of \(limit)")
     }
