@@ -15,7 +15,7 @@ struct ForwardedCommand: Sendable {
     private static let deterministic = Set(
         """
         append bitfield setbit setrange linsert lpop lpush lpushx lrem lset ltrim rpop rpush rpushx
-        sadd srem hdel hmset hpersist hset hsetnx zadd zincrby zpopmax zpopmin zrem zremrangebylex
+        sadd srem hdel hmset hpersist hset hsetnx zadd zincrby zpopmax zpopmin zrem
         zremrangebyrank zremrangebyscore xack xclaim xdel xgroup xsetid
         """.split(whereSeparator: \.isWhitespace).map(String.init))
 

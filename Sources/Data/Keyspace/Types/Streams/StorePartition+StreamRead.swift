@@ -75,6 +75,11 @@ struct StreamReadOptions {
                 return nil
             }
         }
+        // The effect on each stream repeats both names.
+        if let group, (frame[group].count + frame[group + 1].count) * (keys.count - 1) > 16 << 20 {
+            reply.error("ERR the names of group and consumer are too long for so many streams")
+            return nil
+        }
         limit = count > 0 ? Int(count) : call.isRetry ? Self.waiterLimit : .max
     }
 
