@@ -126,6 +126,8 @@ class Commands:
             words += [b"ID", b"%d" % 2**62]
         if name == b"wait" and not may_wait:
             words[2] = b"1"
+        if b"+blocking" in row[2] and name[:1] == b"b" and not may_wait:
+            words[1 if name in (b"blmpop", b"bzmpop") else -1] = b"0.001"
         return words
 
     def burst(self, number, may_wait):

@@ -112,9 +112,12 @@ extension StorePartition {
     ) -> (registers: [UInt8], hasDense: Bool)? {
         var registers = [UInt8](repeating: 0, count: HyperLogLog.registerCount)
         var hasDense = false
+        var seen: Set<UnsafeMutableRawPointer> = []
         for position in 1..<call.arguments.count {
             guard let place = findHyperLogLog(call, position, into: &reply) else { return nil }
-            guard let entry = place.entry, let value = HyperLogLog(entry.value) else { continue }
+            guard let entry = place.entry, let value = HyperLogLog(entry.value),
+                seen.insert(entry.base).inserted
+            else { continue }
             guard value.merge(into: &registers) else {
                 refuseCorrupt(into: &reply)
                 return nil

@@ -210,13 +210,24 @@ extension StorePartition {
             return nil
         }
         var request = Combination(operation: operation, operands: [])
+        var seen: Set<UnsafeMutableRawPointer> = []
+        var repeatedCount = 0
         for position in first..<first + Int(keyCount) {
             let entry = find(call, position).entry
             guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
                 reply.refuseWrongType()
                 return nil
             }
-            request.operands.append(Operand(entry))
+            let operand = Operand(entry)
+            request.operands.append(operand)
+            if keyCount > 2, let entry, !seen.insert(entry.base).inserted {
+                repeatedCount += operand.count
+            }
+        }
+        // Each mention of a key has its own weight, so a short request could take minutes.
+        guard repeatedCount <= 1 << 20 else {
+            reply.error("ERR the repeated keys have too many members; name each once, with WEIGHTS")
+            return nil
         }
         if let error = request.readOptions(frame, from: first + Int(keyCount), for: output) {
             reply.error(error)
