@@ -47,9 +47,9 @@ final class HashObject: ValueObject {
     override var byteCount: Int { fields.byteCount + (expiries?.byteCount ?? 0) + 160 }
     override var encoding: StaticString { "hashtable" }
 
-    /// Each field that expires has an `HPEXPIREAT` of its own.
+    /// Each field that expires has an `HSET` and an `HPEXPIREAT` of its own.
     override func copyOverhead(keyByteCount: Int) -> Int {
-        16 * count + (expiries?.count ?? 0) * (64 + keyByteCount)
+        16 * count + (expiries?.count ?? 0) * (96 + 2 * keyByteCount)
     }
 
     override func copy() -> ValueObject { HashObject(fields, expiries: expiries) }
