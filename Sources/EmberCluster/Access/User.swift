@@ -58,12 +58,12 @@ public struct User: Identifiable, Hashable, Sendable {
     }
 
     /// An import needs no credentials of a client, so it goes on when users change. It may send
-    /// only what it needs, and reads no value.
+    /// writes, since it forwards those of its source, and few other commands.
     package static var importer: User {
         var user = User(name: importName)
         user.isEnabled = true
         user.rules = [
-            "~*", "+restore", "+del", "+exists", "+flushall", "+dbsize", "+info", "+wait",
+            "~*", "+@write", "-migrate", "+exists", "+dbsize", "+info", "+wait",
             "+cluster|getkeysinslot", "+client|setname", "+client|kill",
         ]
         return user
