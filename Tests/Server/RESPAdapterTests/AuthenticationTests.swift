@@ -152,7 +152,11 @@ import Testing
             try await writer.expectInline("AUTH default second", is: wrongPass)
             try await writer.expectInline("AUTH ember-import second", is: ok)
             try await writer.expectInline("DEL k", is: ":0\r\n")
+            // A large value comes in pieces.
+            try await writer.expectInline("APPEND k piece", is: ":5\r\n")
+            try await writer.expectInline("RPUSH list piece", is: ":1\r\n")
             try await writer.expectInline("GET k", begins: "-NOPERM")
+            try await writer.expectInline("MIGRATE h 1 k 0 1", begins: "-NOPERM")
             gate.setImportPasswords(["first"])
             try await writer.waitForClose()
         }
