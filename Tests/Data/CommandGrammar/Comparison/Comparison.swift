@@ -128,7 +128,9 @@ package struct Comparison {
     /// What the other server gets for a request. If these are several, the request is the second.
     private static func steps(for request: Request, answered reply: Reply) -> [Request] {
         // `SORT` of Redis 7.0 reads the `errno` of an earlier command. Parsing a cursor clears it.
-        if request.name.hasPrefix("sort") { return [Request(words: "SSCAN", "none", "0"), request] }
+        if request.name.hasPrefix("sort") {
+            return [Request(words: "SSCAN", "none", "0"), request]
+        }
         // It answers `SPOP` and takes that back. Then it removes the members that ours has chosen,
         // which it must all have.
         guard request.name == "spop", !reply.strings.isEmpty else { return [request] }
