@@ -39,7 +39,7 @@ struct Joiner: Sendable {
     var targetCredentials: UInt64 = 0
     /// Whether the target has confirmed that its keys have all types; nil after a restart.
     var targetHasAllTypes: Bool?
-    /// What the data thread has found in the store after the seal with this nonce.
+    /// The data thread has checked the store's types after the seal with this nonce.
     var keyCheck: (nonce: UInt64, hasOnlyStrings: Bool)?
 
     private static let confirmationLimit = 8

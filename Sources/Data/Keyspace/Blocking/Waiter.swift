@@ -21,7 +21,7 @@ public final class Waiter: @unchecked Sendable {
         case served([UInt8])
     }
 
-    /// What the client waits for. It does not change until the release.
+    /// The blocked command. It does not change until the release.
     package struct Request {
         package let command: CommandID
         package let slot: HashSlot

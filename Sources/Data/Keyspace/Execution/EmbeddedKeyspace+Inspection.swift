@@ -1,4 +1,4 @@
-// What operators ask about stored values. It changes no key, no counter and no access time.
+// Operators inspect stored values here. No key, counter or access time changes.
 
 import EmberCluster
 

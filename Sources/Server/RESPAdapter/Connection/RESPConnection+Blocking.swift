@@ -15,7 +15,7 @@ import NIOCore
 import RESPCodec
 import Synchronization
 
-/// What a connection keeps from its first blocking command on.
+/// A connection keeps this state from its first blocking command on.
 struct BlockingState {
     let waiter: Waiter
     let peer: SocketProbe

@@ -10,14 +10,14 @@ import ShardReplication
 
 /// A blocking command at one process. Confined to the thread that runs the world.
 final class SimWait {
-    /// What the partition asks of a connection, and tells it.
+    /// The waiter's callbacks use this state, on the world's thread only (hence unchecked).
     final class Connection: @unchecked Sendable {
         var isOpen = true
         /// The number of the wake-up among those of its process; nil while the client sleeps.
         var wakeNumber: Int?
     }
 
-    /// Counts the waits and the wake-ups of a process.
+    /// Counts the waits and wake-ups of a process, on the world's thread only (hence unchecked).
     final class Counter: @unchecked Sendable {
         private var last = 0
 

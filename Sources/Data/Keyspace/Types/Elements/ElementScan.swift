@@ -1,4 +1,4 @@
-// What `HSCAN`, `SSCAN` and `ZSCAN` share.
+// `HSCAN`, `SSCAN` and `ZSCAN` share this code.
 
 import RESPCodec
 

@@ -1,4 +1,4 @@
-// What `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER` share.
+// `HRANDFIELD`, `SRANDMEMBER` and `ZRANDMEMBER` share this code.
 
 import RESPCodec
 

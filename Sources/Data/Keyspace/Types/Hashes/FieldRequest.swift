@@ -2,7 +2,7 @@ import RESPCodec
 
 /// The arguments of a command with `FIELDS numfields field …`. The errors are those of Redis 8.
 struct FieldRequest {
-    /// What happens to the expiry times of the fields.
+    /// A command changes the expiry times of its fields in one of these ways.
     enum ExpiryChange: Equatable {
         case keep
         case remove

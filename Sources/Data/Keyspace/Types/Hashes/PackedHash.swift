@@ -5,7 +5,7 @@
 
 /// Reads a packed hash, and says how to change it.
 struct PackedHash {
-    /// What it takes to set a field.
+    /// Setting a field needs one of these changes.
     enum Update {
         /// ``PackedHash/write(_:withExpiry:to:)`` replaces these bytes. They are empty for a new
         /// field.

@@ -4,7 +4,7 @@
 import RESPCodec
 
 extension StorePartition {
-    /// What most of these commands answer for one field.
+    /// Most of these commands answer with one such number for each field.
     private enum FieldStatus: Int {
         case missing = -2
         case persistent = -1

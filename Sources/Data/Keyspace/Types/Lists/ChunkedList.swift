@@ -151,7 +151,7 @@ struct ChunkedList {
         restore(taken + (end == .head ? pieces : pieces.reversed()), at: end)
     }
 
-    /// What becomes of a chunk by a change, in the order of the list.
+    /// A change turns one chunk into these, in the order of the list.
     private func pieces(
         of chunk: ListChunk, replacing range: Range<Int>, with item: UnsafeRawBufferPointer
     ) -> [ListChunk] {

@@ -10,7 +10,7 @@ struct PackedSet {
     /// The first byte of a set of strings.
     private static let strings = 0
 
-    /// What it takes to add a member.
+    /// Adding a member needs one of these changes.
     enum Insertion {
         case present
         /// The member belongs at this offset; see ``PackedSet/Member``.

@@ -1,6 +1,6 @@
 import RESPCodec
 
-/// What `XCLAIM` and `XAUTOCLAIM` do with pending entries, and what they have done so far.
+/// Claims pending entries for `XCLAIM` and `XAUTOCLAIM`, and records the changes so far.
 private struct Claim {
     let consumer: UnsafeRawBufferPointer
     let now: Int64

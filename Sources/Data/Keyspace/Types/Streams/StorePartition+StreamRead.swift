@@ -228,7 +228,7 @@ extension GroupPlace {
     }
 }
 
-/// What `XREADGROUP` does with one stream. Each function returns how many entries it has written.
+/// Reads one stream for `XREADGROUP`. Each function returns how many entries it has written.
 private struct Delivery {
     let options: StreamReadOptions
     let time: Int64
