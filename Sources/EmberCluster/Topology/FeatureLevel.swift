@@ -35,11 +35,14 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// Keys have every data type. Replication streams and the files of keys hold their commands.
     public static let fifth = FeatureLevel(number: 5, release: "0.5.0")
 
+    /// The log holds functions, Redis' settings and jobs on keys. Nodes forward published messages.
+    public static let sixth = FeatureLevel(number: 6, release: "0.6.0")
+
     /// The levels that this version knows, ascending.
-    public static let all = [first, second, third, fourth, fifth]
+    public static let all = [first, second, third, fourth, fifth, sixth]
 
     /// The last of ``all``.
-    public static let highest = fifth
+    public static let highest = sixth
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
         left.number < right.number
