@@ -132,12 +132,23 @@ def ask(port, *words):
 
 def load(port, requests, batch=1_000):
     """Sends requests, which are lists of bytes, in pipelines. None may be refused."""
+    send(port, pipelines(requests, batch))
+
+
+def pipelines(requests, batch=1_000):
+    """The bytes of so many requests at a time."""
     requests = iter(requests)
+    while some := list(itertools.islice(requests, batch)):
+        yield b"".join(
+            b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+            for words in some)
+
+
+def send(port, encoded):
+    """Sends one pipeline after the other. No request may be refused."""
     with socket.create_connection(("127.0.0.1", port), timeout=120) as connection:
-        while some := list(itertools.islice(requests, batch)):
-            connection.sendall(b"".join(
-                b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
-                for words in some) + b"PING\r\n")
+        for pipeline in encoded:
+            connection.sendall(pipeline + b"PING\r\n")
             replies = b"\n"
             while not replies.endswith(b"+PONG\r\n"):
                 if not (more := connection.recv(65_536)):

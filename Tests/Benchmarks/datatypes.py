@@ -9,10 +9,10 @@ import statistics
 import tempfile
 import time
 
-from bench import Server, Trouble, free_ports, load, main, report, resident_mb, run
+from bench import Server, Trouble, free_ports, main, pipelines, report, resident_mb, run, send
 from doors import prepare
 
-ELEMENTS = 1_000_000
+ELEMENTS = 2_000_000
 # We may take so many times the memory of the best peer.
 MEMORY_FACTOR_MAX = 1.15
 # Allocators return memory to the system after a while.
@@ -57,16 +57,19 @@ def text():
     return b"x%015x" % random.getrandbits(60)
 
 
+def elements(element, count):
+    return [word for index in range(count) for word in element(index)]
+
+
 def large(command, element):
-    """One key with all elements."""
-    return lambda count: ([command, b"large", *element(index)] for index in range(count))
+    """One key with all elements, a hundred in a request."""
+    return lambda count: (
+        [command, b"large", *elements(element, 100)] for _ in range(count // 100))
 
 
 def tens(command, element):
     """Keys with ten elements each."""
-    return lambda count: (
-        [command, text(), *(word for index in range(10) for word in element(index))]
-        for _ in range(count // 10))
+    return lambda count: ([command, text(), *elements(element, 10)] for _ in range(count // 10))
 
 
 def field(_):
@@ -81,28 +84,33 @@ def scored(index):
     return b"%d" % index, text()
 
 
+def scored_at_random(_):
+    return scored(random.getrandbits(30))
+
+
 ROWS = {
     "string key": lambda count: ([b"SET", text(), text()] for _ in range(count)),
     "field of a large hash": large(b"HSET", field),
     "member of a large set": large(b"SADD", member),
-    "member of a large sorted set": large(b"ZADD", scored),
+    "member of a large sorted set": large(b"ZADD", scored_at_random),
     "field of a hash of ten": tens(b"HSET", field),
     "member of a set of ten": tens(b"SADD", member),
     "member of a sorted set of ten": tens(b"ZADD", scored),
     "list item": large(b"RPUSH", member),
-    "stream entry": large(b"XADD", lambda _: (b"*", b"field:0123456789", text())),
+    "stream entry": lambda count: (
+        [b"XADD", b"large", b"*", b"field:0123456789", text()] for _ in range(count)),
 }
 
 
-def bytes_per_element(started, requests, count):
+def bytes_per_element(started, halves, count):
     """The growth by the second half of the requests, by the name of the server.
 
     An empty server is no baseline: it has free memory from its start, which it uses or returns.
     """
     resident = []
-    for half in (requests[:len(requests) // 2], requests[len(requests) // 2:]):
+    for half in halves:
         for _, port in started:
-            load(port, half)
+            send(port, half)
         time.sleep(REST_SECONDS)
         resident.append([resident_mb(server.process.pid) for server, _ in started])
     # Few elements may fit into free memory. That is no result.
@@ -113,10 +121,10 @@ def bytes_per_element(started, requests, count):
 def measure_memory(arguments, table, directory, scale):
     count = ELEMENTS // scale
     for what, make in ROWS.items():
-        requests, results = list(make(2 * count)), {}
+        halves, results = [list(pipelines(make(count), batch=100)) for _ in range(2)], {}
         for _ in range(arguments.rounds):
             with servers(arguments.program, directory) as started:
-                for name, size in bytes_per_element(started, requests, count).items():
+                for name, size in bytes_per_element(started, halves, count).items():
                     results.setdefault(name, []).append(size)
         medians = {name: statistics.median(sizes) for name, sizes in results.items()}
         report(f"{what}: " + ", ".join(f"{name} {size:.1f}" for name, size in medians.items()))
