@@ -124,6 +124,8 @@ enum ConnectionCommands {
     private static func setVersion(
         _ version: RESPVersion, _ request: Request, _ client: Client, _ reply: inout ReplyWriter
     ) {
+        request.sender.pushes.setVersion(version)
+        client.movePushes(into: &reply)
         client.options.version = version
         reply.version = version
         request.sender.details.withLock { $0.version = version.rawValue }

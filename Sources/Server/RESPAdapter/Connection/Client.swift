@@ -105,6 +105,9 @@ struct Client {
         connection.setBlocked(state.pointee.wait != nil)
     }
 
+    /// See ``RESPConnection/movePushes(into:)``.
+    func movePushes(into reply: inout ReplyWriter) { connection.movePushes(into: &reply) }
+
     /// The connection closes when all replies are written.
     func close() { state.pointee.phase = .closing }
 

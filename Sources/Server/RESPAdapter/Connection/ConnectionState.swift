@@ -50,6 +50,7 @@ struct ConnectionState: ~Copyable {
     var heldInput = MemoryShare()
     /// Large replies that the client has not read.
     var unreadOutput = MemoryShare()
+    var unreadPushes = UnreadPushes()
     /// A large request that has not arrived whole.
     var incompleteInput = MemoryShare()
     /// Queued commands and watches.

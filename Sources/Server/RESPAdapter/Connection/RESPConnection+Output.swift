@@ -73,7 +73,7 @@ extension RESPConnection {
     /// Replies that depend on no key leave at once, so that `PING` is answered while replicas are
     /// slow.
     @inline(never)
-    private func writeOrHold(_ output: ByteBuffer, _ context: ChannelHandlerContext) {
+    func writeOrHold(_ output: ByteBuffer, _ context: ChannelHandlerContext) {
         defer { thread.state.pointee.dependsOnKeys = false }
         guard thread.state.pointee.dependsOnKeys || state.pointee.heldReplies > 0 else {
             return socket.write(output)

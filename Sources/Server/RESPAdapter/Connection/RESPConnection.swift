@@ -53,6 +53,7 @@ final class RESPConnection: ChannelInboundHandler {
 
     func handlerAdded(context: ChannelHandlerContext) {
         state.pointee.context = context
+        thread.pushes.add(self)
         renewLogin()
     }
 
@@ -65,6 +66,7 @@ final class RESPConnection: ChannelInboundHandler {
         endLateCall(with: nil)
         endLimits()
         Client(self).endSession()
+        thread.pushes.remove(self)
         server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.
         state.pointee.backlog = ByteBuffer()
@@ -203,6 +205,7 @@ final class RESPConnection: ChannelInboundHandler {
         thread.state.pointee.gate.isClientTLS = state.pointee.isTLS
         state.pointee.isBusy = true
         state.pointee.isBehind = false
+        if !info.pushes.isEmpty { writePushes(context) }
         let start = thread.state.pointee.gate.refreshedAt.nanoseconds
         let end = Instant(nanoseconds: start &+ Self.turnNanoseconds)
         while true {

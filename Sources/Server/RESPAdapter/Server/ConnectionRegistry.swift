@@ -23,6 +23,7 @@ final class ClientInfo: Sendable {
     let channel: any Channel
     let isTLS: Bool
     let details = Mutex(Details())
+    let pushes: PushBuffer
     /// Nanoseconds on the lease clock; written once per batch.
     private let activeAt: Atomic<Int64>
     /// Number of queued commands; -1 outside of a transaction.
@@ -35,6 +36,7 @@ final class ClientInfo: Sendable {
         self.id = id
         self.channel = channel
         self.isTLS = isTLS
+        pushes = PushBuffer(id: id)
         since = now
         address = Self.text(channel.remoteAddress)
         localAddress = Self.text(channel.localAddress)

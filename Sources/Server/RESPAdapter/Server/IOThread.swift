@@ -88,6 +88,7 @@ final class IOThread: @unchecked Sendable {
     let state: UnsafeMutablePointer<State>
     let waits: WaitQueues
     let held: HeldOutput
+    let pushes: PushQueue
     private let server: ServerContext
 
     init(_ server: ServerContext, on eventLoop: any EventLoop) {
@@ -100,6 +101,7 @@ final class IOThread: @unchecked Sendable {
         state.pointee.reply.byteLimit =
             server.settings.outputPauseBytes + server.settings.replyByteLimit
         waits = WaitQueues(server, on: eventLoop, state: state)
+        pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)
         let held = HeldOutput(server, on: eventLoop, executor: executor, state: state)
         self.held = held
         server.serving.effects.onRelease { [weak held] in held?.wake() }

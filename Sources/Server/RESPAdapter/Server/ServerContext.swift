@@ -23,6 +23,7 @@ final class ServerContext: Sendable {
     let slowLog: SlowLog
     let latency: LatencyMonitor
     let pause = ClientPause()
+    let pushLimits: PushLimits
     /// Held while one `CONFIG SET` applies its values.
     let configChanges = Mutex(())
     /// `CONFIG GET` shows it, and nothing else reads it.
@@ -60,6 +61,7 @@ final class ServerContext: Sendable {
         persistence = service.persistence
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
+        pushLimits = PushLimits(settings)
         access = ServerAccess(service.published.access)
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }

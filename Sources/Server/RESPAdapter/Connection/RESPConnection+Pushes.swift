@@ -1,0 +1,89 @@
+// The way of pushes: from the connection's `PushBuffer` to the socket, between two replies.
+
+import EmberCluster
+import HostSystem
+import Logging
+import NIOCore
+import RESPCodec
+import Synchronization
+
+/// The pushes that a client has not read.
+struct UnreadPushes {
+    /// An upper bound: replies may lie between them.
+    var byteCount = 0
+    /// Since when the client is above the soft limit.
+    var softSince: Instant?
+}
+
+extension RESPConnection {
+    /// Writes and flushes the pushes. Call it only between two batches.
+    func flushPushes() {
+        guard let context = state.pointee.context else { return }
+        writePushes(context)
+        endTurn()
+        if state.pointee.context != nil { limitUnreadPushes(context) }
+    }
+
+    /// Hands the pushes to NIO, or holds them behind held replies.
+    @inline(never)
+    func writePushes(_ context: ChannelHandlerContext) {
+        takePushes { bytes in
+            countOutput(bytes.readableBytes)
+            if state.pointee.heldReplies > 0 {
+                writeOrHold(bytes, context)
+            } else {
+                socket.write(bytes)
+            }
+        }
+    }
+
+    /// Puts the pushes before the reply of the present command, which changes how the client reads
+    /// them. Inside the reply of `EXEC` there is no place for them.
+    func movePushes(into reply: inout ReplyWriter) {
+        guard !info.pushes.isEmpty, !state.pointee.isInExec else { return }
+        takePushes { bytes in bytes.withUnsafeReadableBytes { reply.raw($0) } }
+    }
+
+    private func takePushes(_ write: (ByteBuffer) -> Void) {
+        let batch = info.pushes.take()
+        guard state.pointee.phase != .closing else { return }
+        guard !batch.hasOverflowed else { return cutOffReader(unread: batch.byteCount) }
+        state.pointee.unreadPushes.byteCount += batch.byteCount
+        batch.forEach(write)
+    }
+
+    private func limitUnreadPushes(_ context: ChannelHandlerContext) {
+        let queued =
+            socket.isQueueing
+            ? (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0 : 0
+        let unread = min(
+            state.pointee.unreadPushes.byteCount, queued + state.pointee.heldReplyBytes)
+        let since = state.pointee.unreadPushes.softSince
+        state.pointee.unreadPushes = UnreadPushes(byteCount: unread)
+        guard unread > 0 else { return }
+        let limits = server.pushLimits
+        let isCrowding =
+            unread > server.settings.outputPauseBytes
+            && server.unreadBytes.load(ordering: .relaxed) > server.settings.totalHeldInputLimit
+        guard limits.admits(unread), !isCrowding else { return cutOffReader(unread: unread) }
+        let soft = limits.softBytes.load(ordering: .relaxed)
+        guard soft > 0, unread >= soft else { return }
+        let now = NodeClock.now()
+        state.pointee.unreadPushes.softSince = since ?? now
+        let seconds = (since ?? now).duration(to: now).components.seconds
+        if seconds > limits.softSeconds.load(ordering: .relaxed) { cutOffReader(unread: unread) }
+    }
+
+    private func cutOffReader(unread: Int) {
+        state.pointee.phase = .closing
+        server.pushLimits.disconnections.wrappingAdd(1, ordering: .relaxed)
+        server.logger.warning(
+            "connection closed: the client does not read its messages",
+            metadata: [
+                "client": "\(info.address)", "name": "\(info.details.withLock { $0.name })",
+                "unread_bytes": .stringConvertible(unread),
+            ])
+        // A command of this connection may be running.
+        thread.eventLoop.execute { [channel = info.channel] in channel.close(promise: nil) }
+    }
+}

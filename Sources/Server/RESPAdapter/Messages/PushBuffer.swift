@@ -1,0 +1,126 @@
+import NIOCore
+import RESPCodec
+import Synchronization
+
+/// The bytes that wait for a connection and answer none of its requests: messages, invalidations
+/// and the lines of `MONITOR`.
+///
+/// Any thread may append, also under a lock of its own. The I/O thread of the connection writes the
+/// bytes in their order, behind all replies that it has composed and never inside one. Bytes that
+/// were appended before a request arrived leave before its reply. `CLIENT REPLY` drops none.
+///
+/// Owner: the mutex.
+final class PushBuffer: Sendable {
+    /// The content, as the I/O thread takes it.
+    struct Batch {
+        /// They come before ``tail``, and other connections may share them.
+        fileprivate(set) var chunks: [ByteBuffer] = []
+        fileprivate(set) var tail = ByteBuffer()
+        fileprivate(set) var byteCount = 0
+        /// Whether bytes were dropped at a limit. The connection must close then.
+        fileprivate(set) var hasOverflowed = false
+
+        func forEach(_ body: (ByteBuffer) -> Void) {
+            for chunk in chunks { body(chunk) }
+            if tail.readableBytes > 0 { body(tail) }
+        }
+    }
+
+    private struct State {
+        var batch = Batch()
+        var version = RESPVersion.two
+        /// Nil unless the connection is open.
+        var queue: PushQueue?
+        /// The limits are checked when the batch has this size.
+        var nextCheck = checkInterval
+        var copiedByteCount = 0
+        var share = MemoryShare()
+    }
+
+    /// The limits are checked after so many bytes, so that a small push touches no shared counter.
+    private static let checkInterval = 16 << 10
+
+    private let id: UInt64
+    private let state = Mutex(State())
+    private let isDue = Atomic<Bool>(false)
+
+    init(id: UInt64) { self.id = id }
+
+    // MARK: Any thread
+
+    /// The protocol that the client speaks.
+    var version: RESPVersion { state.withLock { $0.version } }
+
+    /// Appends whole RESP values as they are. A closed connection drops them.
+    func append(_ bytes: UnsafeRawBufferPointer) {
+        append(byteCount: bytes.count) { state in
+            state.batch.tail.writeBytes(bytes)
+            state.copiedByteCount &+= bytes.count
+        }
+    }
+
+    /// Appends the form that fits the client's protocol.
+    func append(_ message: inout PushMessage) {
+        append(byteCount: message.byteCount) { state in
+            guard message.isLarge else {
+                state.copiedByteCount &+= message.write(as: state.version, to: &state.batch.tail)
+                return
+            }
+            if state.batch.tail.readableBytes > 0 { state.batch.chunks.append(state.batch.tail) }
+            state.batch.tail = ByteBuffer()
+            state.batch.chunks.append(message.bytes(as: state.version))
+        }
+    }
+
+    @inline(__always)
+    private func append(byteCount: Int, _ write: (inout State) -> Void) {
+        state.withLock { state in
+            guard state.queue != nil, !state.batch.hasOverflowed, byteCount > 0 else { return }
+            if state.batch.byteCount == 0 {
+                isDue.store(true, ordering: .releasing)
+                state.queue?.schedule(id)
+            }
+            write(&state)
+            state.batch.byteCount &+= byteCount
+            if state.batch.byteCount >= state.nextCheck { Self.checkLimits(&state) }
+        }
+    }
+
+    @inline(never)
+    private static func checkLimits(_ state: inout State) {
+        guard let limits = state.queue?.limits else { return }
+        state.nextCheck = state.batch.byteCount + checkInterval
+        state.share.update(to: state.copiedByteCount, in: limits.bufferedBytes)
+        guard !limits.admitsBuffer(of: state.batch.byteCount) else { return }
+        state.batch = Batch(byteCount: state.batch.byteCount, hasOverflowed: true)
+        state.share.update(to: 0, in: limits.bufferedBytes)
+    }
+
+    // MARK: The I/O thread of the connection
+
+    var isEmpty: Bool { !isDue.load(ordering: .acquiring) }
+
+    func open(on queue: PushQueue) { state.withLock { $0.queue = queue } }
+
+    func close() {
+        state.withLock { state in
+            _ = take(from: &state)
+            state.queue = nil
+        }
+    }
+
+    func setVersion(_ version: RESPVersion) { state.withLock { $0.version = version } }
+
+    func take() -> Batch { state.withLock { take(from: &$0) } }
+
+    private func take(from state: inout State) -> Batch {
+        if state.share.bytes > 0, let limits = state.queue?.limits {
+            state.share.update(to: 0, in: limits.bufferedBytes)
+        }
+        isDue.store(false, ordering: .relaxed)
+        (state.copiedByteCount, state.nextCheck) = (0, Self.checkInterval)
+        let batch = state.batch
+        state.batch = Batch()
+        return batch
+    }
+}

@@ -1,0 +1,62 @@
+import EmberCluster
+import HostSystem
+import NIOCore
+import Synchronization
+
+/// The connections of one I/O thread whose ``PushBuffer`` has bytes. The thread is woken once for
+/// all of them, and writes once to each.
+///
+/// Owner: the event loop (hence unchecked). Only ``schedule(_:)`` runs on other threads.
+final class PushQueue: @unchecked Sendable {
+    /// A round of writes to so many connections takes much longer than a `PUBLISH`. The next round
+    /// then waits as long as this one took, so that each write carries more messages.
+    private static let wideRoundCount = 16
+    /// The longest such wait. Lower: more writes under load. Higher: messages wait longer.
+    private static let pauseMax = Duration.milliseconds(1)
+
+    let limits: PushLimits
+    private let eventLoop: any EventLoop
+    private let executor: EventLoopExecutor
+    private let due = Mutex<[UInt64]>([])
+    private var connections: [UInt64: RESPConnection] = [:]
+    private var nextRound = Instant.zero
+
+    init(_ limits: PushLimits, on eventLoop: any EventLoop, executor: EventLoopExecutor) {
+        (self.limits, self.eventLoop, self.executor) = (limits, eventLoop, executor)
+    }
+
+    func add(_ connection: RESPConnection) {
+        connections[connection.info.id] = connection
+        connection.info.pushes.open(on: self)
+    }
+
+    func remove(_ connection: RESPConnection) {
+        connection.info.pushes.close()
+        connections[connection.info.id] = nil
+    }
+
+    /// The buffer of this connection has got its first bytes.
+    func schedule(_ id: UInt64) {
+        let isFirst = due.withLock { due in
+            due.append(id)
+            return due.count == 1
+        }
+        if isFirst { executor.execute { self.writeWhenDue() } }
+    }
+
+    private func writeWhenDue() {
+        let delay = NodeClock.now().duration(to: nextRound).wholeNanoseconds
+        guard delay > 0 else { return writeAll() }
+        eventLoop.assumeIsolated().scheduleTask(in: .nanoseconds(delay)) { self.writeAll() }
+    }
+
+    private func writeAll() {
+        var ids: [UInt64] = []
+        due.withLock { swap(&$0, &ids) }
+        let start = NodeClock.now()
+        for id in ids { connections[id]?.flushPushes() }
+        guard ids.count >= Self.wideRoundCount else { return }
+        let end = NodeClock.now()
+        nextRound = end.advanced(by: min(start.duration(to: end), Self.pauseMax))
+    }
+}
