@@ -6,6 +6,7 @@ extension ClusterCommand {
         return switch action {
         case .audit: .fourth
         case .automate(.skip(let skipped)) where skipped.cause == .processEnded: .third
+        case .configure(let change) where !change.parameters.isEmpty: .sixth
         case .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:
             .second

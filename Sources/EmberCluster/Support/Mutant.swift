@@ -114,6 +114,13 @@ public enum Mutant: String, CaseIterable, Sendable {
     case watchIgnored = "D12-watch-ignored"
     case memoryLimitIgnored = "D11-memory-limit-ignored"
 
+    // Eviction.
+    case evictionNotPropagated = "D12-eviction-not-propagated"
+    case evictionIgnoresRouting = "D12-eviction-ignores-routing"
+    case persistentKeyEvicted = "D12-persistent-key-evicted"
+    case replicaEvicts = "D12-replica-evicts"
+    case arrivalsEvictNothing = "D7-arrivals-evict-nothing"
+
     // Open slots.
     case replyBeforeSecured = "D7-reply-before-secured"
     case duplicatesForgotten = "D7-duplicates-forgotten"

@@ -32,6 +32,10 @@ public struct ClusterSettings: Hashable, Sendable {
     /// not take over by itself. Default 10 s. Higher: more writes can be lost. Lower: a slow
     /// replica leaves its shard without a successor.
     public var lagMax = Duration.seconds(10)
+    /// Parameters of Redis' `CONFIG SET` that hold for every node, by name. The log does not know
+    /// their meaning: a node checks them before it proposes them. They need
+    /// ``FeatureLevel/sixth``.
+    public var parameters: [String: String] = [:]
     /// Index of the entry that changed them last; 0: none has.
     public var revision: Revision = 0
 
@@ -39,6 +43,10 @@ public struct ClusterSettings: Hashable, Sendable {
     public static let replicaMigrationBarrierRange = 1...255
     /// In milliseconds. Replicas report ten times a second, and lag by that much without any fault.
     public static let lagMaxRange: ClosedRange<Int64> = 1_000...3_600_000
+    /// Redis has about 190 parameters, and only some of them can change here.
+    public static let parameterLimit = 256
+    /// For the name and for the value of a parameter, in bytes of UTF-8.
+    public static let parameterByteLimit = 256
 
     /// The defaults of a new cluster.
     public init() {}
@@ -61,12 +69,15 @@ public struct SettingsChange: Hashable, Sendable {
     public var replicaMigrationBarrier: Int?
     /// Within ``ClusterSettings/lagMaxRange``, in whole milliseconds.
     public var lagMax: Duration?
+    /// See ``ClusterSettings/parameters``. A nil value removes the parameter.
+    public var parameters: [String: String?]
 
     /// Checks nothing. ``ClusterCommand/configure(_:)`` is refused if a value is out of its range.
     public init(
         durability: ClusterSettings.Durability? = nil,
         withoutReplicas: ClusterSettings.WithoutReplicas? = nil, failsOver: Bool? = nil,
-        migratesReplicas: Bool? = nil, replicaMigrationBarrier: Int? = nil, lagMax: Duration? = nil
+        migratesReplicas: Bool? = nil, replicaMigrationBarrier: Int? = nil, lagMax: Duration? = nil,
+        parameters: [String: String?] = [:]
     ) {
         self.durability = durability
         self.withoutReplicas = withoutReplicas
@@ -74,6 +85,7 @@ public struct SettingsChange: Hashable, Sendable {
         self.migratesReplicas = migratesReplicas
         self.replicaMigrationBarrier = replicaMigrationBarrier
         self.lagMax = lagMax
+        self.parameters = parameters
     }
 
     /// The settings after the change. Their revision stays.
@@ -86,6 +98,7 @@ public struct SettingsChange: Hashable, Sendable {
         settings.replicaMigrationBarrier =
             replicaMigrationBarrier ?? settings.replicaMigrationBarrier
         settings.lagMax = lagMax ?? settings.lagMax
+        for (name, value) in parameters { settings.parameters[name] = value }
         return settings
     }
 }
@@ -97,6 +110,9 @@ extension ClusterState {
                 .unsupported(
                     "settings of the cluster need feature level \(FeatureLevel.second); raise it "
                         + "with PUT /v1/cluster/feature_level"))
+        }
+        guard change.parameters.isEmpty || featureLevel >= .sixth else {
+            return .refused(.needs(.sixth))
         }
         let changed = change.changed(settings)
         guard changed.areValid else { return .refused(.wrongSettings) }
@@ -113,6 +129,10 @@ extension ClusterSettings {
     fileprivate var areValid: Bool {
         Self.replicaMigrationBarrierRange.contains(replicaMigrationBarrier)
             && Self.lagMaxRange.contains(lagMax.wholeMilliseconds)
+            && parameters.count <= Self.parameterLimit
+            && parameters.allSatisfy {
+                max($0.utf8.count, $1.utf8.count) <= Self.parameterByteLimit
+            }
     }
 }
 

@@ -331,6 +331,7 @@ extension Draw {
             in: ClusterSettings.replicaMigrationBarrierRange, using: &generator)
         settings.lagMax = .milliseconds(
             Int64.random(in: ClusterSettings.lagMaxRange, using: &generator))
+        if bool() { settings.parameters = ["maxmemory": "\(counter())", "other": ""] }
         return settings
     }
 
@@ -342,7 +343,8 @@ extension Draw {
             failsOver: bool() ? settings.failsOver : nil,
             migratesReplicas: bool() ? settings.migratesReplicas : nil,
             replicaMigrationBarrier: bool() ? settings.replicaMigrationBarrier : nil,
-            lagMax: bool() ? settings.lagMax : nil)
+            lagMax: bool() ? settings.lagMax : nil,
+            parameters: bool() ? ["maxmemory": "\(counter())", "other": nil] : [:])
     }
 
     package mutating func command() -> ClusterCommand {

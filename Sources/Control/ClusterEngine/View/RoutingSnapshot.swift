@@ -30,6 +30,8 @@ package final class RoutingSnapshot: Sendable {
 
     /// The slots whose keys this node's store keeps, as primary or as replica.
     package let owned: OwnedSlots
+    /// ``ClusterSettings/parameters``. A thread applies them before it serves by this routing.
+    package let parameters: [String: String]
     /// On the way into another cluster: nothing is served.
     package let isSealed: Bool
     /// Revision at which this node became the primary of its shard; 0 while it is none.
@@ -109,6 +111,7 @@ package final class RoutingSnapshot: Sendable {
             count = HashSlot.count
         }
         self.targets = targets
+        parameters = state.settings.parameters
         isSealed = state.seal != nil
         // ``Shard/primarySince`` may change without the revision, and nobody publishes that here.
         primarySince = isPrimary ? shard?.configEpoch ?? 0 : 0
@@ -144,6 +147,7 @@ package final class RoutingSnapshot: Sendable {
         self.owners = owners
         owned = other.owned
         openRoutes = other.openRoutes
+        parameters = other.parameters
         isSealed = other.isSealed
         primarySince = other.primarySince
         isReplica = other.isReplica

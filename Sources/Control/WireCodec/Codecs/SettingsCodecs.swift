@@ -2,10 +2,13 @@ import EmberCluster
 
 // ClusterSettings  u8 durability, u8 without replicas, varint revision, bool fails over, bool
 //                  migrates replicas, varint replica migration barrier, varint lag max in
-//                  milliseconds; later settings follow
+//                  milliseconds, Parameters unless there are none; later settings follow
 // SettingsChange   varint count, then for each setting: u8 number, varint value
 //                    1 durability   2 without replicas   3 fails over   4 migrates replicas
 //                    5 replica migration barrier   6 lag max in milliseconds
+//                    7 Parameters, in place of the varint
+// Parameters       varint count, then in the order of the names: text name, bool has value, and
+//                  text value if it has one
 
 extension ClusterSettings: WireCodable {
     package func encode(into writer: inout WireWriter) {
@@ -16,6 +19,7 @@ extension ClusterSettings: WireCodable {
         writer.bool(migratesReplicas)
         writer.varint(UInt64(replicaMigrationBarrier))
         writer.varint(UInt64(lagMax.wholeMilliseconds))
+        if !parameters.isEmpty { writer.parameters(parameters.mapValues { $0 }) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -27,6 +31,12 @@ extension ClusterSettings: WireCodable {
         migratesReplicas = try reader.bool("migrates replicas")
         replicaMigrationBarrier = try reader.replicaMigrationBarrier()
         lagMax = try reader.lagMax()
+        guard reader.remaining > 0 else { return }
+        let read = try reader.parameters()
+        parameters = read.compactMapValues { $0 }
+        guard parameters.count == read.count else {
+            throw reader.error("parameter", .malformed("no value"))
+        }
     }
 }
 
@@ -43,11 +53,14 @@ extension SettingsChange: WireCodable {
         let changes = values.enumerated().compactMap { index, value in
             value.map { (number: UInt8(index + 1), value: $0) }
         }
-        writer.varint(UInt64(changes.count))
+        writer.varint(UInt64(changes.count + (parameters.isEmpty ? 0 : 1)))
         for (number, value) in changes {
             writer.uint8(number)
             writer.varint(value)
         }
+        guard !parameters.isEmpty else { return }
+        writer.uint8(7)
+        writer.parameters(parameters)
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -67,13 +80,43 @@ extension SettingsChange: WireCodable {
             case 4: migratesReplicas = try reader.bool("migrates replicas")
             case 5: replicaMigrationBarrier = try reader.replicaMigrationBarrier()
             case 6: lagMax = try reader.lagMax()
+            case 7: parameters = try reader.parameters()
             default: throw reader.error("setting", .unknownKind(UInt64(number)))
             }
         }
     }
 }
 
+extension WireWriter {
+    fileprivate mutating func parameters(_ parameters: [String: String?]) {
+        varint(UInt64(parameters.count))
+        for (name, value) in parameters.sorted(by: { $0.key < $1.key }) {
+            text(name)
+            bool(value != nil)
+            if let value { text(value) }
+        }
+    }
+}
+
 extension WireReader {
+    fileprivate mutating func parameters() throws(WireError) -> [String: String?] {
+        let count = try count(
+            "parameters", limit: ClusterSettings.parameterLimit, elementByteCountMin: 2)
+        try refuseDefaults("parameters", count == 0)
+        let limit = ClusterSettings.parameterByteLimit
+        var parameters: [String: String?] = [:]
+        var last = ""
+        for _ in 0..<count {
+            let name = try text("parameter", limit: limit)
+            guard name > last else { throw error("parameter", .malformed("out of order")) }
+            last = name
+            var value: String?
+            if try bool("has value") { value = try text("value", limit: limit) }
+            parameters.updateValue(value, forKey: name)
+        }
+        return parameters
+    }
+
     fileprivate mutating func replicaMigrationBarrier() throws(WireError) -> Int {
         try number(
             "replica migration barrier",

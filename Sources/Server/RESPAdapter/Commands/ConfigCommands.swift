@@ -57,7 +57,7 @@ enum ConfigCommands {
             }
         }
         // A password reaches the audit as a change of its user, without its value.
-        let news = changes.filter { $0.value != $0.parameter.value(server).lowercased() }
+        let news = changes.filter { $0.value != $0.parameter.value(server) }
         if !news.isEmpty { try client.authorize(.operator) }
         let summary = ChangeSummary(
             "configure", of: "node:\(request.view.selfID)",
@@ -82,7 +82,7 @@ enum ConfigCommands {
 
     private struct Change: Sendable {
         let parameter: ConfigParameter
-        /// As `CONFIG GET` will show it, in lower case.
+        /// As `CONFIG GET` will show it.
         let value: String
         var apply: @Sendable (ServerContext) -> Void = { _ in }
     }
@@ -91,53 +91,28 @@ enum ConfigCommands {
     private static func change(
         of parameter: ConfigParameter, at position: Int, of request: Request
     ) throws(CommandError) -> Change {
-        let (name, text) = (request.text(at: position), request.text(at: position + 1).lowercased())
+        let (name, text) = (request.text(at: position), request.text(at: position + 1))
         func failure(_ reason: String) -> CommandError {
             .line("ERR CONFIG SET failed (possibly related to argument '\(name)') - \(reason)")
         }
         switch parameter.kind {
-        case .flag(let set):
-            guard text == "yes" || text == "no" else {
-                throw failure("argument must be 'yes' or 'no'")
+        case .variable(let parse, let set):
+            do throws(ParameterError) {
+                let value = try parse(text)
+                return Change(parameter: parameter, value: value) { set($0, value) }
+            } catch {
+                throw failure(error.reason)
             }
-            return Change(parameter: parameter, value: text) { set($0, text == "yes") }
-        case .number(let range, let isMemory, let set):
-            let plain = parseDecimal(request.frame[position + 1]).map { Int($0) }
-            guard let number = isMemory ? byteCount(of: text) : plain else {
-                throw failure(
-                    isMemory
-                        ? "argument must be a memory value"
-                        : "argument couldn't be parsed into an integer")
-            }
-            guard range.contains(number) else {
-                throw failure(
-                    "argument must be between \(range.lowerBound) and \(range.upperBound) inclusive"
-                )
-            }
-            return Change(parameter: parameter, value: "\(number)") { set($0, number) }
         case .fixed, .shared, .password:
-            if text == parameter.value(request.server).lowercased() {
-                return Change(parameter: parameter, value: text)
+            let value = parameter.value(request.server)
+            if text.lowercased() == value.lowercased() {
+                return Change(parameter: parameter, value: value)
             }
             guard case .shared = parameter.kind else {
                 throw failure("can't be changed while the node runs; restart it with other options")
             }
             throw failure("all nodes share it; change it with PATCH /v1/cluster/config")
         }
-    }
-
-    /// Reads a number with one of Redis' units: `1k` is 1,000 bytes, and `1kb` is 1,024.
-    private static func byteCount(of text: String) -> Int? {
-        let units = [
-            "": 1, "b": 1, "k": 1_000, "kb": 1 << 10, "m": 1_000_000, "mb": 1 << 20,
-            "g": 1_000_000_000, "gb": 1 << 30,
-        ]
-        let digits = text.prefix { $0.isASCII && $0.isNumber }
-        guard let number = Int(digits), let unit = units[String(text[digits.endIndex...])] else {
-            return nil
-        }
-        let (count, overflows) = number.multipliedReportingOverflow(by: unit)
-        return overflows ? nil : count
     }
 
     /// Whoever sets a password wants to log in with it. Removing it turns no user on.

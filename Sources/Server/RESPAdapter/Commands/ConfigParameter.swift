@@ -9,15 +9,17 @@ import TransportSecurity
 
 /// A parameter of Redis that tools and clients ask for, and what it is here.
 struct ConfigParameter: Sendable {
+    /// Checks a value, and returns it as `CONFIG GET` will show it.
+    typealias Parser = @Sendable (String) throws(ParameterError) -> String
+
     enum Kind: Sendable {
         /// It does not change while the node runs.
         case fixed
         /// A setting of the whole cluster, which only the log changes.
         case shared
         case password
-        case flag(@Sendable (ServerContext, Bool) -> Void)
-        /// - isMemory: Whether the number may have a unit, as in `64mb`.
-        case number(ClosedRange<Int>, isMemory: Bool, @Sendable (ServerContext, Int) -> Void)
+        /// `CONFIG SET` changes it on one node, and `/v1/cluster/config` on all.
+        case variable(parse: Parser, set: @Sendable (ServerContext, String) -> Void)
     }
 
     /// The name, and perhaps that of Redis before 7.0.
@@ -134,31 +136,8 @@ struct ConfigParameter: Sendable {
     }
 }
 
-// MARK: Rows
-
 extension ConfigParameter {
     private typealias Limit = any WritableKeyPath<EncodingLimits, Int> & Sendable
-
-    private static func fixed(
-        _ name: StaticString, _ value: @escaping @Sendable (ServerContext) -> String
-    ) -> Self {
-        Self(names: [name], kind: .fixed, value: value)
-    }
-
-    private static func flag(
-        _ name: StaticString, get read: @escaping @Sendable (ServerContext) -> Bool,
-        set: @escaping @Sendable (ServerContext, Bool) -> Void
-    ) -> Self {
-        Self(names: [name], kind: .flag(set)) { read($0) ? "yes" : "no" }
-    }
-
-    private static func number(
-        _ names: [StaticString], _ range: ClosedRange<Int>, isMemory: Bool = false,
-        get read: @escaping @Sendable (ServerContext) -> Int,
-        set: @escaping @Sendable (ServerContext, Int) -> Void
-    ) -> Self {
-        Self(names: names, kind: .number(range, isMemory: isMemory, set)) { "\(read($0))" }
-    }
 
     private static func limit(
         _ names: [StaticString], _ limit: Limit, in range: ClosedRange<Int> = 0...Int.max,

@@ -77,6 +77,9 @@ enum MutantPlan {
             .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
             ["collections"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
+        case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts,
+            .arrivalsEvictNothing:
+            ["full-caches"]
         case .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
             ["open-slots"]

@@ -1,0 +1,97 @@
+// The kinds of rows in the table of `ConfigParameter`, with Redis' reasons for a bad value.
+
+/// Why a parameter does not take a value.
+struct ParameterError: Error {
+    let reason: String
+
+    init(_ reason: String) { self.reason = reason }
+}
+
+extension ConfigParameter {
+    static func fixed(
+        _ name: StaticString, _ value: @escaping @Sendable (ServerContext) -> String
+    ) -> Self {
+        Self(names: [name], kind: .fixed, value: value)
+    }
+
+    /// - Parameter set: Gets a result of `parse` or of `read`.
+    static func text(
+        _ name: StaticString, parse: @escaping Parser,
+        get read: @escaping @Sendable (ServerContext) -> String,
+        set: @escaping @Sendable (ServerContext, String) -> Void
+    ) -> Self {
+        Self(names: [name], kind: .variable(parse: parse, set: set), value: read)
+    }
+
+    static func flag(
+        _ name: StaticString, get read: @escaping @Sendable (ServerContext) -> Bool,
+        set: @escaping @Sendable (ServerContext, Bool) -> Void
+    ) -> Self {
+        let parse: Parser = { (text: String) throws(ParameterError) -> String in
+            guard ["yes", "no"].contains(text.lowercased()) else {
+                throw ParameterError("argument must be 'yes' or 'no'")
+            }
+            return text.lowercased()
+        }
+        return text(
+            name, parse: parse, get: { read($0) ? "yes" : "no" }, set: { set($0, $1 == "yes") })
+    }
+
+    static func choice<Choice: CaseIterable & RawRepresentable<String> & SendableMetatype>(
+        _ name: StaticString, get read: @escaping @Sendable (ServerContext) -> Choice,
+        set: @escaping @Sendable (ServerContext, Choice) -> Void
+    ) -> Self {
+        let choices = Choice.allCases.map { $0.rawValue }
+        let parse: Parser = { (text: String) throws(ParameterError) -> String in
+            guard choices.contains(text.lowercased()) else {
+                throw ParameterError(
+                    "argument(s) must be one of the following: \(choices.joined(separator: ", "))")
+            }
+            return text.lowercased()
+        }
+        return text(
+            name, parse: parse, get: { read($0).rawValue },
+            set: { set($0, Choice(rawValue: $1)!) })
+    }
+
+    /// - Parameter isMemory: Whether the number may have a unit, as in `64mb`.
+    static func number(
+        _ names: [StaticString], _ range: ClosedRange<Int>, isMemory: Bool = false,
+        get read: @escaping @Sendable (ServerContext) -> Int,
+        set: @escaping @Sendable (ServerContext, Int) -> Void
+    ) -> Self {
+        let parse: Parser = { (text: String) throws(ParameterError) -> String in
+            // Redis takes neither a plus sign nor leading zeros in an integer.
+            let integer = Int(text).flatMap { "\($0)" == text ? $0 : nil }
+            guard let number = isMemory ? byteCount(of: text.lowercased()) : integer else {
+                throw ParameterError(
+                    isMemory
+                        ? "argument must be a memory value"
+                        : "argument couldn't be parsed into an integer")
+            }
+            guard range.contains(number) else {
+                throw ParameterError(
+                    "argument must be between \(range.lowerBound) and \(range.upperBound) inclusive"
+                )
+            }
+            return "\(number)"
+        }
+        return Self(
+            names: names, kind: .variable(parse: parse, set: { set($0, Int($1)!) }),
+            value: { "\(read($0))" })
+    }
+
+    /// Reads a number with one of Redis' units: `1k` is 1,000 bytes, and `1kb` is 1,024.
+    private static func byteCount(of text: String) -> Int? {
+        let units = [
+            "": 1, "b": 1, "k": 1_000, "kb": 1 << 10, "m": 1_000_000, "mb": 1 << 20,
+            "g": 1_000_000_000, "gb": 1 << 30,
+        ]
+        let digits = text.prefix { $0.isASCII && $0.isNumber }
+        guard let number = Int(digits), let unit = units[String(text[digits.endIndex...])] else {
+            return nil
+        }
+        let (count, overflows) = number.multipliedReportingOverflow(by: unit)
+        return overflows ? nil : count
+    }
+}
