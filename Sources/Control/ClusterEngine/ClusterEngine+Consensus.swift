@@ -72,6 +72,7 @@ extension ClusterEngine {
             if !recovery.isReplayed(entry.index) { outbox.log(event(for: configuration)) }
         case .command(let command):
             apply(command, of: entry, at: now)
+            snapshots.applied(byteCount: entry.byteCount)
         }
         history?.record(
             state, at: LogPosition(index: entry.index, term: entry.term),
@@ -79,7 +80,7 @@ extension ClusterEngine {
         if local.isAdopting { return }
         recordLevel()
         resolveDisputeIfDue(at: now)
-        if entriesSinceSnapshot >= settings.snapshotThreshold { saveSnapshot() }
+        if entriesSinceSnapshot >= settings.snapshotThreshold || isLogLarge { saveSnapshot() }
     }
 
     private mutating func apply(
@@ -223,14 +224,17 @@ extension ClusterEngine {
         applied.rawValue - raft.snapshotPoint.index.rawValue
     }
 
+    /// Few entries can fill memory and disk if they have function libraries.
+    private var isLogLarge: Bool { snapshots.newByteCount >= settings.snapshotByteThreshold }
+
     mutating func saveSnapshot() {
         // A snapshot that was received is ahead of the state until it is durable.
         guard !snapshots.isSaving, raft.snapshotPoint.index <= applied,
             let point = raft.snapshotPoint(at: applied)
         else { return }
+        let tail = isLogLarge ? 0 : min(settings.snapshotTail, entriesSinceSnapshot)
+        let dropThrough = LogIndex(applied.rawValue - tail)
         snapshots.beginSaving()
-        let dropThrough = LogIndex(
-            applied.rawValue - min(settings.snapshotTail, entriesSinceSnapshot))
         outbox.add(
             .saveSnapshot(
                 SnapshotToInstall(point: point, bytes: state.wireBytes), dropThrough: dropThrough))

@@ -51,6 +51,9 @@ package struct EngineSettings: Sendable {
     /// Applied entries kept in the log before a snapshot replaces them. Default 8,192: a restart
     /// replays them in milliseconds.
     package var snapshotThreshold: UInt64 = 8_192
+    /// Bytes of applied entries that cause a snapshot too, which then keeps no tail. Default
+    /// 32 MiB: eight times all function libraries, which each snapshot writes again.
+    package var snapshotByteThreshold = 32 << 20
 
     /// Entries kept behind a snapshot for followers that lag a little. Default 1,024.
     package var snapshotTail: UInt64 = 1_024

@@ -241,6 +241,7 @@ extension Introduction: WireCodable {
         if isClosedByFile || hasAllTypes { writer.uint64(isClosedByFile ? 1 : 0) }
         // Version 0.4 refuses an unknown bit in the flags above.
         if hasAllTypes { writer.uint64(1) }
+        if hasAllTypes, functions != 0 { writer.uint64(functions) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -265,6 +266,9 @@ extension Introduction: WireCodable {
         let features = try reader.uint64("features")
         hasAllTypes = features & 1 != 0
         try reader.refuseDefaults("features", features != 1 || flags > 1)
+        guard hasAllTypes, reader.remaining >= 8 else { return }
+        functions = try reader.uint64("functions")
+        try reader.refuseDefaults("functions", functions == 0)
     }
 }
 

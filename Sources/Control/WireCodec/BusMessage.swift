@@ -138,6 +138,8 @@ package struct Introduction: Hashable, Sendable {
     package var isClosedByFile = false
     /// Whether the cluster has feature level 5 or a later one, so that its keys have all types.
     package var hasAllTypes = false
+    /// ``FunctionTable/digest``; 0 without libraries, and from older versions.
+    package var functions: UInt64 = 0
 
     /// The number of members that may fail at the same time, plus one.
     package static let otherLimit = 3

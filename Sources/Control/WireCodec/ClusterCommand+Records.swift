@@ -25,6 +25,7 @@ import EmberCluster
 //   59 create job    job record, with a purpose
 //   61 announce TLS  node, optional TLS ports
 //   68 formation     formation step
+//   80 and 81        function libraries: `FunctionCodecs.swift`
 
 extension ClusterCommand {
     /// The kinds that are followed by a record.
@@ -191,6 +192,8 @@ extension ClusterCommand {
                 Boot(rawValue: try reader.counter("boot")), try reader.value())
         case 51...55 where reader.level >= FeatureLevel.fourth.number:
             self = .changeAccess(try AccessChange(kind: kind, from: &reader))
+        case 80...81 where reader.level >= FeatureLevel.sixth.number:
+            self = .changeFunctions(try FunctionChange(kind: kind, from: &reader))
         case 56 where reader.level >= FeatureLevel.fourth.number:
             self = .requested(
                 try reader.value(), try reader.change(except: [13, 56], "not bare"))

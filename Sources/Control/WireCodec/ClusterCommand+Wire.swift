@@ -66,6 +66,7 @@ extension ClusterCommand: WireCodable {
             encodeRecord(into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)
         case .requested, .audit: encodeRecord(into: &writer)
+        case .changeFunctions(let change): change.encode(into: &writer)
         case .guarded(let condition, let change):
             writer.uint8(31)
             writer.value(condition)
@@ -228,6 +229,9 @@ extension Precondition: WireCodable {
         case .token(let name):
             writer.uint8(5)
             writer.text(name)
+        case .library(let name):
+            writer.uint8(6)
+            writer.text(name)
         }
     }
 
@@ -244,6 +248,7 @@ extension Precondition: WireCodable {
         case 3: subject = .job(try reader.value())
         case 4: subject = .user(try reader.text("user", limit: User.nameByteLimit))
         case 5: subject = .token(try reader.text("token", limit: User.nameByteLimit))
+        case 6: subject = .library(try reader.text("library", limit: FunctionLibrary.nameByteLimit))
         case let kind: throw reader.error("subject", .unknownKind(UInt64(kind)))
         }
         self.init(cluster: cluster, subject: subject, revisions: revisions)

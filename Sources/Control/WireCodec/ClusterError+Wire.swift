@@ -15,9 +15,7 @@ extension ClusterError: WireCodable {
             writer.text(message)
         case .unknownNode(let id): writer.kind(1, id)
         case .unknownShard(let id): writer.kind(2, id)
-        case .unknownJob(let id):
-            writer.uint8(3)
-            writer.text(id)
+        case .unknownJob(let id): writer.kind(3, text: id)
         case .slotBusy(let slot, let owner):
             writer.uint8(4)
             writer.value(slot)
@@ -34,27 +32,17 @@ extension ClusterError: WireCodable {
             writer.uint8(8)
             writer.varint(expected)
             writer.varint(actual)
-        case .idempotencyKeyReused(let key):
-            writer.uint8(9)
-            writer.text(key)
+        case .idempotencyKeyReused(let key): writer.kind(9, text: key)
         case .conflictingJob(let id): writer.kind(10, id)
         case .joinRefused(let refusal): writer.kind(11, refusal)
         case .joining(let target): writer.kind(12, target)
-        case .unreachable(let address):
-            writer.uint8(13)
-            writer.text(address)
+        case .unreachable(let address): writer.kind(13, text: address)
         case .noLeader: writer.uint8(14)
         case .outcomeUnknown: writer.uint8(15)
         case .overloaded: writer.uint8(16)
-        case .notReady(let why):
-            writer.uint8(17)
-            writer.text(why)
-        case .unsupported(let why):
-            writer.uint8(18)
-            writer.text(why)
-        case .internal(let why):
-            writer.uint8(19)
-            writer.text(why)
+        case .notReady(let why): writer.kind(17, text: why)
+        case .unsupported(let why): writer.kind(18, text: why)
+        case .internal(let why): writer.kind(19, text: why)
         case .alreadyFormed(let id): writer.kind(20, id)
         case .jobEnded(let id): writer.kind(21, id)
         case .otherPrimary(let id): writer.kind(28, id)
@@ -66,13 +54,12 @@ extension ClusterError: WireCodable {
         case .forbidden(let role):
             writer.uint8(24)
             writer.uint8(role.rawValue)
-        case .unknownUser(let name):
-            writer.uint8(25)
-            writer.text(name)
-        case .tokenExists(let name):
-            writer.uint8(26)
-            writer.text(name)
+        case .unknownUser(let name): writer.kind(25, text: name)
+        case .tokenExists(let name): writer.kind(26, text: name)
         case .unauthenticated: writer.uint8(27)
+        case .unknownLibrary(let name): writer.kind(29, text: name)
+        case .libraryExists(let name): writer.kind(30, text: name)
+        case .functionExists(let name): writer.kind(31, text: name)
         }
     }
 
@@ -114,6 +101,9 @@ extension ClusterError: WireCodable {
         case 25: self = .unknownUser(try reader.text("user", limit: textByteLimit))
         case 26: self = .tokenExists(try reader.text("token", limit: textByteLimit))
         case 27: self = .unauthenticated
+        case 29: self = .unknownLibrary(try reader.text("library", limit: textByteLimit))
+        case 30: self = .libraryExists(try reader.text("library", limit: textByteLimit))
+        case 31: self = .functionExists(try reader.text("function", limit: textByteLimit))
         case let kind: throw reader.error("error kind", .unknownKind(UInt64(kind)))
         }
     }
@@ -164,6 +154,7 @@ extension JoinRefusal: WireCodable {
         case .withdrawn: writer.uint8(10)
         case .leaderless: writer.uint8(11)
         case .discardsUsers: writer.uint8(13)
+        case .discardsFunctions: writer.uint8(14)
         case .apart(let here, let there):
             writer.uint8(12)
             writer.value(here)
@@ -195,6 +186,7 @@ extension JoinRefusal: WireCodable {
         case 12 where reader.level >= FeatureLevel.second.number:
             self = .apart(here: try reader.value(), there: try reader.value())
         case 13: self = .discardsUsers
+        case 14: self = .discardsFunctions
         case let kind: throw reader.error("refusal", .unknownKind(UInt64(kind)))
         }
     }
@@ -210,5 +202,12 @@ extension ClusterOutline: WireCodable {
         self.init(
             nodeCount: try reader.number("node count", limit: Int(UInt32.max)),
             members: try reader.list("members", limit: Self.memberLimit))
+    }
+}
+
+extension WireWriter {
+    fileprivate mutating func kind(_ kind: UInt8, text value: String) {
+        uint8(kind)
+        text(value)
     }
 }

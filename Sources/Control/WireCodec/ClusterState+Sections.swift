@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 // The form of a state above the first feature level.
 //
@@ -26,6 +26,7 @@ import EmberCluster
 //   16 access     varint revision, list of users, list of tokens; missing before the first change
 //   17 audit      list of changes, list of refusals; missing when there are none
 //   18 receipts   list; missing when there are none
+//   19 functions  function table; missing before the first library
 //   24 formation  missing unless nodes have formed or joined the cluster by themselves
 
 private enum Section {
@@ -47,6 +48,7 @@ private enum Section {
     static let access: UInt8 = 16
     static let audit: UInt8 = 17
     static let receipts: UInt8 = 18
+    static let functions: UInt8 = 19
     static let formation: UInt8 = 24
 }
 
@@ -64,6 +66,12 @@ extension ClusterState {
             }
         }
         writer.section(Section.failovers) { $0.records(failovers) }
+        encodeOptionalSections(into: &writer)
+    }
+
+    private func encodeOptionalSections(into writer: inout WireWriter) {
+        var hasFunctions = functions.revision > 0
+        if Mutant.snapshotLacksFunctions.isPlanted { hasFunctions = false }
         let hasSettings = settings != ClusterSettings()
         let hasAutomation = !pauses.isEmpty || !skippedFailovers.isEmpty
         let hasMigration = !pausedSlots.isEmpty || !migrations.isEmpty
@@ -72,7 +80,7 @@ extension ClusterState {
         let count = [
             hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
             !openSlots.isEmpty, accessRevision > 0, hasAudit, !receipts.isEmpty,
-            formation != Formation(),
+            hasFunctions, formation != Formation(),
         ].count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
@@ -105,6 +113,7 @@ extension ClusterState {
             }
         }
         if !receipts.isEmpty { writer.section(Section.receipts) { $0.records(receipts) } }
+        if hasFunctions { writer.section(Section.functions) { $0.value(functions) } }
         // Tags ascend, and those that are unknown here may stand before a known one.
         let isEarly = { (section: UnknownSection) in section.tag < Section.formation }
         writer.sections(unknownSections.filter(isEarly))
@@ -280,6 +289,10 @@ extension WireReader {
                 try record("audit") { (reader) throws(WireError) in try reader.audit(of: &state) }
             case Section.receipts:
                 state.receipts = try tableSection("receipts", limit: ClusterState.receiptLimit)
+            case Section.functions:
+                state.functions = try record("functions") { (reader) throws(WireError) in
+                    try reader.value(as: FunctionTable.self)
+                }
             case Section.formation:
                 state.formation = try record("formation") { (reader) throws(WireError) in
                     try reader.value(as: Formation.self)

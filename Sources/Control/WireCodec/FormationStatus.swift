@@ -21,7 +21,7 @@ package struct FormationStatus: Hashable, Sendable {
         case formed = 5
         /// It was removed from its cluster, or reset.
         case removed = 6
-        /// It is alone, and would lose its users by a join.
+        /// It is alone, and would lose its users or functions by a join.
         case hasUsers = 7
 
         /// Whether the node may found a cluster, or join one by itself.

@@ -5,6 +5,7 @@ extension ClusterCommand {
         if case .requested = change { return .fourth }
         return switch action {
         case .audit: .fourth
+        case .changeFunctions: .sixth
         case .automate(.skip(let skipped)) where skipped.cause == .processEnded: .third
         case .configure(let change) where !change.parameters.isEmpty: .sixth
         case .replicate, .setInSync, .failOver, .configure, .describeNode, .automate, .pauseSlots,

@@ -92,6 +92,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case countKeys(JobID, Int)
     /// Changes an import, if this process still runs it.
     case steerImport(JobID, runner: NodeID, Boot, ImportStep)
+    /// Loads or deletes function libraries.
+    case changeFunctions(FunctionChange)
     /// Opens both ends of a slot for single keys. The job is a migration of that slot alone.
     /// ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` makes its keys return.
     case openSlot(Job)

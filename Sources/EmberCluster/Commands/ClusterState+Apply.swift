@@ -81,6 +81,7 @@ extension ClusterState {
         case .countKeys(let id, let count): return countKeys(count, of: id)
         case .steerImport(let id, let runner, let boot, let step):
             return steerImport(id, runner: runner, boot, step, index)
+        case .changeFunctions(let change): return changeFunctions(change, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
         case .changeAccess(let change): return changeAccess(change, index)
@@ -393,7 +394,7 @@ extension ClusterCommand {
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
             .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:
             false
-        case .audit: false
+        case .audit, .changeFunctions: false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }
     }

@@ -48,6 +48,9 @@ extension ClusterCommand {
         case .steerMigration: "steer_migration"
         case .countKeys: "count_keys"
         case .steerImport: "steer_import"
+        case .changeFunctions(.load(let libraries, _)):
+            libraries.isEmpty ? "flush_libraries" : "load_library"
+        case .changeFunctions(.delete): "delete_library"
         case .openSlot: "open_slot"
         case .closeSlot: "close_slot"
         case .changeAccess(.putUsers): "put_user"

@@ -16,12 +16,14 @@ public struct Precondition: Hashable, Sendable {
         case user(String)
         /// One token's record: ``Token/revision``. It is 0 for a token that does not exist.
         case token(String)
+        /// One library's record: ``FunctionLibrary/revision``. It is 0 for one that does not exist.
+        case library(String)
 
         /// Whether ``ClusterState/revision`` moves with each change of the subject.
         package var isInTopology: Bool {
             switch self {
             case .topology, .node, .shard: true
-            case .job, .user, .token: false
+            case .job, .user, .token, .library: false
             }
         }
 
@@ -30,6 +32,7 @@ public struct Precondition: Hashable, Sendable {
             switch self {
             case .topology, .node: .first
             case .shard, .job, .user, .token: .fourth
+            case .library: .sixth
             }
         }
     }
@@ -78,6 +81,7 @@ extension ClusterState {
             return job.revision
         case .user(let name): return users[name]?.revision ?? 0
         case .token(let name): return tokens[name]?.revision ?? 0
+        case .library(let name): return functions.libraries[name]?.revision ?? 0
         }
     }
 }

@@ -38,6 +38,9 @@ extension ClusterError: CustomStringConvertible {
         case .unknownUser(let name): "there is no user '\(name)'"
         case .tokenExists(let name):
             "there is another token with the name '\(name)'; delete it, or choose another name"
+        case .unknownLibrary(let name): "there is no library '\(name)'"
+        case .libraryExists(let name): "there is another library with the name '\(name)'"
+        case .functionExists(let name): "another library has a function with the name '\(name)'"
         case .internal(let message): "internal error: \(message)"
         }
     }

@@ -60,6 +60,12 @@ public enum ClusterError: Error, Hashable, Sendable {
     case unknownUser(String)
     /// A token with this name exists, with another user, role or expiry.
     case tokenExists(String)
+    /// No function library has this name.
+    case unknownLibrary(String)
+    /// A function library with this name exists, and is not to be replaced.
+    case libraryExists(String)
+    /// Another library has a function with this name.
+    case functionExists(String)
     /// Our own mistake; the message is for the log and the bug report.
     case `internal`(String)
 
@@ -71,6 +77,7 @@ public enum ClusterError: Error, Hashable, Sendable {
         switch self {
         case .joinRefused(let refusal): refusal == .leaderless
         case .otherPrimary: false
+        case .unknownLibrary, .libraryExists, .functionExists: false
         case .slotQuarantined, .joining, .unreachable, .notReached, .noLeader, .outcomeUnknown,
             .overloaded,
             .notReady:

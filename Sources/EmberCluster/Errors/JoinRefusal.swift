@@ -28,6 +28,9 @@ public enum JoinRefusal: Hashable, Sendable {
     /// The joining node has users of its own, and the other cluster has not the same ones. Only
     /// from the fourth feature level on.
     case discardsUsers
+    /// The joining node has function libraries, and the other cluster has not the same ones. Only
+    /// from the sixth feature level on.
+    case discardsFunctions
 }
 
 extension JoinRefusal {
@@ -95,6 +98,9 @@ extension JoinRefusal: CustomStringConvertible {
         case .discardsUsers:
             "the joining node has users or passwords of its own, which it would lose; delete "
                 + "them there, or let the other nodes join this one"
+        case .discardsFunctions:
+            "the joining node has function libraries of its own, which it would lose; send "
+                + "FUNCTION FLUSH to it, or load the same libraries on both sides"
         case .removed: "the node was removed again before the join had ended"
         case .withdrawn: "the joining node, or its operator, has taken the join back"
         case .leaderless: "the cluster that is to take the node in has no leader now"

@@ -166,6 +166,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case predecessorForgotten = "D18-predecessor-forgotten"
     case layoutIgnoresZones = "D18-layout-ignores-zones"
 
+    // Function libraries.
+    case loadReplacesLibrary = "D21-load-replaces-library"
+    case functionNamedTwice = "D21-function-named-twice"
+    case snapshotLacksFunctions = "D21-snapshot-lacks-functions"
+    case functionsFollowTopology = "D21-functions-follow-topology"
+
     // Versions.
     case silenceTakenForUpgrade = "D14-silence-taken-for-upgrade"
 

@@ -64,6 +64,8 @@ public struct ClusterState: Hashable, Sendable {
     public package(set) var tokens: OrderedTable<Token> = OrderedTable()
     /// Index of the last entry that changed ``users`` or ``tokens``; 0 before the first.
     public package(set) var accessRevision: Revision = 0
+    /// The libraries of `FUNCTION LOAD`.
+    public package(set) var functions = FunctionTable()
     /// The latest changes that clients have made; see ``auditedChangeLimit``.
     public package(set) var auditedChanges: OrderedTable<AuditRecord> = OrderedTable()
     /// The latest refusals of access; see ``auditedRefusalLimit``.

@@ -45,6 +45,11 @@ extension ChangeSummary {
         case .configure(let change): self.init(name, of: whole, change.summary)
         case .raiseLevel(let level, _):
             self.init("raise_feature_level", of: whole, "\(level.number)")
+        case .changeFunctions(.load(let libraries, let policy)) where !libraries.isEmpty:
+            let names = libraries.map(\.name).joined(separator: " ")
+            let bytes = libraries.reduce(0) { $0 + $1.code.count }
+            self.init(name, of: "library:\(names)", list(("policy", policy), ("bytes", bytes)))
+        case .changeFunctions(.delete(let library)): self.init(name, of: "library:\(library)")
         case .changeAccess(.putUsers(let users)) where !users.isEmpty:
             self.init(name, of: "user:\(users[0].name)", users[0].summary)
         case .changeAccess(.removeUsers(let names)):

@@ -265,9 +265,9 @@ extension ClusterError {
     fileprivate var isInTheWay: Bool {
         switch self {
         case .slotBusy, .slotUnassigned, .slotQuarantined, .blocked, .conflictingJob,
-            .alreadyFormed, .joinRefused, .joining, .tokenExists:
+            .alreadyFormed, .joinRefused, .joining, .tokenExists, .libraryExists, .functionExists:
             true
-        case .otherPrimary: false
+        case .otherPrimary, .unknownLibrary: false
         case .invalidArgument, .unknownNode, .unknownShard, .unknownJob, .preconditionFailed,
             .idempotencyKeyReused, .jobEnded, .notJoining, .notReached, .unreachable, .noLeader,
             .outcomeUnknown, .overloaded,

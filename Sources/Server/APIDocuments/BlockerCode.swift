@@ -29,6 +29,8 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case nameTaken = "name_taken"
     /// The joining node has users of its own, which it would lose.
     case discardsUsers = "discards_users"
+    /// The joining node has function libraries of its own, which it would lose.
+    case discardsFunctions = "discards_functions"
     /// Another shard owns the slot.
     case slotBusy = "slot_busy"
     /// No shard owns the slot.

@@ -86,7 +86,13 @@ extension Problem {
         case .unsupported(let message): self.init(.unsupported, message)
         case .unauthenticated: self.init(.unauthenticated, detail)
         case .forbidden: self.init(.forbidden, detail)
-        case .unknownUser: self.init(.notFound, detail)
+        case .unknownUser, .unknownLibrary: self.init(.notFound, detail)
+        case .libraryExists(let name):
+            self.init(.blockedByGuard, detail)
+            block(.nameTaken, "library:\(name)", error.description)
+        case .functionExists(let name):
+            self.init(.blockedByGuard, detail)
+            block(.nameTaken, "function:\(name)", error.description)
         case .tokenExists(let name):
             self.init(.blockedByGuard, detail)
             block(.nameTaken, "token:\(name)", error.description)
@@ -117,6 +123,7 @@ extension Problem {
         case .withdrawn: (.joinWithdrawn, "cluster:-")
         case .leaderless: (.noQuorum, "cluster:-")
         case .discardsUsers: (.discardsUsers, "cluster:-")
+        case .discardsFunctions: (.discardsFunctions, "cluster:-")
         }
     }
 

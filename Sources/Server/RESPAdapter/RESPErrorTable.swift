@@ -49,6 +49,9 @@ package enum RESPErrorTable {
         case .unauthenticated: "NOAUTH Authentication required."
         case .forbidden(let role): "NOPERM this command needs a user with the role \(role.name)"
         case .unknownUser, .tokenExists: "ERR \(error)"
+        case .unknownLibrary: "ERR Library not found"
+        case .libraryExists(let name): "ERR Library '\(name)' already exists"
+        case .functionExists(let name): "ERR Function \(name) already exists"
         case .internal(let message): "ERR Internal error: \(message)"
         }
     }
@@ -89,7 +92,7 @@ package enum RESPErrorTable {
         case .addressTaken(let id, let address):
             "\(address) is the address of member \(id); CLUSTER FORGET that one first, or join "
                 + "with take_over_address by POST /v1/nodes"
-        case .apart, .discardsUsers: "The join is refused: \(refusal)"
+        case .apart, .discardsUsers, .discardsFunctions: "The join is refused: \(refusal)"
         case .removed: "The node was removed again before it was in"
         case .withdrawn: "The joining node, or its operator, has taken the join back"
         case .leaderless:

@@ -102,6 +102,7 @@ import WireSpecimens
         (state.users, state.tokens, state.accessRevision) = (OrderedTable(), OrderedTable(), 0)
         (state.auditedChanges, state.auditedRefusals) = (OrderedTable(), OrderedTable())
         (state.receipts, state.formation) = (OrderedTable(), Formation())
+        state.functions = FunctionTable()
         var writer = WireWriter(appendingTo: state.wireBytes.dropLast())
         writer.varint(2)
         for tag in [99, 200] as [UInt8] {

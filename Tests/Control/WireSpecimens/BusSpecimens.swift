@@ -17,6 +17,7 @@ extension Draw {
             sealedFor: optional { $0.clusterID() }, canAdmit: bool(), isInviting: bool(),
             others: list(0...Introduction.otherLimit) { $0.address() })
         introduction.credentials = bool() ? generator.next() : 0
+        if bool() { (introduction.hasAllTypes, introduction.functions) = (true, generator.next()) }
         return introduction
     }
 

@@ -81,7 +81,7 @@ extension Draw {
             .version(UInt8.random(in: .min ... .max, using: &generator)),
             .memberElsewhere(node(), address: text()), .addressTaken(by: node(), address: text()),
             .removed, .withdrawn, .leaderless, .apart(here: outline(), there: outline()),
-            .discardsUsers,
+            .discardsUsers, .discardsFunctions,
         ]
     }
 
@@ -99,6 +99,7 @@ extension Draw {
             .otherPrimary(node()),
             .notReached(bus: text(), ReachFailure.allCases.randomElement(using: &generator)!),
             .forbidden(needs: role()), .unknownUser(text()), .tokenExists(text()), .unauthenticated,
+            .unknownLibrary(text()), .libraryExists(text()), .functionExists(text()),
         ] + refusals().map { .joinRefused($0) }
     }
 
@@ -108,7 +109,7 @@ extension Draw {
 extension ClusterError {
     /// The place of the case. A new one does not compile here until it has a row, and then fails
     /// the test that counts specimens until it has one of those too.
-    package static let caseCount = 29
+    package static let caseCount = 32
 
     package var caseNumber: Int {
         switch self {
@@ -141,6 +142,9 @@ extension ClusterError {
         case .tokenExists: 26
         case .unauthenticated: 27
         case .otherPrimary: 28
+        case .unknownLibrary: 29
+        case .libraryExists: 30
+        case .functionExists: 31
         }
     }
 }
@@ -207,7 +211,7 @@ extension Draw {
     }
 
     package mutating func commands() -> [ClusterCommand] {
-        let changes = changes() + accessChanges() + purposefulJobs()
+        let changes = changes() + accessChanges() + purposefulJobs() + functionChanges()
         let guarded = ClusterCommand.guarded(
             condition(), changes.randomElement(using: &generator)!)
         return changes + [
@@ -476,6 +480,7 @@ extension Draw {
         if !isFirst, bool() { state.failoverEstimates = OrderedTable([estimate()]) }
         if !isFirst, bool() { state.openSlots = OrderedTable([openSlot()]) }
         if !isFirst, bool() { addAccess(to: &state) }
+        if !isFirst, bool() { state.functions = functionTable() }
         if !isFirst, bool() { state.auditedChanges = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.receipts = OrderedTable([receipt()]) }

@@ -20,7 +20,7 @@ import Testing
             .duplicateNode(node), .full(limit: 3), .version(2),
             .memberElsewhere(node, address: "h:1"), .addressTaken(by: node, address: "h:1"),
             .removed, .withdrawn, .leaderless, .apart(here: outline(1), there: outline(3)),
-            .apart(here: outline(9), there: outline(3)), .discardsUsers,
+            .apart(here: outline(9), there: outline(3)), .discardsUsers, .discardsFunctions,
         ]
         return [
             .invalidArgument(pointer: "/nodes/0", message: "m"),
@@ -38,6 +38,7 @@ import Testing
             .alreadyFormed(Exchanges.job), .jobEnded(Exchanges.job), .notJoining,
             .notReached(bus: "h:1", .refused),
             .unauthenticated, .forbidden(needs: .admin), .unknownUser("u"), .tokenExists("t"),
+            .unknownLibrary("l"), .libraryExists("l"), .functionExists("f"),
             .otherPrimary(StubCluster.nodeIDs[0]),
         ] + refusals.map(ClusterError.joinRefused)
     }()
@@ -79,6 +80,9 @@ import Testing
         case .forbidden: "forbidden"
         case .unknownUser: "unknownUser"
         case .tokenExists: "tokenExists"
+        case .unknownLibrary: "unknownLibrary"
+        case .libraryExists: "libraryExists"
+        case .functionExists: "functionExists"
         case .otherPrimary: "otherPrimary"
         }
     }

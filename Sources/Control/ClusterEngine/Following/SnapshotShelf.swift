@@ -7,6 +7,8 @@ struct SnapshotShelf: Sendable {
     private(set) var isSaving = false
     /// Whether the last snapshot is of a wrong state.
     private(set) var isWrong = false
+    /// The bytes of the entries that were applied after the last snapshot began.
+    private(set) var newByteCount = 0
     /// The state that is being sent. Nodes that need one at the same time get the same.
     private var outgoing: SnapshotSource?
     /// When a node outside of the Raft group last asked for a part of it.
@@ -17,8 +19,10 @@ struct SnapshotShelf: Sendable {
 
     mutating func beginSaving() {
         precondition(!isSaving, "two snapshots are being written")
-        (isSaving, isWrong) = (true, false)
+        (isSaving, isWrong, newByteCount) = (true, false, 0)
     }
+
+    mutating func applied(byteCount: Int) { newByteCount += byteCount }
 
     mutating func distrust() { isWrong = true }
 

@@ -158,7 +158,7 @@ extension FormationStatus.Stage {
         case .joining: "is on its way into a cluster"
         case .gathering, .formed: "is a member of a cluster"
         case .removed: "was removed from a cluster; empty its data directory"
-        case .hasUsers: "has users of its own; empty its data directory"
+        case .hasUsers: "has users or functions of its own; empty its data directory"
         }
     }
 }

@@ -50,6 +50,7 @@ extension ClusterEngine {
             isInviting: meetings.isInviting || state.jobs.contains { !$0.status.isEnded },
             others: someOthers)
         introduction.credentials = state.credentialDigest
+        introduction.functions = state.functions.digest
         introduction.isClosedByFile = posture == .closedByFile
         introduction.hasAllTypes = state.featureLevel >= .fifth
         return introduction
@@ -168,6 +169,7 @@ extension ClusterEngine {
         let target = introduction.identity
         joiner.prepare([target.address] + introduction.others)
         joiner.targetCredentials = introduction.credentials
+        joiner.targetFunctions = introduction.functions
         joiner.targetHasAllTypes = introduction.hasAllTypes
         let seal = ClusterSeal(
             target: target.cluster, contact: target.address, nonce: random.next())
@@ -180,9 +182,12 @@ extension ClusterEngine {
 
     mutating func continueJoin(at now: Instant) {
         guard let seal = state.seal, let node = state.nodes[local.id] else { return }
-        // A user may have been committed between the confirmation and the seal. None follows it.
+        // A user or a library may have come between the confirmation and the seal, but not later.
         guard !state.hasCredentials || state.credentialDigest == joiner.targetCredentials else {
             return takeBack(seal, .joinRefused(.discardsUsers), at: now)
+        }
+        guard [0, joiner.targetFunctions].contains(state.functions.digest) else {
+            return takeBack(seal, .joinRefused(.discardsFunctions), at: now)
         }
         switch joiner.nextStep(for: seal, settings: settings, at: now) {
         case nil: break

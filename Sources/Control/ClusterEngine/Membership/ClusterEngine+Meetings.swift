@@ -58,6 +58,8 @@ extension ClusterEngine {
         case .refused(.discardsUsers) where state.featureLevel < .fourth:
             // Older members could not read this refusal in a job.
             endMeeting(id, .failure(.unsupported(JoinRefusal.discardsUsers.description)))
+        case .refused(.discardsFunctions) where state.featureLevel < .sixth:
+            endMeeting(id, .failure(.unsupported(JoinRefusal.discardsFunctions.description)))
         case .refused(let refusal):
             let refusal = refusal.readable(at: state.featureLevel)
             endMeeting(id, .failure(.joinRefused(refusal)))

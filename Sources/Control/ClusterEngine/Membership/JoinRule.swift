@@ -18,11 +18,11 @@ enum JoinRule {
     /// 1) The larger cluster survives: only a cluster of one can be sealed and taken in.
     /// 2) The cluster that invites survives. If both invite, the one with the smaller id survives.
     /// 3) If neither invites, a cluster that admits others survives; then one that has users; then
-    ///    one that serves slots; then the one that was asked. So a chain of nodes that each meet
-    ///    the previous one becomes one cluster.
+    ///    one that has functions; then one that serves slots; then the one that was asked. So a
+    ///    chain of nodes that each meet the previous one becomes one cluster.
     /// 4) A seal is a promise: a sealed node joins its target and invites nobody else. If two are
     ///    sealed for each other, the one with the larger cluster id joins.
-    /// 5) A node that has users joins only a cluster with the same ones.
+    /// 5) A node that has users or functions joins only a cluster with the same ones.
     static func verdict(left: Introduction, right: Introduction) -> Verdict {
         if left.identity.cluster == right.identity.cluster { return .alreadyTogether }
         let apart = Verdict.refused(.apart(here: left.outline, there: right.outline))
@@ -37,6 +37,9 @@ enum JoinRule {
         guard joiner.credentials == 0 || joiner.credentials == target.credentials else {
             return .refused(.discardsUsers)
         }
+        guard joiner.functions == 0 || joiner.functions == target.functions else {
+            return .refused(.discardsFunctions)
+        }
         return isLeft ? .leftJoins : .rightJoins
     }
 
@@ -50,6 +53,7 @@ enum JoinRule {
             if left.nodeCount != right.nodeCount { return left.nodeCount < right.nodeCount }
             if left.isInviting != right.isInviting { return right.isInviting }
             if (left.credentials == 0) != (right.credentials == 0) { return left.credentials == 0 }
+            if (left.functions == 0) != (right.functions == 0) { return left.functions == 0 }
             return left.slots.isEmpty || !right.slots.isEmpty
         }
     }

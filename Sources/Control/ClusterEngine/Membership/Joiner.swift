@@ -37,6 +37,8 @@ struct Joiner: Sendable {
     private var declined: (target: ClusterID, reason: ClusterError, until: Instant)?
     /// The ``ClusterState/credentialDigest`` that the target has confirmed; 0 after a restart.
     var targetCredentials: UInt64 = 0
+    /// The same for the function libraries.
+    var targetFunctions: UInt64 = 0
     /// Whether the target has confirmed that its keys have all types; nil after a restart.
     var targetHasAllTypes: Bool?
     /// The data thread has checked the store's types after the seal with this nonce.

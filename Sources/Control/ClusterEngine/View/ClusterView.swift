@@ -119,6 +119,10 @@ package struct ClusterView: Sendable {
             } && state == other.state && remembered == other.remembered
     }
 
+    /// The libraries that clients call. A node that replays its log uses those of its disk, so a
+    /// restart brings no deleted library back.
+    package var functions: FunctionTable { remembered?.functions ?? state.functions }
+
     /// How well the slots of a shard are served. This equals the health of its primary, except:
     ///
     /// - A primary that is alive and serves nothing counts as dead.

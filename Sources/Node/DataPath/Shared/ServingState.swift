@@ -31,6 +31,8 @@ package final class ServingState: Sendable {
     private let lease = Atomic<Int64>(0)
     private let heldBack = Atomic<Bool>(false)
     private let readsWhenDown = Atomic<Bool>(false)
+    private let functionState: Mutex<FunctionIndex>
+    private let functionChanges = Atomic<UInt64>(1)
     /// Which replies may leave.
     package let effects = EffectProgress()
     /// Which topology each I/O thread uses.
@@ -40,6 +42,7 @@ package final class ServingState: Sendable {
     package init(view: ClusterView) {
         readers = TopologyReaders(view.topologyVersion, generation: 1)
         routingState = Mutex(RoutingSnapshot(view, number: 1))
+        functionState = Mutex(FunctionIndex(view.functions))
     }
 
     // MARK: Routing
@@ -50,11 +53,14 @@ package final class ServingState: Sendable {
     /// Increases whenever ``routing`` changes; never 0.
     package var routingGeneration: UInt64 { generation.load(ordering: .acquiring) }
 
-    /// Publishes the routing of `view` if it differs from that of `previous`.
+    /// Publishes the functions and the routing of `view` if they differ from those of `previous`.
     package func follow(_ view: ClusterView, after previous: ClusterView) {
         let isOtherTopology =
             previous.topologyVersion != view.topologyVersion
             || previous.raft.selfID != view.raft.selfID
+        var hasOtherFunctions = previous.functions != view.functions
+        if Mutant.functionsFollowTopology.isPlanted { hasOtherFunctions = isOtherTopology }
+        if hasOtherFunctions { publish(view.functions) }
         guard
             isOtherTopology || previous.state.seal != view.state.seal
                 || !previous.hasSameAbsentMembers(as: view)
@@ -122,6 +128,20 @@ package final class ServingState: Sendable {
             waiting.claimed = slots
             publish(waiting.applied(to: routing))
         }
+    }
+
+    // MARK: Functions
+
+    /// Takes a lock. An I/O thread keeps the index until ``functionGeneration`` changes.
+    package var functions: FunctionIndex { functionState.withLock { $0 } }
+
+    /// Increases whenever ``functions`` changes; never 0. Read it before the index.
+    package var functionGeneration: UInt64 { functionChanges.load(ordering: .acquiring) }
+
+    private func publish(_ table: FunctionTable) {
+        let index = FunctionIndex(table)
+        functionState.withLock { $0 = index }
+        functionChanges.wrappingAdd(1, ordering: .releasing)
     }
 
     // MARK: Lease

@@ -1,0 +1,120 @@
+package import EmberCluster
+
+// Function         name, optional description, flags u8
+// FunctionLibrary  name, code, list of function records, varint revision
+// Deletion         name, varint revision
+// FunctionTable    varint revision, list of library records, list of deletion records
+//
+// The records of entries:
+//   80 load functions  policy u8, list of library records
+//   81 delete library  name
+
+extension FunctionLibrary.Function: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(name)
+        writer.bool(description != nil)
+        if let description { writer.text(description) }
+        writer.uint8(flags.rawValue)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            name: try reader.functionName(),
+            description: try reader.bool("description")
+                ? try reader.text("description", limit: FunctionTable.byteLimit) : nil,
+            flags: ScriptFlags(rawValue: try reader.uint8("flags")))
+    }
+}
+
+extension FunctionLibrary: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(name)
+        writer.counted(code)
+        writer.records(functions)
+        writer.varint(revision)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(
+            name: try reader.functionName(),
+            code: try reader.counted("code", limit: Self.codeByteLimit),
+            functions: try reader.records("functions", limit: FunctionTable.functionLimit))
+        revision = try reader.counter("revision")
+    }
+}
+
+extension FunctionTable.Deletion: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.text(id)
+        writer.varint(revision)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(id: try reader.functionName(), revision: try reader.counter("revision"))
+    }
+}
+
+extension FunctionTable: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.varint(revision)
+        writer.records(libraries)
+        writer.records(deletions)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init()
+        revision = try reader.counter("function revision")
+        guard revision > 0 else {
+            throw reader.error("function revision", .malformed("0 is never written"))
+        }
+        let loaded: [FunctionLibrary] = try reader.table("libraries", limit: Self.libraryLimit)
+        let deleted: [Deletion] = try reader.table("deletions", limit: Self.deletionLimit)
+        (libraries, deletions) = (OrderedTable(loaded), OrderedTable(deleted))
+    }
+
+    /// Equal for two tables with the same sources; 0 for one without libraries.
+    package var digest: UInt64 {
+        guard !libraries.isEmpty else { return 0 }
+        var writer = WireWriter()
+        for library in libraries { writer.uint32(crc32c(library.code)) }
+        return ClusterState.hash(writer.bytes) | 1
+    }
+}
+
+extension FunctionChange {
+    /// Writes the kind of the entry, and its record.
+    func encode(into writer: inout WireWriter) {
+        switch self {
+        case .load(let libraries, let policy):
+            writer.uint8(80)
+            writer.record { writer in
+                writer.uint8(policy.rawValue)
+                writer.records(libraries)
+            }
+        case .delete(let name):
+            writer.uint8(81)
+            writer.record { $0.text(name) }
+        }
+    }
+
+    init(kind: UInt8, from reader: inout WireReader) throws(WireError) {
+        if kind == 81 {
+            self = .delete(try reader.functionName())
+        } else {
+            let policy: Policy = try reader.choice("policy")
+            self = .load(try reader.records("libraries", limit: FunctionTable.libraryLimit), policy)
+        }
+    }
+}
+
+extension WireReader {
+    /// The name of a library or a function.
+    fileprivate mutating func functionName() throws(WireError) -> String {
+        let start = offset
+        let name = try text("name", limit: FunctionLibrary.nameByteLimit)
+        guard FunctionLibrary.isWellFormed(name: name) else {
+            throw error("name", .malformed("not letters, digits and underscores"), at: start)
+        }
+        return name
+    }
+}

@@ -1,0 +1,50 @@
+package import EmberCluster
+
+/// The function libraries in the form that `FCALL` needs. It is immutable, so every I/O thread
+/// reads it without a lock.
+package final class FunctionIndex: Sendable {
+    /// The place of a function in ``table``.
+    package struct Location: Hashable, Sendable {
+        /// A position in ``FunctionTable/libraries``.
+        package let library: Int
+        /// A position in ``FunctionLibrary/functions``.
+        package let function: Int
+        package let flags: ScriptFlags
+    }
+
+    package let table: FunctionTable
+    /// The names in lower case, ascending.
+    private let entries: [(name: [UInt8], location: Location)]
+
+    package init(_ table: FunctionTable) {
+        self.table = table
+        var entries: [(name: [UInt8], location: Location)] = []
+        for (library, content) in table.libraries.enumerated() {
+            for (position, function) in content.functions.enumerated() {
+                let location = Location(library: library, function: position, flags: function.flags)
+                entries.append((function.name.utf8.map(Self.lowercased), location))
+            }
+        }
+        self.entries = entries.sorted { $0.name.lexicographicallyPrecedes($1.name) }
+    }
+
+    /// Ignores the case of the name, and allocates nothing.
+    package func find(_ name: UnsafeRawBufferPointer) -> Location? {
+        let wanted = name.lazy.map { Self.lowercased($0) }
+        var (low, high) = (0, entries.count)
+        while low < high {
+            let middle = (low + high) / 2
+            if entries[middle].name.lexicographicallyPrecedes(wanted) {
+                low = middle + 1
+            } else {
+                high = middle
+            }
+        }
+        guard low < entries.count, entries[low].name.elementsEqual(wanted) else { return nil }
+        return entries[low].location
+    }
+
+    private static func lowercased(_ byte: UInt8) -> UInt8 {
+        byte &- UInt8(ascii: "A") < 26 ? byte | 0x20 : byte
+    }
+}
