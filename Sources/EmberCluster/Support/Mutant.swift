@@ -172,6 +172,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case snapshotLacksFunctions = "D21-snapshot-lacks-functions"
     case functionsFollowTopology = "D21-functions-follow-topology"
 
+    // Scripts.
+    case scriptSplitsUnit = "D21-script-splits-unit"
+    case keylessScriptNotRouted = "D21-keyless-script-not-routed"
+    case stoppedScriptPropagated = "D21-stopped-script-propagated"
+    case stoppedScriptNotUndone = "D21-stopped-script-not-undone"
+
     // Versions.
     case silenceTakenForUpgrade = "D14-silence-taken-for-upgrade"
 

@@ -43,7 +43,9 @@ package struct CommandTable: @unchecked Sendable {
             $1.at(place: $0, isOfServer: $0 >= Self.keyspaceCount)
         }
         let count = specs.count
-        precondition(count < Self.placeCount / 2, "\(count) commands need more places")
+        // Subcommands take no places.
+        let nameCount = specs.count { $0.container == nil }
+        precondition(nameCount < Self.placeCount / 2, "\(nameCount) commands need more places")
         all = UnsafeBufferPointer(start: Self.keep(specs), count: count)
         onKeys = Self.keep(commands.map { $0?.onKeys ?? .none })
         onKeyspace = Self.keep(commands.map { $0?.onKeyspace })

@@ -83,6 +83,9 @@ enum MutantPlan {
         case .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:
             ["open-slots"]
+        case .scriptSplitsUnit, .keylessScriptNotRouted, .stoppedScriptPropagated,
+            .stoppedScriptNotUndone:
+            ["scripts"]
         case .commitBeforeFlush: ["blackouts"]
         default: preconditionFailure("\(mutant) has no scenario")
         }
