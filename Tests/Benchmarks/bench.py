@@ -258,8 +258,8 @@ def report(text):
 class Cluster:
     """Nodes as `deploy/local-cluster` makes them."""
 
-    def __init__(self, program, directory, shards=3, replicas=0, **environment):
-        self.ports = free_ports(shards * (replicas + 1))
+    def __init__(self, program, directory, shards=3, replicas=0, ports=None, **environment):
+        self.ports = ports or free_ports(shards * (replicas + 1))
         self.replicas = replicas
         self.directory = directory / "cluster"
         self.program = program

@@ -323,8 +323,8 @@ def measure_handovers(arguments, directory, table, durability):
 class RedisCluster:
     """Three shards of two redis-servers."""
 
-    def __init__(self, directory, timeout):
-        self.ports = free_ports(2 * SHARDS)
+    def __init__(self, directory, timeout=15_000, ports=None):
+        self.ports = ports or free_ports(2 * SHARDS)
         self.directory = directory / f"redis-{timeout}"
         self.timeout = timeout
         self.servers = {}

@@ -177,14 +177,15 @@ def disturb_rounds(rounds, cluster, queues):
         report(f"round {turn + 1} of {rounds}: {victim} killed {moment}")
 
 
-def check(arguments, table, directory):
+def endure(kinds, arguments, table, directory):
+    """Runs three clients of each kind through all rounds, and then counts their faults."""
     with Cluster(arguments.program, directory, SHARDS, 1) as cluster:
         cluster.patch("/v1/cluster/config",
                       {"durability": "sync", "sync_without_replicas": "degrade"})
         await_health(cluster)
         fill(cluster.base_port, SLOTS)
         queues = [kind(cluster.ports, tag) for tag in tags(SLOTS)[::SLOTS // 2 - 1]
-                  for kind in (ListQueue, StreamQueue)]
+                  for kind in kinds]
         try:
             wait_for_work(queues)
             disturb_rounds(arguments.rounds, cluster, queues)
@@ -207,4 +208,4 @@ def check(arguments, table, directory):
 
 
 if __name__ == "__main__":
-    main("work-queue", check)
+    main("work-queue", lambda *arguments: endure((ListQueue, StreamQueue), *arguments))
