@@ -321,7 +321,7 @@ def measure_handovers(arguments, directory, table, durability):
 
 
 class RedisCluster:
-    """Three shards of two redis-servers."""
+    """Shards of two redis-servers: three, unless more ports are named."""
 
     def __init__(self, directory, timeout=15_000, ports=None):
         self.ports = ports or free_ports(2 * SHARDS)
@@ -354,7 +354,7 @@ class RedisCluster:
         states = [ask(port, "CLUSTER", "INFO") for port in self.ports]
         links = [ask(port, "INFO", "replication") for port in self.ports]
         return (all(b"cluster_state:ok" in state for state in states)
-                and sum(b"master_link_status:up" in link for link in links) == SHARDS)
+                and sum(b"master_link_status:up" in link for link in links) == len(links) // 2)
 
     def kill(self, port):
         self.servers[port].process.kill()
