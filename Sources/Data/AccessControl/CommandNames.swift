@@ -77,7 +77,7 @@ package enum CommandNames {
         zinter zintercard zinterstore zlexcount zmpop zmscore zpopmax zpopmin zrandmember zrange
         zrangebylex zrangebyscore zrangestore zrank zrem zremrangebylex zremrangebyrank
         zremrangebyscore zrevrange zrevrangebylex zrevrangebyscore zrevrank zscan zscore zunion
-        zunionstore
+        zunionstore clusterscan
         """
 
     private static let subcommands = [

@@ -73,9 +73,9 @@ package final class Permissions: Sendable {
     package init(_ rules: RuleSet, for table: CommandTable) {
         var keySpecs: [KeySpec] = []
         rows = table.all.map { spec in
-            keySpecs += spec.keys
-            return Row(
-                keys: keySpecs.count - spec.keys.count..<keySpecs.count, channels: spec.channels)
+            let start = keySpecs.count
+            if spec.namesKeys { keySpecs += spec.keys }
+            return Row(keys: start..<keySpecs.count, channels: spec.channels)
         }
         let selectors = [rules.root] + rules.selectors
         var (patterns, bytes) = ([Pattern](), Bytes())

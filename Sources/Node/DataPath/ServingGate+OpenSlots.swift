@@ -78,15 +78,18 @@ extension ServingGate {
         case .moved: refuse(slot, into: &reply)
         // The disk may lack the removal of the key, so a restart may bring it back.
         case .ask where disk.isStalled: refuseWrite(into: &reply)
-        case .ask:
-            let target = route.target?.text(forTLS: isClientTLS)
-            reply.error(
-                text: target.map { "ASK \(slot) \($0)" } ?? "CLUSTERDOWN Hash slot not served")
+        case .ask: redirectToTarget(of: slot, into: &reply)
         case .mixed: reply.error("TRYAGAIN Multiple keys request during rehashing of slot")
         case .stalled:
             reply.error("TRYAGAIN The key is between two nodes, and one of them is not ready")
         }
         return .refused
+    }
+
+    /// Writes `ASK` for an open slot.
+    package func redirectToTarget(of slot: HashSlot, into reply: inout ReplyWriter) {
+        let target = routing.openRoute(slot)?.target?.text(forTLS: isClientTLS)
+        reply.error(text: target.map { "ASK \(slot) \($0)" } ?? "CLUSTERDOWN Hash slot not served")
     }
 }
 
@@ -107,6 +110,7 @@ extension OpenSlotRequest {
 
 extension CommandSpec {
     fileprivate func keyNames(in frame: CommandFrame) -> [[UInt8]] {
-        keyPositions(in: frame)?.map { Array(frame[$0]) } ?? []
+        guard namesKeys else { return [] }
+        return keyPositions(in: frame)?.map { Array(frame[$0]) } ?? []
     }
 }

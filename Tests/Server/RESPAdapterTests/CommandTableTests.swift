@@ -247,7 +247,8 @@ import Testing
     private static let newer: Set<String> = [
         "client|setinfo", "cluster|myshardid", "cluster|cancelslotmigrations",
         "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
-        "cluster|slot-stats", "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
+        "cluster|slot-stats", "clusterscan",
+        "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
     ]
 

@@ -57,6 +57,9 @@ package struct CommandSpec: Sendable {
     /// at the same places; negative positions count from the end.
     package var keyRange: (first: Int, last: Int, step: Int)? { searchRange().range }
 
+    /// Whether the command has arguments that are keys, and do not only decide its slot.
+    package var namesKeys: Bool { keys.contains { !$0.access.contains(.notKey) } }
+
     /// Whether ``keyRange`` does not cover all keys.
     package var hasMovableKeys: Bool { searchRange().isIncomplete }
 
@@ -225,9 +228,11 @@ package struct KeyAccess: NamedOptions {
     package static let delete = Self(rawValue: 1 << 7)
     package static let incomplete = Self(rawValue: 1 << 8)
     package static let variableFlags = Self(rawValue: 1 << 9)
+    /// The argument is no key. It only decides the slot.
+    package static let notKey = Self(rawValue: 1 << 10)
 
     static let names: [StaticString] = [
         "RO", "RW", "OW", "RM", "access", "update", "insert", "delete", "incomplete",
-        "variable_flags",
+        "variable_flags", "not_key",
     ]
 }

@@ -68,6 +68,7 @@ extension StorePartition {
             Self.refuseBelowFeatureLevel(into: &reply)
             return false
         }
+        if isSampled { sample(call) }
         if hasWaiters { beginSignalling(for: call) }
         changesBefore = changes
         effectsBefore = effects?.count ?? 0

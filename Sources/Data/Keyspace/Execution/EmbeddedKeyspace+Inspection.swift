@@ -14,7 +14,7 @@ extension EmbeddedKeyspace {
             let table = partition.contents.tables[partition.layout.place(of: slot)]
             let entry = key.withUnsafeBytes { table.find($0, hash: partition.hash(of: $0))?.entry }
             guard let entry, !partition.isExpired(entry, now: now) else { return nil }
-            return (entry.type, entry.length, entry.byteCount)
+            return (entry.type, entry.length(now: now), entry.byteCount)
         }
     }
 
@@ -33,11 +33,14 @@ extension EmbeddedKeyspace {
 }
 
 extension Entry {
-    fileprivate var length: Int {
-        if isObject { return object().count }
-        guard type != .string else { return valueCount }
-        let output = ValueOutput(.digest)
-        type.codec?.write(value, output)
-        return output.elementCount
+    /// The bytes of a string, and the elements of any other value.
+    func length(now: Int64) -> Int {
+        switch type {
+        case .hash: HashView(self, now: now).count
+        case .list: itemCount
+        case .set where !isObject: PackedSet(value).count
+        case .sortedSet where !isObject: SortedSet(packed: value).count
+        default: isObject ? object().count : valueCount
+        }
     }
 }

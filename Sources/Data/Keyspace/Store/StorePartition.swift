@@ -33,6 +33,9 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var memory = MemoryShare()
     var clock = AccessClock()
     var traffic: SlotTraffic
+    /// The measurements of hot keys that run. Almost always empty.
+    var samplers: [HotKeySampler] = []
+    var isSampled = false { didSet { isObserved = mustBeObserved } }
     /// Slots that are being read in pieces. Almost always empty.
     var snapshots: [SlotSnapshot] = []
     /// The slot whose copy has come in part. Effects of the stream on it are skipped.
@@ -52,6 +55,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
     private var mustBeObserved: Bool {
         effects != nil || role != .primary || lacksReplicas || !allowsAllTypes || hasWaiters
+            || isSampled
     }
     /// Whether a command needs checks or effects beside its execution. Otherwise it costs one
     /// branch.

@@ -21,8 +21,6 @@ final class ValueOutput {
     /// The digest of everything so far.
     private(set) var digest: UInt64 = 0
     private(set) var type = ValueType.string
-    /// As `begin` has announced it.
-    private(set) var elementCount = 0
     /// Nil unless the value is a hash whose fields expire. The RDB form counts from this time.
     private(set) var firstExpiry: Int64?
 
@@ -73,7 +71,7 @@ final class ValueOutput {
     ///   - count: The number of elements, or of a stream's listpacks.
     ///   - firstExpiry: No field of the hash expires earlier; nil if none expires.
     func begin(_ type: ValueType, count: Int, firstExpiry: Int64? = nil) {
-        (self.type, elementCount, self.firstExpiry) = (type, count, firstExpiry)
+        (self.type, self.firstExpiry) = (type, firstExpiry)
         guard form == .rdb else { return }
         switch type {
         case .list: rdbType = .list

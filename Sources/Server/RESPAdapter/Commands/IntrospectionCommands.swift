@@ -72,7 +72,7 @@ enum IntrospectionCommands {
         guard let spec = table.command(for: inner), spec.isListed else {
             throw .line("ERR Invalid command specified")
         }
-        guard !spec.keys.isEmpty else {
+        guard spec.namesKeys else {
             throw .line("ERR The command has no key arguments")
         }
         let count = inner.count

@@ -62,6 +62,10 @@ extension ServerCommand {
             "readwrite", 1, [.always, .fast], .fastConnection, .setting { $0.readsCopies = false }),
         Row("cluster", -2, [], .slow, .container),
         Row(
+            "clusterscan", -2, .readOnly, keys: [.at(1, .notKey)], [.keyspace, .read, .slow],
+            tips: [.nondeterministicOutput, .requestSpecial, .responseSpecial],
+            .client(ClusterScanCommand.scan)),
+        Row(
             "multi", 1, [.noScript, .always, .fast, .allowBusy], [.fast, .transaction],
             inTransaction: .immediate, .client(TransactionCommands.multi)),
         Row(

@@ -1,0 +1,119 @@
+// The keys that clients use most. A sampler counts commands only while an operator measures, and
+// needs no bits of the entries. So it works under every eviction policy, and for absent keys.
+
+package import EmberCluster
+import RESPCodec
+
+/// The estimated number of commands that have named a key.
+package struct KeyAccesses: Tally {
+    package let slot: HashSlot
+    package fileprivate(set) var reads: UInt64 = 0
+    package fileprivate(set) var writes: UInt64 = 0
+
+    package var weight: UInt64 { reads &+ writes }
+
+    package mutating func add(_ other: KeyAccesses) {
+        reads &+= other.reads
+        writes &+= other.writes
+    }
+}
+
+/// The result of one measurement on one node.
+package struct HotKeys: Sendable {
+    /// Longer names are cut, and those with the same beginning are counted as one.
+    package static let nameByteLimit = 1_024
+    /// So many measurements run at a time. Each takes up to 256 KiB for a partition.
+    package static let samplerLimit = 4
+
+    /// The hottest first. A name has one byte more than the limit if it is cut.
+    package fileprivate(set) var keys: [HeavyHitters<KeyAccesses>.Item] = []
+    /// All commands on keys, sampled or not.
+    package fileprivate(set) var commandCount: UInt64 = 0
+}
+
+/// Counts a sample of the commands of one partition.
+///
+/// The first commands are all counted, so the numbers are exact under a light load. Later the gaps
+/// grow, and each sample stands for the commands of its gap. The gaps are random, so that a client
+/// that repeats a sequence of commands is not sampled in step.
+struct HotKeySampler {
+    /// The mean gap grows by one with every so many commands.
+    private static let commandsPerStep: UInt64 = 4_096
+    private static let meanGapLimit: UInt64 = 64
+    /// A command with more keys is counted for some of them.
+    private static let keyLimit = 16
+
+    let id: UInt64
+    private var generator: SplitMix64
+    private(set) var commandCount: UInt64 = 0
+    private(set) var keys = HeavyHitters<KeyAccesses>()
+    private var gap: UInt64 = 1
+    private var nextSample: UInt64 = 1
+
+    init(id: UInt64, seed: UInt64) {
+        self.id = id
+        generator = SplitMix64(seed: seed)
+    }
+
+    mutating func count(_ call: KeyspaceCall) {
+        commandCount += 1
+        guard commandCount == nextSample else { return }
+        sample(call)
+        let mean = min(1 + commandCount / Self.commandsPerStep, Self.meanGapLimit)
+        gap = 1 + generator.next(upperBound: 2 * mean - 1)
+        nextSample += gap
+    }
+
+    private mutating func sample(_ call: KeyspaceCall) {
+        let positions = CommandTable.standard[call.command].keyPositions(in: call.arguments) ?? []
+        let step = 1 + (positions.count - 1) / Self.keyLimit
+        var accesses = KeyAccesses(slot: call.slot)
+        let weight = gap * UInt64(step)
+        if call.command.isWrite { accesses.writes = weight } else { accesses.reads = weight }
+        let first = Int(generator.next(upperBound: UInt64(step)))
+        for index in stride(from: first, to: positions.count, by: step) {
+            let name = call.arguments[positions[index]].prefix(HotKeys.nameByteLimit + 1)
+            keys.add(accesses, to: Array(name))
+        }
+    }
+}
+
+extension StorePartition {
+    @inline(never)
+    mutating func sample(_ call: KeyspaceCall) {
+        for index in samplers.indices { samplers[index].count(call) }
+    }
+}
+
+extension EmbeddedKeyspace {
+    /// Begins a measurement. The caller must end it, even if this fails.
+    ///
+    /// - Parameter id: A random number.
+    /// - Returns: False if ``HotKeys/samplerLimit`` measurements run already.
+    package func beginSampling(_ id: UInt64) -> Bool {
+        (0..<layout.partitionCount).allSatisfy { index in
+            partitions.withPartition(index) { partition in
+                guard partition.samplers.count < HotKeys.samplerLimit else { return false }
+                partition.samplers.append(HotKeySampler(id: id, seed: id &+ UInt64(index)))
+                partition.isSampled = true
+                return true
+            }
+        }
+    }
+
+    /// Ends a measurement, and returns up to `limit` keys.
+    package func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
+        var hot = HotKeys()
+        forEachPartition { partition in
+            guard let place = partition.samplers.firstIndex(where: { $0.id == id }) else { return }
+            let sampler = partition.samplers.remove(at: place)
+            partition.isSampled = !partition.samplers.isEmpty
+            hot.keys += sampler.keys.items
+            hot.commandCount += sampler.commandCount
+        }
+        // No key is in two partitions, so their counts need no merge.
+        hot.keys.sort { $0.counts.weight > $1.counts.weight }
+        hot.keys = Array(hot.keys.prefix(limit))
+        return hot
+    }
+}

@@ -1,0 +1,106 @@
+// The heaviest names of a stream, in bounded memory. This is Space-Saving (Metwally, Agrawal and
+// El Abbadi, 2005) with weights, in the form that can be merged (Agarwal et al., "Mergeable
+// Summaries", 2012). It drops names in batches, so it needs no heap.
+
+/// The counts of one name in ``HeavyHitters``.
+package protocol Tally: Hashable, Sendable {
+    /// The count by which names are ranked.
+    var weight: UInt64 { get }
+    mutating func add(_ other: Self)
+}
+
+/// Counts by name. A name with more than 1/``capacity`` of all weight is never dropped.
+///
+/// Invariants: the true weight of an item is in `weight...(weight + missed)`. That of any other
+/// name is at most ``floor``.
+package struct HeavyHitters<Counts: Tally>: Hashable, Sendable {
+    package struct Item: Hashable, Sendable {
+        package let name: [UInt8]
+        /// Since the name was last dropped.
+        package var counts: Counts
+        /// The name had at most this weight before. 0 means that the counts are exact.
+        package var missed: UInt64
+
+        package init(name: [UInt8], counts: Counts, missed: UInt64) {
+            self.name = name
+            self.counts = counts
+            self.missed = missed
+        }
+
+        fileprivate var upperBound: UInt64 { counts.weight.addingClamped(missed) }
+    }
+
+    /// The number of items after ``trim()``. Until then there may be twice as many.
+    package static var capacity: Int { 128 }
+
+    package private(set) var items: [Item] = []
+    package private(set) var floor: UInt64 = 0
+    private var places: [[UInt8]: Int] = [:]
+
+    package init() {}
+
+    /// Nil if a name stands twice.
+    package init?(items: [Item], floor: UInt64) {
+        (self.items, self.floor) = (items, floor)
+        index()
+        guard places.count == items.count else { return nil }
+    }
+
+    /// The items by their counted weight, the heaviest first.
+    package var heaviest: [Item] { sorted { $0.counts.weight } }
+
+    package mutating func add(_ counts: Counts, to name: [UInt8]) {
+        if let place = places[name] { return items[place].counts.add(counts) }
+        places[name] = items.count
+        items.append(Item(name: name, counts: counts, missed: floor))
+        if items.count >= 2 * Self.capacity { trim() }
+    }
+
+    /// Adds the counts of another stream, and trims.
+    package mutating func merge(_ other: HeavyHitters) {
+        for place in items.indices where other.places[items[place].name] == nil {
+            items[place].missed = items[place].missed.addingClamped(other.floor)
+        }
+        for var item in other.items {
+            if let place = places[item.name] {
+                items[place].counts.add(item.counts)
+                items[place].missed = items[place].missed.addingClamped(item.missed)
+            } else {
+                item.missed = item.missed.addingClamped(floor)
+                items.append(item)
+            }
+        }
+        floor = floor.addingClamped(other.floor)
+        trim()
+    }
+
+    /// Keeps the ``capacity`` items that may be the heaviest.
+    package mutating func trim() {
+        items = sorted { $0.upperBound }
+        if items.count > Self.capacity {
+            floor = max(floor, items[Self.capacity].upperBound)
+            items.removeLast(items.count - Self.capacity)
+        }
+        index()
+    }
+
+    private func sorted(by weight: (Item) -> UInt64) -> [Item] {
+        items.sorted {
+            let (left, right) = (weight($0), weight($1))
+            return left == right ? $0.name.lexicographicallyPrecedes($1.name) : left > right
+        }
+    }
+
+    private mutating func index() {
+        places.removeAll(keepingCapacity: true)
+        for (place, item) in items.enumerated() { places[item.name] = place }
+    }
+}
+
+extension UInt64 {
+    /// The sum, or the largest number if the sum overflows.
+    package func addingClamped(_ other: UInt64) -> UInt64 {
+        let (sum, overflows) = addingReportingOverflow(other)
+        return overflows ? .max : sum
+    }
+}

@@ -1,0 +1,87 @@
+// The position of a scan over all keys of the cluster (DESIGN D24). Its text has the form of
+// Valkey's `CLUSTERSCAN`, so clients route it like a key:
+//
+//     <fingerprint>-{<hash tag of the slot>}-<position>             at the slot's owner
+//     <fingerprint>.<opening>-{<hash tag of the slot>}-<position>   at the target of an open slot
+
+/// A place in the keys of one slot. All lower slots are done.
+package struct ScanCursor: Hashable, Sendable {
+    package let slot: HashSlot
+    /// ``OpenSlot/opening`` while the scan reads the keys at the target. Otherwise 0.
+    package let opening: Revision
+    /// Names the store in which ``position`` counts. Any other store begins the slot again.
+    package let fingerprint: UInt64
+    package let position: UInt32
+
+    package init(
+        _ slot: HashSlot, opening: Revision = 0, fingerprint: UInt64 = 0, position: UInt32 = 0
+    ) {
+        self.slot = slot
+        self.opening = opening
+        self.fingerprint = fingerprint
+        self.position = position
+    }
+
+    /// Nil if the text is no cursor. As in Valkey, any fingerprint is accepted.
+    package init?(text: UnsafeRawBufferPointer) {
+        guard text.count <= Self.byteLimit else { return nil }
+        let parts = String(decoding: text, as: UTF8.self)
+            .split(separator: "-", omittingEmptySubsequences: false)
+        guard parts.count == 3, let position = UInt64(parts[2]) else { return nil }
+        let names = parts[0].split(separator: ".")
+        let isOwn = position <= UInt64(UInt32.max)
+        self.init(
+            keySlot(text), opening: names.count == 2 ? Revision(names[1]) ?? 0 : 0,
+            fingerprint: names.first.flatMap { UInt64($0, radix: 36) } ?? 0,
+            position: isOwn ? UInt32(position) : 0)
+    }
+
+    /// A cursor of ours has at most 51 bytes.
+    private static let byteLimit = 128
+
+    package var text: String {
+        let half = opening == 0 ? "" : ".\(opening)"
+        return "\(String(fingerprint, radix: 36))\(half)-{\(slot.hashTag)}-\(position)"
+    }
+}
+
+extension ClusterState {
+    /// The primary that has the keys at the cursor; nil if the slot has no owner.
+    package func primary(at cursor: ScanCursor) -> NodeID? {
+        guard let open = openSlots[cursor.slot], open.opening == cursor.opening, !open.isReturning
+        else { return primary(of: cursor.slot)?.id }
+        return shards[open.target]?.primary
+    }
+}
+
+extension HashSlot {
+    /// The first of the shortest words of digits and letters that have this slot.
+    package var hashTag: String {
+        withUnsafeBytes(of: Self.hashTags[index]) {
+            String(decoding: $0.prefix { $0 != 0 }, as: UTF8.self)
+        }
+    }
+
+    /// Three characters reach every slot. The table takes a millisecond at its first use.
+    private static let hashTags: [UInt32] = {
+        let alphabet = Array("0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz".utf8)
+        var tags = [UInt32](repeating: 0, count: HashSlot.count)
+        var (missing, number) = (HashSlot.count, 0)
+        while missing > 0 {
+            number += 1
+            // Counting without a digit for zero yields the shorter words first.
+            var (word, length, rest) = (UInt32(0), 0, number)
+            while rest > 0 {
+                word = word << 8 | UInt32(alphabet[(rest - 1) % alphabet.count])
+                (length, rest) = (length + 1, (rest - 1) / alphabet.count)
+            }
+            let slot = withUnsafeBytes(of: word.littleEndian) {
+                keySlot(UnsafeRawBufferPointer(start: $0.baseAddress, count: length))
+            }
+            guard tags[slot.index] == 0 else { continue }
+            tags[slot.index] = word.littleEndian
+            missing -= 1
+        }
+        return tags
+    }()
+}
