@@ -18,6 +18,8 @@ public struct KeyspaceCall {
     public let time: Int64
     /// Set if the client can wait for keys. The caller keeps it alive.
     public var waiter: Unmanaged<Waiter>?
+    /// Set if the client uses `CLIENT TRACKING`.
+    public var tracker: Tracker
     /// The disk has room for fewer bytes than this. It concerns commands that store more than their
     /// request has; the caller checks the size of the request itself.
     public let diskByteLimit: Int
@@ -35,6 +37,7 @@ public struct KeyspaceCall {
         self.slot = slot
         time = now
         waiter = nil
+        tracker = Tracker()
         self.diskByteLimit = diskByteLimit
     }
 

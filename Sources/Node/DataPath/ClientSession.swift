@@ -351,12 +351,18 @@ package protocol CommandThread {
     var readsCopies: Bool { get }
     /// Whether `ASKING` came before the present command, or before its `MULTI`.
     var isAsking: Bool { get }
+    /// The client's part in client-side caching, for its present command.
+    var tracker: Tracker { get }
 
     /// The present command has no reply yet, and is to be executed again in a moment.
     func postpone()
 
     /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
+
+    /// A transaction has come to a command that ``executeOther(_:_:into:)`` gets later. Partitions
+    /// are locked during the call.
+    func didSkip(_ id: CommandID, _ frame: CommandFrame)
 
     /// A command of a transaction has its reply. Partitions may be locked during the call.
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer)
@@ -374,6 +380,10 @@ package protocol CommandThread {
 /// Defaults for threads that execute only the commands of the keyspace.
 extension CommandThread {
     package var commands: CommandTable { .standard }
+
+    package var tracker: Tracker { Tracker() }
+
+    package func didSkip(_: CommandID, _: CommandFrame) {}
 
     package func didExecute(_: CommandID, _: CommandFrame, reply: UnsafeRawBufferPointer) {}
 

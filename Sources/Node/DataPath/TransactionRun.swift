@@ -36,6 +36,7 @@ struct TransactionRun {
         transaction.forEach { id, frame in
             guard id.isExecutedByKeyspace else {
                 if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
+                thread.didSkip(id, frame)
                 return gaps.append(reply.count)
             }
             let mark = reply.count
@@ -43,7 +44,8 @@ struct TransactionRun {
             guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
-            let call = KeyspaceCall(id, frame, slot: slot, now: now, diskByteLimit: diskByteLimit)
+            var call = KeyspaceCall(id, frame, slot: slot, now: now, diskByteLimit: diskByteLimit)
+            call.tracker = thread.tracker
             unit.execute(call, into: &reply)
             Self.checkSize(of: id, since: mark, &reply)
         }

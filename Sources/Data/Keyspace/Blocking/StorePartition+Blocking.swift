@@ -182,9 +182,11 @@ extension StorePartition {
         waiters.writeTime = nil
         guard waiters.unitDepth == 0, !waiters.ready.isEmpty else { return endCommand(in: slot) }
         effects?.beginUnit()
+        events?.beginUnit()
         endCommand(in: slot)
         serveWaiters()
         effects?.endUnit(slot: slot)
+        events?.endUnit()
     }
 
     /// No waiter sees a state between two commands of a unit.

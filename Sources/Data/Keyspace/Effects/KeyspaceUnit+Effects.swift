@@ -16,9 +16,11 @@ extension KeyspaceUnit {
         }
         for index in held.indices { held[index].partition?.pointee.deferServing() }
         output?.beginUnit(original: original)
+        beginEvents()
     }
 
     func end() {
+        defer { endEvents() }
         for index in held.indices { held[index].partition?.pointee.resumeServing() }
         switch scope {
         case .slot(let slot): output?.endUnit(slot: slot)

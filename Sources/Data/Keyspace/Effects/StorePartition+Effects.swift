@@ -32,7 +32,10 @@ extension StorePartition {
     package mutating func take(_ role: StoreRole) {
         guard role != self.role else { return }
         // Waiters stay while a handover is decided, because it may be given up.
-        if !(role.isOfPrimary && self.role.isOfPrimary) { suspendWaiters() }
+        if !(role.isOfPrimary && self.role.isOfPrimary) {
+            suspendWaiters()
+            trackLossOfAll()
+        }
         self.role = role
         if !role.isReadable { loadCount += 1 }
         if role == .primary {
@@ -70,6 +73,7 @@ extension StorePartition {
         }
         if isSampled { sample(call) }
         if hasWaiters { beginSignalling(for: call) }
+        events?.author = call.tracker.client
         changesBefore = changes
         effectsBefore = effects?.count ?? 0
         return true
@@ -109,13 +113,16 @@ extension StorePartition {
                 and propagated \(effects.count - effectsBefore)
                 """)
         }
+        if call.tracker.cachesReads { trackReads(of: call) }
+        events?.author = 0
         if hasWaiters { endSignalling(in: call.slot) } else { endCommand(in: call.slot) }
     }
 
-    /// Hands the effects since the last call to running copies, and to the sink unless they are
-    /// part of a unit.
+    /// Hands the effects since the last call to running copies. Hands effects and events to their
+    /// sinks, unless they are part of a unit.
     @inline(__always)
     mutating func endCommand(in slot: HashSlot) {
+        defer { events?.handOver() }
         guard let effects else { return }
         if !snapshots.isEmpty { record(effects.ofCommand, in: slot) }
         effects.handOver(slot: slot)
@@ -195,7 +202,12 @@ extension StorePartition {
         guard partialSlot != slot || isOfCopy else { return }
         // The primary may hear of the feature level first.
         if !allowsAllTypes, command.needsAllTypes { setAllowsAllTypes(true) }
+        events?.isMuted =
+            role != .replica || isOfCopy
+            || keeping.records[layout.place(of: slot)].generation == SlotKeeping.arriving
         dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)
+        events?.isMuted = false
+        events?.handOver()
         // Effects may fail on a slot whose copy has not come yet.
         if !role.isReadable, !isOfCopy { reply.removeAll() }
         guard !snapshots.isEmpty else { return }

@@ -233,8 +233,7 @@ extension StorePartition {
             }
             guard role == .primary, !isExpiryPaused else { continue }
             let slot = HashSlot(Int(entry.slot))!
-            remove(entry)
-            counters.expiredKeys += 1
+            removeExpired(entry, now: now)
             endCommand(in: slot)
         }
         return false

@@ -135,6 +135,7 @@ struct HeldPartitions: PartitionAccess {
 struct HeldPartition {
     var isWanted: Bool
     var partition: UnsafeMutablePointer<StorePartition>?
-    /// The partition's own output, while it shares that of the unit.
+    /// The partition's own outputs, while it shares those of the unit.
     var effects: EffectOutput?
+    var events: KeyEventOutput?
 }

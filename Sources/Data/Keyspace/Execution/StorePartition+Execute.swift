@@ -35,13 +35,16 @@ extension StorePartition {
     mutating func peek(_ call: KeyspaceCall, _ position: Int) -> Place {
         let isRead = !call.command.isKeyspaceWrite
         let place = find(call.arguments[position], in: call.slot, now: call.time, isRead: isRead)
-        if isRead { countRead(at: place) }
+        if isRead { countRead(at: place, of: call.arguments[position]) }
         return place
     }
 
+    /// Counts a hit or a miss. With a key, a miss is also an event.
     @inline(__always)
-    mutating func countRead(at place: Place) {
-        if place.location == nil { counters.misses &+= 1 } else { counters.hits &+= 1 }
+    mutating func countRead(at place: Place, of key: UnsafeRawBufferPointer?) {
+        guard place.location == nil else { return counters.hits &+= 1 }
+        counters.misses &+= 1
+        if let key { notify(.keyMiss, "keymiss", key) }
     }
 
     /// Looks up a key that must be missing or hold a value of this type. Otherwise writes the error

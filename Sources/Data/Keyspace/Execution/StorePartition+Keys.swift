@@ -5,7 +5,7 @@ extension StorePartition {
         var removed = 0
         for position in 1..<call.arguments.count {
             guard let entry = find(call, position).entry else { continue }
-            remove(entry)
+            delete(entry)
             removed += 1
         }
         reply.integer(removed)
@@ -66,6 +66,7 @@ extension StorePartition {
         guard let entry = find(call, 1).entry, entry.expires else { return reply.integer(0) }
         removeExpiry(of: entry)
         noteChange(of: entry)
+        notify(.generic, "persist", entry.key)
         propagate(call)
         reply.integer(1)
     }
@@ -87,9 +88,10 @@ extension StorePartition {
 
     /// Sets the expiry, or removes the key if that time has come, and propagates that.
     mutating func expire(_ entry: Entry, at when: Int64, now: Int64) {
-        guard when > now else { return remove(entry) }
+        guard when > now else { return delete(entry) }
         setExpiry(of: entry, to: when)
         noteChange(of: entry)
+        notify(.generic, "expire", entry.key)
         propagateExpiry(of: entry, at: when)
     }
 }

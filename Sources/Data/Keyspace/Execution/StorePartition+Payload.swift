@@ -72,12 +72,14 @@ extension StorePartition {
         }
         // The new value has already expired, so the command only removes the old one.
         if time > 0, when < call.time {
-            if let entry = place.entry { remove(entry) }
+            if let entry = place.entry { delete(entry) }
             return reply.ok()
         }
         // Elements can take much more memory than their encoding.
         guard admitGrowth(value.byteCount, call, into: &reply) else { return }
         let entry = put(value, of: call.arguments[1], in: call.slot)
+        if place.entry != nil { notify(.newKey, "new", entry.key) }
+        notify(.generic, "restore", entry.key)
         if time > 0 { setExpiry(of: entry, to: when) }
         clock.setIdleSeconds(of: entry, to: options.idleSeconds)
         effects?.add(

@@ -81,6 +81,7 @@ extension StorePartition {
     mutating func set(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard call.arguments.count == 3 else { return setWithOptions(call, into: &reply) }
         overwrite(call, at: find(call, 1), with: call.arguments[2])
+        notify(.string, "set", call.arguments[1])
         propagate(call)
         reply.ok()
     }
@@ -102,7 +103,7 @@ extension StorePartition {
         if options.returnsOld {
             guard let found = find(call, 1, as: .string, into: &reply) else { return }
             place = found
-            writeOldValue(at: place, into: &reply)
+            writeOldValue(call, at: place, into: &reply)
         } else {
             place = find(call, 1)
         }
@@ -117,8 +118,10 @@ extension StorePartition {
             return
         }
         let entry = setValue(call.arguments[2], of: call.arguments[1], in: call.slot, at: place)
+        notify(.string, "set", entry.key)
         if let expiry {
             setExpiry(of: entry, to: expiry)
+            notify(.generic, "expire", entry.key)
         } else if !options.keepsExpiry {
             removeExpiry(of: entry)
         }
@@ -136,6 +139,8 @@ extension StorePartition {
         let entry = setValue(
             call.arguments[3], of: call.arguments[1], in: call.slot, at: find(call, 1))
         setExpiry(of: entry, to: when)
+        notify(.string, "set", entry.key)
+        notify(.generic, "expire", entry.key)
         propagateString(of: entry)
         reply.ok()
     }
@@ -146,7 +151,7 @@ extension StorePartition {
             return reply.error("ERR syntax error")
         }
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        countRead(at: place)
+        countRead(at: place, of: call.arguments[1])
         guard let entry = place.entry else { return reply.null() }
         if let asked = options.expiry {
             guard
@@ -160,6 +165,7 @@ extension StorePartition {
         guard options.dropsExpiry, entry.expires else { return }
         removeExpiry(of: entry)
         noteChange(of: entry)
+        notify(.generic, "persist", entry.key)
         propagate("PERSIST", entry.key)
     }
 

@@ -55,26 +55,29 @@ extension StorePartition {
                 call.arguments[position + 1], of: call.arguments[position], in: call.slot,
                 at: find(call, position))
             removeExpiry(of: entry)
+            notify(.string, "set", entry.key)
         }
         propagate(call)
     }
 
     mutating func getset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeOldValue(at: place, into: &reply)
+        writeOldValue(call, at: place, into: &reply)
         propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
+        notify(.string, "set", call.arguments[1])
     }
 
     mutating func getdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeOldValue(at: place, into: &reply)
-        if let entry = place.entry { remove(entry) }
+        writeOldValue(call, at: place, into: &reply)
+        if let entry = place.entry { delete(entry) }
     }
 
     mutating func setnx(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let place = find(call, 1)
         guard place.entry == nil else { return reply.integer(0) }
         propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
+        notify(.string, "set", call.arguments[1])
         reply.integer(1)
     }
 
@@ -84,6 +87,7 @@ extension StorePartition {
         guard fitsString((place.entry?.valueCount ?? 0) + value.count, into: &reply) else { return }
         let entry = appendValue(value, of: call.arguments[1], in: call.slot, at: place)
         noteAppend(to: entry.key, in: call.slot)
+        notify(.string, "append", entry.key)
         propagate(call)
         reply.integer(entry.valueCount)
     }
@@ -94,8 +98,10 @@ extension StorePartition {
     }
 
     /// A write that answers with the old value counts as a read too, as in Redis.
-    mutating func writeOldValue(at place: Place, into reply: inout ReplyWriter) {
-        countRead(at: place)
+    mutating func writeOldValue(
+        _ call: KeyspaceCall, at place: Place, into reply: inout ReplyWriter
+    ) {
+        countRead(at: place, of: call.arguments[1])
         writeValue(at: place, into: &reply)
     }
 
@@ -137,6 +143,7 @@ extension StorePartition {
         withDecimalText(sum) { text in
             propagateString(of: setValue(text, of: call.arguments[1], in: call.slot, at: place))
         }
+        notify(.string, "incrby", call.arguments[1])
         reply.integer(sum)
     }
 
@@ -150,6 +157,7 @@ extension StorePartition {
                 setValue($0, of: call.arguments[1], in: call.slot, at: place)
             }
             propagateString(of: entry)
+            notify(.string, "incrbyfloat", entry.key)
             reply.bulk(entry.value)
         }
     }

@@ -153,7 +153,11 @@ extension KeyspaceUnit {
 extension EmbeddedKeyspace {
     /// - Parameter rules: Nil when the slot is closed, or this node is no primary any more.
     package func setRules(_ rules: OpenSlotRules?, of slot: HashSlot) {
-        withPartition(of: slot) { $0.openSlots[slot] = rules }
+        withPartition(of: slot) {
+            // Keys of an open slot are also written on its other side.
+            if $0.openSlots[slot]?.opening != rules?.opening { $0.trackLoss(of: slot) }
+            $0.openSlots[slot] = rules
+        }
     }
 
     /// Does nothing for a slot without rules.

@@ -147,7 +147,7 @@ extension StorePartition {
     }
 
     private mutating func follow(_ owned: OwnedSlots, at place: Int, _ now: Instant) {
-        guard let slots = owned.slots else { return keeping.serve(place, false) }
+        guard let slots = owned.slots else { return serve(place, false) }
         let slot = layout.slot(partition: index, place: place)
         let (generation, isOwned) = (owned.generations[slot], slots.contains(slot))
         if isUpToDate(place, generation, isOwned: isOwned) { return }
@@ -193,14 +193,14 @@ extension StorePartition {
             keeping.isAhead = true
         }
         if isOwned, !keeping.isServed(place) { traffic.restart(at: place) }
-        keeping.serve(place, isOwned)
+        serve(place, isOwned)
         // The primary decides about a replica's keys.
         guard role == .primary else { return }
         if isOwned {
             // After a restart or a failover, the applied state can be older than the keys.
             let isKnown = (record.generation ?? 0) <= owned.revision
             guard isKnown || record.generation == SlotKeeping.arriving else {
-                return keeping.serve(place, false)
+                return serve(place, false)
             }
             guard record.generation != generation else {
                 return keeping.records[place] = SlotKeeping.Record(generation: generation)
@@ -224,6 +224,13 @@ extension StorePartition {
         }
     }
 
+    private mutating func serve(_ place: Int, _ isServed: Bool) {
+        if !isServed, keeping.isServed(place) {
+            trackLoss(of: layout.slot(partition: index, place: place))
+        }
+        keeping.serve(place, isServed)
+    }
+
     // MARK: Dropping
 
     /// Drops the keys of a slot. Keys of other generations may have been written elsewhere, so each
@@ -232,6 +239,7 @@ extension StorePartition {
         changeWatches(in: layout.slot(partition: index, place: place))
         emptySnapshots(of: layout.slot(partition: index, place: place))
         suspendWaiters(at: place)
+        if keeping.isServed(place) { trackLoss(of: layout.slot(partition: index, place: place)) }
         contents.drop(place)
     }
 

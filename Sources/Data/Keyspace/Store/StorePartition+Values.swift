@@ -112,6 +112,19 @@ extension StorePartition {
         discard(entry)
     }
 
+    /// Removes a key at the request of a command.
+    mutating func delete(_ entry: Entry) {
+        notify(.generic, "del", entry.key)
+        remove(entry)
+    }
+
+    /// Reports the change of a value that has lost elements, and discards it if it is empty.
+    mutating func didShrink(_ entry: Entry, isEmpty: Bool) {
+        guard isEmpty else { return didChange(entry) }
+        notify(.generic, "del", entry.key)
+        discard(entry)
+    }
+
     // MARK: Strings
 
     /// Sets the key's value to a string, making the key if need be. The expiry stays as it is.
@@ -171,6 +184,7 @@ extension StorePartition {
         if !snapshots.isEmpty { preserve(entry, isNew: true) }
         entry.clock = clock.seconds
         contents.insert(entry, into: place)
+        notify(.newKey, "new", entry.key)
     }
 
     private func allocate(like entry: Entry, room: Int) -> Entry {

@@ -46,6 +46,10 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var allowsAllTypes = true { didSet { isObserved = mustBeObserved } }
     /// Nil while the store has no sink.
     var effects: EffectOutput? { didSet { isObserved = mustBeObserved } }
+    /// Nil while nobody wants keyspace notifications or tracks keys.
+    var events: KeyEventOutput? { didSet { isObserved = mustBeObserved } }
+    var notifiedClasses: NotificationClasses = []
+    var tracksKeys = false
     package internal(set) var role = StoreRole.primary { didSet { isObserved = mustBeObserved } }
     /// How often the store has given up its keys to load others.
     var loadCount = 0
@@ -55,7 +59,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var lacksReplicas = false { didSet { isObserved = mustBeObserved } }
     private var mustBeObserved: Bool {
         effects != nil || role != .primary || lacksReplicas || !allowsAllTypes || hasWaiters
-            || isSampled
+            || isSampled || events != nil
     }
     /// Whether a command needs checks or effects beside its execution. Otherwise it costs one
     /// branch.
@@ -149,8 +153,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
                 arriving.append(first)
                 continue
             }
-            remove(first.entry)
-            counters.expiredKeys += 1
+            removeExpired(first.entry, now: now)
             removed += 1
             endCommand(in: slot)
         }
@@ -164,6 +167,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
         keeping.forgetArriving()
         changes += UInt64(contents.count)
         changeWatchesOfStoredKeys()
+        trackLossOfAll()
         suspendWaiters { $0.streamCount > 0 }
         emptySnapshots(of: nil)
         partialSlot = nil
@@ -242,8 +246,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
             if Mutant.replicaShowsExpired.isPlanted, role == .replica { return place }
             place.location = nil
             guard role == .primary, !isRead || !isExpiryPaused else { return place }
-            remove(entry)
-            counters.expiredKeys &+= 1
+            removeExpired(entry, now: now)
         }
         if !isRead, let entry = place.entry { willChange(entry) }
         return place
@@ -261,6 +264,7 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     ) {
         changes &+= 1
         if hasWaiters { signalWaiters(of: key, hash: hash, in: slot) }
+        if tracksKeys { trackChange(of: key, hash: hash, in: slot) }
         guard !watches.isEmpty else { return }
         watches.change(key, hash: hash, in: slot, isRemoved: isRemoved)
     }

@@ -71,11 +71,11 @@ extension StorePartition {
             let score = search.storesDistance ? match.distance : match.member.score
             builder.add(Element(match.member.name, score: score))
         }
-        let value = builder.finish()
-        if let entry = storeResult(value, count: builder.count, call, at: destination, into: &reply)
-        {
-            propagateMembers(of: entry)
-        }
+        let name: StaticString = form == .searchAndStore ? "geosearchstore" : "georadiusstore"
+        let entry = storeResult(
+            builder.finish(), count: builder.count, call, at: destination,
+            event: (.sortedSet, name), into: &reply)
+        if let entry { propagateMembers(of: entry) }
     }
 
     /// Sines may differ in their last bit on a replica, so the effects carry the result.

@@ -171,8 +171,9 @@ extension StorePartition {
     }
 
     /// Counts the change, and discards the hash if it is empty.
-    mutating func didChangeFields(of hash: Entry) {
+    mutating func didChangeFields(of hash: Entry, by event: StaticString) {
+        notify(.hash, event, hash.key)
         let isEmpty = hash.isObject ? hash.object().count == 0 : PackedHash(hash.value).isEmpty
-        if isEmpty { discard(hash) } else { didChange(hash) }
+        didShrink(hash, isEmpty: isEmpty)
     }
 }

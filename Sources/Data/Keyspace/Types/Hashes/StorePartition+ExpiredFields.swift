@@ -51,6 +51,7 @@ extension StorePartition {
         }
         counters.expiredFields += UInt64(removed)
         didChange(hash)
+        notify(.hash, "hexpired", hash.key)
         propagate("HDEL", hash.key, names: names)
         return removed
     }
@@ -85,8 +86,7 @@ extension StorePartition {
             return 0
         }
         guard !isExpired(hash, now: now) else {
-            remove(hash)
-            counters.expiredKeys += 1
+            removeExpired(hash, now: now)
             endCommand(in: slot)
             return 0
         }

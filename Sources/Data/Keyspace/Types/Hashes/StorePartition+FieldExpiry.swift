@@ -84,7 +84,9 @@ extension StorePartition {
             if !answersValues { reply.integer(status.rawValue) }
         }
         guard let hash, !changed.isEmpty else { return }
-        didChangeFields(of: hash)
+        let event: StaticString =
+            change.deletes(at: call.time) ? "hdel" : change == .remove ? "hpersist" : "hexpire"
+        didChangeFields(of: hash, by: event)
         propagate(change, ofFields: changed, call)
     }
 
@@ -144,7 +146,7 @@ extension StorePartition {
         guard var hash = found else { return }
         let removed = request.names.filter { removeField(call.arguments[$0], of: &hash) }
         guard !removed.isEmpty else { return }
-        didChangeFields(of: hash)
+        didChangeFields(of: hash, by: "hdel")
         propagate(change, ofFields: removed, call)
     }
 
@@ -162,6 +164,8 @@ extension StorePartition {
             setField(field, of: &hash!)
         }
         didChange(hash!)
+        notify(.hash, "hset", frame[1])
+        if case .set = change { notify(.hash, "hexpire", frame[1]) }
         propagate("HSETEX", frame[1]) {
             if change == .keep { $0.add("KEEPTTL") }
             if case .set(let when) = change {

@@ -24,6 +24,7 @@ extension StorePartition {
             added &+= 1
         }
         didChange(hash)
+        notify(.hash, "hset", hash.key)
         propagate(call)
         if answersOK { reply.ok() } else { reply.integer(added) }
     }
@@ -32,6 +33,7 @@ extension StorePartition {
         guard let hash = findHash(call, writing: Self.oneField, into: &reply) else { return }
         guard namedField(of: hash, call) == nil else { return reply.integer(0) }
         setNamedField(of: hash, call, to: call.arguments[3], expiry: nil)
+        notify(.hash, "hset", call.arguments[1])
         propagate(call)
         reply.integer(1)
     }
@@ -47,6 +49,7 @@ extension StorePartition {
         let (sum, overflow) = current.addingReportingOverflow(amount)
         guard !overflow else { return reply.error("ERR increment or decrement would overflow") }
         withDecimalText(sum) { setNamedField(of: hash, call, to: $0, expiry: old?.expiry) }
+        notify(.hash, "hincrby", call.arguments[1])
         propagate(call)
         reply.integer(sum)
     }
@@ -67,6 +70,7 @@ extension StorePartition {
         case .text(let text):
             text.withUnsafeBytes { sum in
                 setNamedField(of: hash, call, to: sum, expiry: old?.expiry)
+                notify(.hash, "hincrbyfloat", key)
                 propagate("HSETEX", key) {
                     $0.add("KEEPTTL")
                     $0.add("FIELDS")
@@ -88,7 +92,7 @@ extension StorePartition {
             removed += 1
         }
         if removed > 0 {
-            didChangeFields(of: hash)
+            didChangeFields(of: hash, by: "hdel")
             propagate(call)
         }
         reply.integer(removed)

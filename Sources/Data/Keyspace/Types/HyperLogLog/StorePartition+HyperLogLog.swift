@@ -46,6 +46,7 @@ extension StorePartition {
         let last = HyperLogLog.headerByteCount - 1
         withUnsafeBytes(of: entry.value[last] | 0x80) { patch(&entry, at: last, with: $0) }
         didChange(entry)
+        notify(.string, "pfadd", entry.key)
         propagate(call)
         return true
     }
@@ -115,6 +116,7 @@ extension StorePartition {
         var seen: Set<UnsafeMutableRawPointer> = []
         for position in 1..<call.arguments.count {
             guard let place = findHyperLogLog(call, position, into: &reply) else { return nil }
+            notifyMiss(ofSource: place, call, position)
             guard let entry = place.entry, let value = HyperLogLog(entry.value),
                 seen.insert(entry.base).inserted
             else { continue }
@@ -214,6 +216,7 @@ extension StorePartition {
         let entry = editor.bytes.withUnsafeBytes {
             setValue($0, of: call.arguments[1], in: call.slot, at: place)
         }
+        notify(.string, "pfadd", entry.key)
         sparseByteLimit(for: call) == Self.defaultSparseByteLimit
             ? propagate(call) : propagateString(of: entry)
     }

@@ -49,7 +49,10 @@ extension StorePartition {
         _ call: KeyspaceCall, into reply: inout ReplyWriter,
         _ write: (Entry, AccessClock, inout ReplyWriter) -> Void
     ) {
-        guard let entry = peek(call, 2).entry else { return reply.null() }
+        // As in Redis, a miss of this command is no event.
+        let place = find(call.arguments[2], in: call.slot, now: call.time, isRead: true)
+        countRead(at: place, of: nil)
+        guard let entry = place.entry else { return reply.null() }
         write(entry, clock, &reply)
     }
 }

@@ -9,6 +9,8 @@ extension StorePartition {
         if isMoved {
             transfer(source, object: source.isObject ? source.object() : nil, to: place, call)
             discard(source)
+            notify(.generic, "rename_from", call.arguments[1])
+            notify(.generic, "rename_to", call.arguments[2])
             propagate(call)
         }
         replaces ? reply.ok() : reply.integer(isMoved ? 1 : 0)
@@ -20,13 +22,14 @@ extension StorePartition {
         guard !call.arguments[1].elementsEqual(call.arguments[2]) else {
             return reply.error("ERR source and destination objects are the same")
         }
-        guard let source = find(call, 1).entry else { return reply.integer(0) }
+        guard let source = findSource(call, 1).entry else { return reply.integer(0) }
         let place = find(call, 2)
         guard place.entry == nil || options.replaces else { return reply.integer(0) }
         // The copy shares its chunks at first, but counts in full.
         guard admitGrowth(source.byteCount, call, into: &reply) else { return }
         let object = source.isObject ? source.object(as: ValueObject.self).copy() : nil
         transfer(source, object: object, to: place, call)
+        notify(.generic, "copy_to", call.arguments[2])
         propagate(call)
         reply.integer(1)
     }
@@ -45,6 +48,8 @@ extension StorePartition {
             entry = put(value, of: key, in: call.slot)
         }
         if let when = contents.expiries.when(source) { setExpiry(of: entry, to: when) }
+        // Redis removes a key that is in the way, and then adds a new one.
+        if place.entry != nil { notify(.newKey, "new", key) }
     }
 }
 

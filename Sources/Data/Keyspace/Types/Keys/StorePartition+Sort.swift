@@ -148,7 +148,7 @@ extension StorePartition {
     /// `SORT_RO`.
     mutating func sort(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let options = SortOptions(call, into: &reply) else { return }
-        let source = find(call, 1).entry
+        let source = findSource(call, 1).entry
         if let type = source?.type, type != .list, type != .set, type != .sortedSet {
             return reply.refuseWrongType()
         }
@@ -162,9 +162,10 @@ extension StorePartition {
         var builder = ListBuilder(context)
         elements.forEach { _ = builder.add(Element($0)) }
         let list = builder.finish()
-        if storeResult(list, count: elements.count, call, at: destination, into: &reply) != nil {
-            propagate(call)
-        }
+        let entry = storeResult(
+            list, count: elements.count, call, at: destination, event: (.list, "sortstore"),
+            into: &reply)
+        if entry != nil { propagate(call) }
     }
 }
 

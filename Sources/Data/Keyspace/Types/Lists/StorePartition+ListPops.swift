@@ -19,7 +19,7 @@ extension StorePartition {
         if hasCount { reply.array(count) }
         guard count > 0 else { return }
         pop(count, at: end, ofList: &entry) { reply.bulk($0) }
-        didShorten(list: entry)
+        didShorten(list: entry, by: end.popEvent)
         propagate(call)
     }
 
@@ -64,7 +64,7 @@ extension StorePartition {
             reply.bulk(key)
             if let count { reply.array(count) }
             pop(count ?? 1, at: end, ofList: &entry) { reply.bulk($0) }
-            didShorten(list: entry)
+            didShorten(list: entry, by: end.popEvent)
             propagate(end == .head ? "LPOP" : "RPOP", key) {
                 if let count { $0.add(Int64(count)) }
             }
@@ -113,13 +113,15 @@ extension StorePartition {
         let isRotation = source == target
         var (source, copy) = (source, [UInt8]())
         pop(1, at: from, ofList: &source) { copy = Array($0) }
-        if !isRotation { didShorten(list: source) }
         copy.withUnsafeBytes { item in
             var entry = isRotation ? source : target ?? createList(call, 2, for: item)
             push(item, at: to, ofList: &entry)
             didChange(entry)
+            notify(.list, to.pushEvent, entry.key)
             reply.bulk(item)
         }
+        guard !isRotation else { return notify(.list, from.popEvent, call.arguments[1]) }
+        didShorten(list: source, by: from.popEvent)
     }
 }
 
@@ -131,4 +133,6 @@ extension ListEnd {
     }
 
     fileprivate var word: StaticString { self == .head ? "LEFT" : "RIGHT" }
+    fileprivate var popEvent: StaticString { self == .head ? "lpop" : "rpop" }
+    var pushEvent: StaticString { self == .head ? "lpush" : "rpush" }
 }

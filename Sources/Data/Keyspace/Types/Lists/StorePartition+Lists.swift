@@ -15,6 +15,7 @@ extension StorePartition {
             push(call.arguments[position], at: end, ofList: &entry)
         }
         didChange(entry)
+        notify(.list, end.pushEvent, entry.key)
         propagate(call)
         reply.integer(entry.itemCount)
     }
@@ -27,10 +28,10 @@ extension StorePartition {
         return create(.list, call.arguments[position], in: call.slot, room: room)
     }
 
-    /// Counts the change of a list that has lost items, and removes it if it is empty.
-    mutating func didShorten(list entry: Entry) {
-        let isEmpty = entry.isObject ? entry.itemCount == 0 : entry.valueCount == 0
-        if isEmpty { discard(entry) } else { didChange(entry) }
+    /// Reports the change of a list that has lost items, and removes it if it is empty.
+    mutating func didShorten(list entry: Entry, by event: StaticString) {
+        notify(.list, event, entry.key)
+        didShrink(entry, isEmpty: entry.isObject ? entry.itemCount == 0 : entry.valueCount == 0)
     }
 
     // MARK: By index
@@ -75,6 +76,7 @@ extension StorePartition {
         }
         replaceItems(range, with: call.arguments[3], ofList: &entry)
         didChange(entry)
+        notify(.list, "lset", entry.key)
         propagate(call)
         reply.ok()
     }
@@ -88,14 +90,13 @@ extension StorePartition {
         guard var entry = place.entry else { return }
         let count = entry.itemCount
         let kept = itemRange(from: start, through: last, of: count)
+        notify(.list, "ltrim", entry.key)
         guard kept.count < count else { return }
-        if kept.isEmpty {
-            discard(entry)
-        } else {
+        if !kept.isEmpty {
             removeItems(count - kept.upperBound, at: .tail, ofList: &entry)
             removeItems(kept.lowerBound, at: .head, ofList: &entry)
-            didChange(entry)
         }
+        didShrink(entry, isEmpty: kept.isEmpty)
         propagate(call)
     }
 
@@ -117,6 +118,7 @@ extension StorePartition {
         let index = isAfter ? pivot + 1 : pivot
         replaceItems(index..<index, with: call.arguments[4], ofList: &entry)
         didChange(entry)
+        notify(.list, "linsert", entry.key)
         propagate(call)
         reply.integer(entry.itemCount)
     }
@@ -134,7 +136,7 @@ extension StorePartition {
         reply.integer(count)
         guard var entry = place.entry, count > 0 else { return }
         removeItems(count, equalTo: call.arguments[3], from: end, ofList: &entry)
-        didShorten(list: entry)
+        didShorten(list: entry, by: "lrem")
         propagate(call)
     }
 

@@ -171,9 +171,10 @@ extension StorePartition {
     }
 
     /// Counts the change, and discards the set if it is empty.
-    mutating func didRemoveMembers(fromSet set: Entry) {
+    mutating func didRemoveMembers(fromSet set: Entry, by event: StaticString) {
+        notify(.set, event, set.key)
         let isEmpty = set.isObject ? setCount(set) == 0 : PackedSet(set.value).isEmpty
-        if isEmpty { discard(set) } else { didChange(set) }
+        didShrink(set, isEmpty: isEmpty)
     }
 
     /// Replaces all bytes of a packed value. The entry may move.

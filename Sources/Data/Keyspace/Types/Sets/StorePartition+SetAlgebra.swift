@@ -31,9 +31,15 @@ extension StorePartition {
         guard let sets = findSets(call, 2..<call.arguments.count, into: &reply) else { return }
         var result = combine(sets, operation)
         let count = result.count
-        if storeResult(result.finish(), count: count, call, at: 1, into: &reply) != nil {
-            propagate(call)
-        }
+        let name: StaticString =
+            switch operation {
+            case .union: "sunionstore"
+            case .intersection: "sinterstore"
+            case .difference: "sdiffstore"
+            }
+        let entry = storeResult(
+            result.finish(), count: count, call, at: 1, event: (.set, name), into: &reply)
+        if entry != nil { propagate(call) }
     }
 
     /// `SINTERCARD numkeys key [key …] [LIMIT limit]`
@@ -66,7 +72,7 @@ extension StorePartition {
     ) -> [Entry?]? {
         var sets: [Entry?] = []
         for position in positions {
-            guard let place = find(call, position, as: .set, into: &reply) else { return nil }
+            guard let place = findSource(call, position, as: .set, into: &reply) else { return nil }
             sets.append(place.entry)
         }
         return sets

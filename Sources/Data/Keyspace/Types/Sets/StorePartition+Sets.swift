@@ -12,6 +12,7 @@ extension StorePartition {
         for position in 2..<frame.count where addMember(frame[position], toSet: &set) { added += 1 }
         if added > 0 {
             didChange(set)
+            notify(.set, "sadd", set.key)
             propagate(call)
         }
         reply.integer(added)
@@ -26,7 +27,7 @@ extension StorePartition {
             removed += 1
         }
         if removed > 0 {
-            didRemoveMembers(fromSet: set)
+            didRemoveMembers(fromSet: set, by: "srem")
             propagate(call)
         }
         reply.integer(removed)
@@ -40,9 +41,12 @@ extension StorePartition {
         let (existing, name) = (other.entry, call.arguments[3])
         guard existing != source else { return reply.integer(setContains(source, name) ? 1 : 0) }
         guard removeMember(name, fromSet: &source) else { return reply.integer(0) }
-        didRemoveMembers(fromSet: source)
+        didRemoveMembers(fromSet: source, by: "srem")
         var destination = existing ?? createSet(call.arguments[2], in: call.slot, for: name)
-        if addMember(name, toSet: &destination) { didChange(destination) }
+        if addMember(name, toSet: &destination) {
+            didChange(destination)
+            notify(.set, "sadd", destination.key)
+        }
         propagate(call)
         reply.integer(1)
     }
@@ -115,7 +119,7 @@ extension StorePartition {
             }
             partition.removeMember(name, fromSet: &set)
         }
-        didRemoveMembers(fromSet: set)
+        didRemoveMembers(fromSet: set, by: "spop")
     }
 
     private mutating func spopMany(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -124,9 +128,10 @@ extension StorePartition {
         }
         guard let place = find(call, 1, as: .set, into: &reply) else { return }
         guard var set = place.entry, count > 0 else { return reply.set(0) }
+        notify(.set, "spop", set.key)
         guard count < setCount(set) else {
             writeMembers(of: set, into: &reply)
-            return remove(set)
+            return delete(set)
         }
         reply.set(Int(count))
         var popped: [UInt8] = []

@@ -120,8 +120,10 @@ extension StorePartition {
     }
 
     /// Removes at least one member, and the key with the last one. Also reports the change.
-    mutating func removeRanks(_ ranks: Range<Int>, ofSortedSet entry: Entry) {
-        guard ranks.count < SortedSet(entry).count else { return discard(entry) }
+    mutating func removeRanks(_ ranks: Range<Int>, ofSortedSet entry: Entry, by event: StaticString)
+    {
+        notify(.sortedSet, event, entry.key)
+        guard ranks.count < SortedSet(entry).count else { return didShrink(entry, isEmpty: true) }
         var entry = entry
         if entry.isObject {
             entry.object(as: SortedSetObject.self).members.remove(ranks)

@@ -176,9 +176,16 @@ extension StorePartition {
         request.withResult(seed: context.seed) { members in
             for member in members { builder.add(Element(member.name, score: member.score)) }
         }
-        if storeResult(builder.finish(), count: builder.count, call, at: 1, into: &reply) != nil {
-            propagate(call)
-        }
+        let name: StaticString =
+            switch operation {
+            case .union: "zunionstore"
+            case .intersection: "zinterstore"
+            case .difference: "zdiffstore"
+            }
+        let entry = storeResult(
+            builder.finish(), count: builder.count, call, at: 1, event: (.sortedSet, name),
+            into: &reply)
+        if entry != nil { propagate(call) }
     }
 
     mutating func zintercard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -213,7 +220,7 @@ extension StorePartition {
         var seen: Set<UnsafeMutableRawPointer> = []
         var repeatedCount = 0
         for position in first..<first + Int(keyCount) {
-            let entry = find(call, position).entry
+            let entry = findSource(call, position).entry
             guard entry == nil || entry?.type == .sortedSet || entry?.type == .set else {
                 reply.refuseWrongType()
                 return nil

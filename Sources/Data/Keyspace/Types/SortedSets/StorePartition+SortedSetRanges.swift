@@ -186,8 +186,10 @@ extension StorePartition {
         let ranks = request.ranks(in: set)
         var builder = SortedSetBuilder(context)
         set.visit(ranks) { builder.add(Element($0.name, score: $0.score)) }
-        guard storeResult(builder.finish(), count: ranks.count, call, at: 1, into: &reply) != nil
-        else { return }
+        let entry = storeResult(
+            builder.finish(), count: ranks.count, call, at: 1, event: (.sortedSet, "zrangestore"),
+            into: &reply)
+        guard entry != nil else { return }
         propagate("ZRANGESTORE", frame[1]) {
             $0.add(frame[2])
             $0.add(Int64(ranks.lowerBound))
@@ -213,7 +215,13 @@ extension StorePartition {
         let ranks = range.ranks(in: SortedSet(place.entry))
         reply.integer(ranks.count)
         guard let entry = place.entry, !ranks.isEmpty else { return }
-        removeRanks(ranks, ofSortedSet: entry)
+        let event: StaticString =
+            switch kind {
+            case .rank: "zremrangebyrank"
+            case .score: "zremrangebyscore"
+            case .name: "zremrangebylex"
+            }
+        removeRanks(ranks, ofSortedSet: entry, by: event)
         propagate("ZREMRANGEBYRANK", call.arguments[1]) {
             $0.add(Int64(ranks.lowerBound))
             $0.add(Int64(ranks.upperBound - 1))

@@ -116,6 +116,7 @@ extension StorePartition {
         }
         if changed > 0 {
             didChange(entry)
+            notify(.sortedSet, options.increments ? "zincr" : "zadd", entry.key)
             propagate(call)
         }
         guard options.increments else {
@@ -136,7 +137,8 @@ extension StorePartition {
             removed += 1
         }
         if removed > 0 {
-            if SortedSet(entry).count == 0 { discard(entry) } else { didChange(entry) }
+            notify(.sortedSet, "zrem", entry.key)
+            didShrink(entry, isEmpty: SortedSet(entry).count == 0)
             propagate(call)
         }
         reply.integer(removed)
@@ -149,7 +151,7 @@ extension StorePartition {
     mutating func sortedSet(_ call: KeyspaceCall, at position: Int, into reply: inout ReplyWriter)
         -> SortedSet?
     {
-        find(call, position, as: .sortedSet, into: &reply).map { SortedSet($0.entry) }
+        findSource(call, position, as: .sortedSet, into: &reply).map { SortedSet($0.entry) }
     }
 
     mutating func zcard(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -265,7 +267,7 @@ extension StorePartition {
         let ranks = end == .lowest ? 0..<count : set.count - count..<set.count
         set.visit(ranks, reversed: end == .highest) { reply.member($0, form) }
         propagate(end == .lowest ? "ZPOPMIN" : "ZPOPMAX", entry.key) { $0.add(Int64(count)) }
-        removeRanks(ranks, ofSortedSet: entry)
+        removeRanks(ranks, ofSortedSet: entry, by: end == .lowest ? "zpopmin" : "zpopmax")
     }
 }
 

@@ -106,9 +106,9 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
 }
 
 extension Array {
-    /// See ``PagedList/lowerBound(where:)``.
+    /// The first index at which the condition holds. It must hold for all later elements too.
     @inline(__always)
-    func lowerBound(where holds: (Element) -> Bool) -> Int {
+    package func lowerBound(where holds: (Element) -> Bool) -> Int {
         var (low, high) = (0, count)
         while low < high {
             let middle = (low &+ high) &>> 1

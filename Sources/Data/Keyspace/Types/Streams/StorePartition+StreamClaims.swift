@@ -147,7 +147,7 @@ extension StorePartition {
             claim.readOptions(frame, from: ids.upperBound, into: &reply)
         else { return }
         let movesGroup = claim.lastDeliveredID > place.group.lastDeliveredID
-        place.change { group, entries in
+        deliver(in: place) { group, entries in
             if movesGroup { group.lastDeliveredID = claim.lastDeliveredID }
             reply.countedArray { reply in
                 for position in ids {
@@ -167,7 +167,7 @@ extension StorePartition {
         else { return }
         reply.array(3)
         let mark = reply.count
-        let next = place.change { group, entries in
+        let next = deliver(in: place) { group, entries in
             claim.scan(from: start, count: count, entries, &group, into: &reply)
         }
         let end = reply.count

@@ -153,6 +153,8 @@ extension StorePartition {
         let (removed, length) = stream.value.add(
             id, frame, from: first, trim: options.trim, limits: limits)
         didChange(entry)
+        notify(.stream, "xadd", entry.key)
+        if removed > 0 { notify(.stream, "xtrim", entry.key) }
         propagate("XADD", frame[1]) { effect in
             if removed > 0 {
                 effect.add("MAXLEN")
@@ -184,6 +186,7 @@ extension StorePartition {
         reply.integer(removed)
         guard removed > 0 else { return }
         didChange(entry)
+        notify(.stream, "xtrim", entry.key)
         propagate("XTRIM", call.arguments[1]) { effect in
             effect.add("MAXLEN")
             effect.add(entry.stream.count)
@@ -200,6 +203,7 @@ extension StorePartition {
         reply.integer(removed)
         guard removed > 0 else { return }
         didChange(entry)
+        notify(.stream, "xdel", entry.key)
         propagate(call)
     }
 

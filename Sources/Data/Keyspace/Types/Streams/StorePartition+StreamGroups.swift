@@ -51,6 +51,7 @@ extension StorePartition {
             return reply.error("BUSYGROUP Consumer Group name already exists")
         }
         didChange(entry)
+        notify(.stream, "xgroup-create", call.arguments[2])
         propagate(call)
         reply.ok()
     }
@@ -70,6 +71,7 @@ extension StorePartition {
             group.entriesRead = options.entriesRead
         }
         didChange(place.entry)
+        notify(.stream, "xgroup-setid", call.arguments[2])
         propagate(call)
         reply.ok()
     }
@@ -79,6 +81,7 @@ extension StorePartition {
         guard let place = GroupPlace(entry, call.arguments[3]) else { return reply.integer(0) }
         entry.stream.value.removeGroup(at: place.index)
         didChange(entry)
+        notify(.stream, "xgroup-destroy", call.arguments[2])
         propagate(call)
         reply.integer(1)
     }
@@ -89,6 +92,7 @@ extension StorePartition {
         guard place.group.consumers.index(named: name) == nil else { return reply.integer(0) }
         place.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
         didChange(place.entry)
+        notify(.stream, "xgroup-createconsumer", call.arguments[2])
         propagateDelivery([], to: name, at: call.time, in: place)
         reply.integer(1)
     }
@@ -100,6 +104,7 @@ extension StorePartition {
         }
         reply.integer(place.change { group, _ in group.removeConsumer(at: consumer) })
         didChange(place.entry)
+        notify(.stream, "xgroup-delconsumer", call.arguments[2])
         propagate(call)
     }
 
@@ -133,7 +138,7 @@ extension StorePartition {
     /// Looks up the key and the group that the arguments 1 and 2 name. Both must exist.
     mutating func existingGroup(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> GroupPlace?
     {
-        guard let key = find(call, 1, as: .stream, into: &reply) else { return nil }
+        guard let key = findSource(call, 1, as: .stream, into: &reply) else { return nil }
         let place = GroupPlace(key.entry, call.arguments[2])
         if place == nil { reply.noSuchKeyOrGroup(call.arguments[1], call.arguments[2]) }
         return place
@@ -141,7 +146,7 @@ extension StorePartition {
 
     mutating func xack(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
-        guard let key = find(call, 1, as: .stream, into: &reply) else { return }
+        guard let key = findSource(call, 1, as: .stream, into: &reply) else { return }
         guard let place = GroupPlace(key.entry, frame[2]) else { return reply.integer(0) }
         guard StreamID.areValid(frame, from: 3, into: &reply) else { return }
         let count = place.change { group, _ in

@@ -168,7 +168,7 @@ extension StorePartition {
             var delivery = Delivery(options: options, time: call.time)
             let progress = place.entry.stream.value.progress
             let name = frame[group + 1]
-            place.change { group, entries in
+            deliver(in: place) { group, entries in
                 let consumer = group.touchConsumer(name, at: call.time)
                 reply.countedArray { reply in
                     if let start = after.successor {
@@ -194,7 +194,7 @@ extension StorePartition {
             reply.error("UNBLOCKED the stream key no longer exists")
             return nil
         }
-        guard let place = find(call, position, as: .stream, into: &reply) else { return nil }
+        guard let place = findSource(call, position, as: .stream, into: &reply) else { return nil }
         if let group = GroupPlace(place.entry, name) { return group }
         if call.isRetry {
             reply.error("NOGROUP the consumer group this client was blocked on no longer exists")

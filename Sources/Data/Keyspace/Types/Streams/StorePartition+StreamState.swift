@@ -83,6 +83,21 @@ extension StorePartition {
         } while !rest.isEmpty
     }
 
+    /// Changes a group in a way that may give it a new consumer, and reports that.
+    @inline(__always)
+    func deliver<Result>(
+        in place: GroupPlace, _ change: (inout ConsumerGroup, StreamEntries) -> Result
+    ) -> Result {
+        place.change { group, entries in
+            let before = group.consumers.count
+            let result = change(&group, entries)
+            if group.consumers.count > before {
+                notify(.stream, "xgroup-createconsumer", place.entry.key)
+            }
+            return result
+        }
+    }
+
     mutating func xsetid(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         let frame = call.arguments
         guard let id = StreamID.argument(frame[2], into: &reply) else { return }
@@ -113,6 +128,7 @@ extension StorePartition {
         stream.value.lastID = id
         if let added = options.entriesAdded { stream.value.entriesAdded = added }
         if options.maxDeletedID != .zero { stream.value.maxDeletedID = options.maxDeletedID }
+        notify(.stream, "xsetid", entry.key)
         return entry
     }
 
@@ -130,6 +146,7 @@ extension StorePartition {
         stream.value.lastID = lastID
         stream.value.entriesAdded = added
         stream.value.maxDeletedID = maxDeletedID
+        notify(.stream, "xsetid", entry.key)
         return entry
     }
 
@@ -162,7 +179,7 @@ extension StorePartition {
             _ = entry.stream.value.add(
                 ConsumerGroup(name: Array(frame[4]), lastDeliveredID: .zero, entriesRead: 0))
         }
-        GroupPlace(entry, frame[4])!.change { group, _ in
+        deliver(in: GroupPlace(entry, frame[4])!) { group, _ in
             group.lastDeliveredID = lastDeliveredID
             group.entriesRead = state.entriesRead
             guard let seenTime = state.seenTime else { return }

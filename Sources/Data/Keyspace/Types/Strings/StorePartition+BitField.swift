@@ -11,6 +11,7 @@ extension StorePartition {
         }
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
         guard end > 0 else {
+            notifyMiss(ofSource: place, call, 1)
             reply.array(operations.count)
             for operation in operations { reply.integer(operation.value(in: Bitmap(place.entry))) }
             return
@@ -23,6 +24,7 @@ extension StorePartition {
         }
         guard isChanged else { return }
         didChange(entry)
+        notify(.string, "setbit", entry.key)
         propagate(call)
     }
 

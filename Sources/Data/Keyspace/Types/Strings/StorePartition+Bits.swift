@@ -21,6 +21,7 @@ extension StorePartition {
         let isFlipped = setBits(of: &entry, at: offset, width: 1, to: UInt64(bit))
         if isFlipped || grows {
             didChange(entry)
+            notify(.string, "setbit", entry.key)
             propagate(call)
         }
         reply.integer(isFlipped ? 1 - bit : bit)
@@ -73,14 +74,16 @@ extension StorePartition {
         }
         var sources: [UnsafeRawBufferPointer] = []
         for position in 3..<call.arguments.count {
-            guard let place = find(call, position, as: .string, into: &reply) else { return }
+            guard let place = findSource(call, position, as: .string, into: &reply) else { return }
             sources.append(Bitmap(place.entry).bytes)
         }
         let count = sources.reduce(0) { max($0, $1.count) }
         guard admitGrowth(count, call, into: &reply) else { return }
         let result =
             count > 0 ? StoredValue.packed(.string, operation.combine(sources, count: count)) : nil
-        if storeResult(result, count: count, call, at: 2, into: &reply) != nil { propagate(call) }
+        let entry = storeResult(
+            result, count: count, call, at: 2, event: (.string, "set"), into: &reply)
+        if entry != nil { propagate(call) }
     }
 }
 

@@ -25,6 +25,7 @@ extension StorePartition {
         guard var entry = pad(place, to: start + value.count, call, into: &reply) else { return }
         patch(&entry, at: start, with: value)
         didChange(entry)
+        notify(.string, "setrange", entry.key)
         propagate(call)
         reply.integer(entry.valueCount)
     }

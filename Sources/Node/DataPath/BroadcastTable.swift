@@ -1,0 +1,97 @@
+import Keyspace
+
+/// The prefixes of the clients that track with `BCAST`, and the keys that have changed under them.
+struct BroadcastTable: Sendable {
+    /// Maximum number of prefixes of all clients together. A new one moves those behind it.
+    private static let subscriptionLimit = 1 << 16
+
+    private struct Prefix {
+        let bytes: [UInt8]
+        var clients: [UInt64]
+    }
+
+    private struct Change {
+        let key: [UInt8]
+        /// 0 unless one client has made all changes of the key.
+        var author: UInt64
+    }
+
+    /// In the order of their bytes.
+    private var prefixes: [Prefix] = []
+    private var subscriptionCount = 0
+    /// By the position of the prefix. They are taken before the prefixes change.
+    private var changes: [Int: [Change]] = [:]
+
+    var count: Int { prefixes.count }
+
+    func hasRoom(for count: Int) -> Bool { subscriptionCount + count <= Self.subscriptionLimit }
+
+    mutating func add(_ client: UInt64, to prefix: [UInt8]) {
+        let end = countPrefixes(through: prefix)
+        if end > 0, prefixes[end - 1].bytes == prefix {
+            prefixes[end - 1].clients.append(client)
+        } else {
+            prefixes.insert(Prefix(bytes: prefix, clients: [client]), at: end)
+        }
+        subscriptionCount += 1
+    }
+
+    /// The client must have this prefix.
+    mutating func remove(_ client: UInt64, from prefix: [UInt8]) {
+        let position = countPrefixes(through: prefix) - 1
+        prefixes[position].clients.removeAll { $0 == client }
+        if prefixes[position].clients.isEmpty { prefixes.remove(at: position) }
+        subscriptionCount -= 1
+    }
+
+    /// The last prefix in order before the key either matches, or shows how long a match can be.
+    mutating func noteChange(of key: UnsafeRawBufferPointer, by author: UInt64) {
+        guard !prefixes.isEmpty else { return }
+        var (length, change) = (key.count, Change?.none)
+        while length >= 0 {
+            let position = countPrefixes(through: key[..<length]) - 1
+            guard position >= 0 else { return }
+            let prefix = prefixes[position].bytes
+            length = prefix.indices.first { prefix[$0] != key[$0] } ?? prefix.count
+            guard length == prefix.count else { continue }
+            change = change ?? Change(key: Array(key), author: author)
+            changes[position, default: []].append(change!)
+            length -= 1
+        }
+    }
+
+    /// One invalidation for each prefix with changes and each of its clients, as in Redis.
+    mutating func takeChanges(skipsOwnChanges: (UInt64) -> Bool) -> [Invalidation] {
+        guard !changes.isEmpty else { return [] }
+        defer { changes = [:] }
+        var invalidations: [Invalidation] = []
+        for (position, changed) in changes.sorted(by: { $0.key < $1.key }) {
+            let merged = Self.merge(changed)
+            let all = merged.map(\.key)
+            for client in prefixes[position].clients {
+                let keys =
+                    skipsOwnChanges(client) ? merged.filter { $0.author != client }.map(\.key) : all
+                if !keys.isEmpty { invalidations.append(Invalidation(client, keys)) }
+            }
+        }
+        return invalidations
+    }
+
+    /// Each key once, in the order of their bytes.
+    private static func merge(_ changes: [Change]) -> [Change] {
+        var merged: [Change] = []
+        for change in changes.sorted(by: { $0.key.lexicographicallyPrecedes($1.key) }) {
+            if merged.last?.key != change.key {
+                merged.append(change)
+            } else if merged.last?.author != change.author {
+                merged[merged.count - 1].author = 0
+            }
+        }
+        return merged
+    }
+
+    /// The number of prefixes that do not come after these bytes.
+    private func countPrefixes(through bytes: some Sequence<UInt8>) -> Int {
+        prefixes.lowerBound { bytes.lexicographicallyPrecedes($0.bytes) }
+    }
+}

@@ -1,0 +1,182 @@
+// Client-side caching (Redis documentation, "Client-side caching reference"). The table learns from
+// the events of the store which clients may have a key, and says who must drop what.
+//
+// An invalidation too many costs a client one read. A missing one leaves it with old data. So the
+// table invalidates a key whenever it cannot keep it or follow it.
+
+import EmberCluster
+package import Keyspace
+
+/// Tells one client to drop keys from its cache.
+package struct Invalidation: Hashable, Sendable {
+    package let client: UInt64
+    /// Nil for all keys.
+    package let keys: [[UInt8]]?
+
+    package init(_ client: UInt64, _ keys: [[UInt8]]?) {
+        self.client = client
+        self.keys = keys
+    }
+}
+
+/// The keys that the clients of one node may have cached.
+package struct TrackingTable: Sendable {
+    /// Maximum memory of the keys and their readers. `tracking-table-max-keys` does not limit the
+    /// length of keys.
+    package static let byteLimit = 256 << 20
+    /// Memory of an entry without its key and its readers.
+    private static let entryByteCount = 160
+
+    private struct Client {
+        /// `NOLOOP`
+        var skipsOwnChanges = false
+        var prefixes: [[UInt8]] = []
+    }
+
+    private struct Entry {
+        let id: TrackedKey
+        let key: [UInt8]
+        /// Ascending. Clients that have left stay until the key changes.
+        var readers: [UInt64]
+
+        var byteCount: Int { TrackingTable.entryByteCount + key.count + 8 * readers.count }
+    }
+
+    private var clients: [UInt64: Client] = [:]
+    private var entries: [Entry] = []
+    private var positions: [TrackedKey: Int] = [:]
+    /// The number of entries of each slot that has some.
+    private var slotCounts: [HashSlot: Int] = [:]
+    private var byteCount = 0
+    private var broadcasts = BroadcastTable()
+    private var generator = SplitMix64(seed: 0)
+    private var output: [Invalidation] = []
+    /// The sum of the readers of all keys.
+    package private(set) var readerCount = 0
+    /// `tracking-table-max-keys`; 0 for no limit. It takes effect with the next events.
+    package var keyLimit = 1_000_000
+
+    package init() {}
+
+    package var clientCount: Int { clients.count }
+    package var keyCount: Int { entries.count }
+    package var prefixCount: Int { broadcasts.count }
+
+    // MARK: Clients
+
+    /// Begins to track for a client, or changes how.
+    ///
+    /// - Parameter prefixes: New ones for `BCAST`. None may overlap with another of this client.
+    /// - Returns: False, and nothing is changed, if the table has no room for the prefixes.
+    package mutating func enable(
+        _ client: UInt64, skipsOwnChanges: Bool = false, adding prefixes: [[UInt8]] = []
+    ) -> Bool {
+        guard broadcasts.hasRoom(for: prefixes.count) else { return false }
+        clients[client, default: Client()].skipsOwnChanges = skipsOwnChanges
+        clients[client]?.prefixes += prefixes
+        for prefix in prefixes { broadcasts.add(client, to: prefix) }
+        return true
+    }
+
+    package mutating func disable(_ client: UInt64) {
+        guard let removed = clients.removeValue(forKey: client) else { return }
+        for prefix in removed.prefixes { broadcasts.remove(client, from: prefix) }
+        if clients.isEmpty { removeAllEntries() }
+    }
+
+    // MARK: Events
+
+    /// Follows the events, and then brings the table within its limits.
+    package mutating func apply(_ events: KeyEvents) -> [Invalidation] {
+        guard !clients.isEmpty else { return [] }
+        var lostSlots: Set<HashSlot> = []
+        events.forEach { event, key in
+            switch event {
+            case .notification: break
+            case .read(let id, let client): add(client, to: id, key)
+            case .change(let id, let author):
+                broadcasts.noteChange(of: key, by: author)
+                guard let position = positions[id], entries[position].key.elementsEqual(key) else {
+                    return
+                }
+                invalidate(at: position, changedBy: author)
+            case .slotLost(let slot): lostSlots.insert(slot)
+            case .allLost: invalidateAll()
+            }
+        }
+        if events.droppedCount > 0 { invalidateAll() }
+        if !lostSlots.isEmpty { invalidate(lostSlots) }
+        output += broadcasts.takeChanges { [clients] in clients[$0]?.skipsOwnChanges == true }
+        while byteCount > Self.byteLimit || keyLimit > 0 && entries.count > keyLimit {
+            invalidate(at: Int.random(in: entries.indices, using: &generator))
+        }
+        defer { output = [] }
+        return output
+    }
+
+    private mutating func add(_ client: UInt64, to id: TrackedKey, _ key: UnsafeRawBufferPointer) {
+        guard clients[client] != nil else { return }
+        if let position = positions[id] {
+            if entries[position].key.elementsEqual(key) { return add(client, at: position) }
+            // Another key has the same hash.
+            invalidate(at: position)
+        }
+        let entry = Entry(id: id, key: Array(key), readers: [client])
+        positions[id] = entries.count
+        entries.append(entry)
+        slotCounts[id.slot, default: 0] += 1
+        byteCount += entry.byteCount
+        readerCount += 1
+    }
+
+    private mutating func add(_ client: UInt64, at position: Int) {
+        let place = entries[position].readers.lowerBound { $0 >= client }
+        guard entries[position].readers.dropFirst(place).first != client else { return }
+        entries[position].readers.insert(client, at: place)
+        byteCount += 8
+        readerCount += 1
+    }
+
+    // MARK: Invalidating
+
+    /// Removes the entry. The last one takes its position.
+    private mutating func invalidate(at position: Int, changedBy author: UInt64 = 0) {
+        entries.swapAt(position, entries.count - 1)
+        positions[entries[position].id] = position
+        let entry = entries.removeLast()
+        positions[entry.id] = nil
+        let rest = slotCounts[entry.id.slot, default: 1] - 1
+        slotCounts[entry.id.slot] = rest > 0 ? rest : nil
+        byteCount -= entry.byteCount
+        readerCount -= entry.readers.count
+        let keys = [entry.key]
+        for reader in entry.readers {
+            guard let client = clients[reader], client.prefixes.isEmpty,
+                reader != author || !client.skipsOwnChanges
+            else { continue }
+            output.append(Invalidation(reader, keys))
+        }
+    }
+
+    /// The table does not know the keys of clients with `BCAST`, so these drop all.
+    private mutating func invalidate(_ slots: Set<HashSlot>) {
+        if slots.contains(where: { slotCounts[$0] != nil }) {
+            for position in entries.indices.reversed()
+            where slots.contains(entries[position].id.slot) {
+                invalidate(at: position)
+            }
+        }
+        let listeners = clients.filter { !$0.value.prefixes.isEmpty }.keys.sorted()
+        output += listeners.map { Invalidation($0, nil) }
+    }
+
+    private mutating func invalidateAll() {
+        removeAllEntries()
+        output += clients.keys.sorted().map { Invalidation($0, nil) }
+    }
+
+    private mutating func removeAllEntries() {
+        (entries, positions, slotCounts) = ([], [:], [:])
+        (byteCount, readerCount) = (0, 0)
+    }
+}
