@@ -7,7 +7,7 @@ package struct ImportSurvey: Hashable, Sendable {
     package struct Target: Sendable {
         let address: ImportAddress
         let keyCount: Int
-        /// In bytes; nil without `--max-memory`.
+        /// In bytes; nil without `--max-memory`, and for a cache, which evicts to make room.
         let freeMemory: Int?
 
         /// - Parameter info: The primary's reply to `INFO`.
@@ -17,7 +17,8 @@ package struct ImportSurvey: Hashable, Sendable {
             let used = fields["used_memory"].flatMap { Int($0) } ?? 0
             self.address = address
             self.keyCount = keyCount
-            freeMemory = limit > 0 ? max(0, limit - used) : nil
+            let evicts = (fields["maxmemory_policy"] ?? "noeviction") != "noeviction"
+            freeMemory = limit > 0 && !evicts ? max(0, limit - used) : nil
         }
     }
 

@@ -23,9 +23,11 @@ extension SlotMover {
     /// Bytes of the stream that the present target has not been sent.
     package var backlogByteCount: UInt64 { sender?.lag(behind: store.offset) ?? 0 }
 
-    /// Keys that are arriving count as free: their sources still weigh them.
+    /// Keys that are arriving count as free: their sources still weigh them. A cache takes any
+    /// number of keys, because it evicts the earlier ones for the later ones.
     private var room: UInt64? {
-        store.keyspace.roomForArrivals().map { room in
+        guard !store.keyspace.eviction.policy.evicts else { return nil }
+        return store.keyspace.roomForArrivals().map { room in
             let arriving = receivers.reduce(0) { $0 + store.keyspace.memory(of: $1.batch) }
             return UInt64(max(0, room + Int(arriving)))
         }

@@ -97,16 +97,18 @@ extension SlotMover {
 
     /// Clients' writes would be refused as soon as this node serves the slots.
     private func checkMemory() throws(LinkEnd) {
-        guard store.keyspace.hasMemory(for: 0) else { throw .noMemory }
+        guard store.keyspace.makeRoom(for: 0) != .exhausted else { throw .noMemory }
     }
 
     /// Arriving keys leave a part of the memory to this node's own clients.
     private func makeRoom(for byteCount: Int) throws(LinkEnd) {
-        guard store.keyspace.makeRoom(forArrivalOf: byteCount) else { throw .noMemory }
+        guard store.keyspace.makeRoom(forArrivalOf: byteCount, in: evictionScope()) else {
+            throw .noMemory
+        }
     }
 
     /// Drops keys that wait for their cut-over when this node's own clients need their memory.
-    func evictArrivals(at now: Instant) {
+    func dropArrivalsIfFull(at now: Instant) {
         for receiver in receivers where store.keyspace.roomForArrivals() ?? 0 < 0 {
             if keyCount(in: receiver.batch) > 0 { end(receiver.id, .noMemory, at: now) }
         }

@@ -31,6 +31,8 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     package let store: ReplicatedStore<Partitions, Log>
     package let node: NodeID
     package let settings: MigrationSettings
+    /// Returns where this node may evict now, to make room for arriving keys.
+    package var evictionScope: () -> EvictionScope? = { nil }
     package private(set) var assignment: MigrationAssignment?
     /// A node sends to one target at a time; nil between two links.
     package private(set) var sender: SlotSender?
@@ -452,7 +454,7 @@ package final class SlotMover<Partitions: PartitionAccess, Log: BacklogAccess> {
         endLatePause(at: now)
         actions += takeovers.updateClaim(at: now)
         leftBehind.drop(from: store.keyspace, after: settings.keepTime, at: now)
-        evictArrivals(at: now)
+        dropArrivalsIfFull(at: now)
         giveWay(at: now)
         actions += obstacles.watch(sender, timeout: settings.reportedWait, at: now)
         if let sender, sender.heard.duration(to: now) > settings.silenceLimit {

@@ -21,6 +21,10 @@ extension ClusterService {
     ///
     /// - Throws: What the state is in the way of. In a dry run that is a blocker of the plan.
     package func perform(_ change: ChangeRequest) async throws(ClusterError) {
+        var change = change
+        if case .configure(let settings) = change {
+            change = .configure(try published.normalized(settings))
+        }
         if let view = dryRunView { throw endDryRun(with: try Self.plan(for: change, in: view)) }
         switch change {
         case .configure(let settings): try await commit(.configure(settings))

@@ -73,11 +73,13 @@ extension User {
 
 extension SettingsChange {
     fileprivate var summary: String {
-        list(
+        let own = list(
             ("durability", durability), ("sync_without_replicas", withoutReplicas),
             ("automatic_failover", failsOver), ("max_lag_ms", lagMax?.wholeMilliseconds),
             ("replica_migration", migratesReplicas),
             ("replica_migration_barrier", replicaMigrationBarrier))
+        let changed = parameters.map { "\($0)=\($1 ?? "null")" }.sorted()
+        return ((own.isEmpty ? [] : [own]) + changed).joined(separator: " ")
     }
 }
 

@@ -19,6 +19,8 @@ package struct HostCondition: Hashable, Sendable {
         case memory
         /// Whether the certificates last, and are those of their files. Only with TLS.
         case certificate
+        /// Whether `CONFIG GET` shows the cluster's parameters. Only if the cluster has had some.
+        case parameters
     }
 
     package let name: Name

@@ -26,7 +26,19 @@ package final class PublishedState: Sendable {
         let answer: ClusterService.ForwardHandler
     }
 
+    /// Checks a parameter of ``ClusterSettings/parameters``, and returns its name and value as
+    /// `CONFIG GET` shows them.
+    package typealias ParameterParser =
+        @Sendable (_ name: String, _ value: String?) throws(ClusterError) -> (
+            name: String, value: String?
+        )
+
+    private struct Parser {
+        let parse: ParameterParser
+    }
+
     private let state: Mutex<State>
+    private let parameterParser = Mutex<Parser?>(nil)
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let views = Atomic<UInt64>(1)
     private let coverageRule = Atomic<Bool>(false)
@@ -105,6 +117,31 @@ package final class PublishedState: Sendable {
             return .failure(.notReady("node \(request.node.short) is starting or stopping"))
         }
         return .success(await handler.answer(request))
+    }
+
+    // MARK: Parameters
+
+    package func parseParameters(with parser: @escaping ParameterParser) {
+        parameterParser.withLock { $0 = Parser(parse: parser) }
+    }
+
+    /// The change with its parameters in their normal form.
+    ///
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` if this node would refuse one.
+    func normalized(_ change: SettingsChange) throws(ClusterError) -> SettingsChange {
+        guard !change.parameters.isEmpty else { return change }
+        guard let parser = parameterParser.withLock({ $0 }) else {
+            throw .notReady("the RESP port of this node has not started")
+        }
+        var normal = change
+        normal.parameters = [:]
+        for (name, value) in change.parameters.sorted(by: { $0.key < $1.key }) {
+            let parsed = try parser.parse(name, value)
+            guard normal.parameters.updateValue(parsed.value, forKey: parsed.name) == nil else {
+                throw .invalidArgument(pointer: "/parameters", message: "has \(parsed.name) twice")
+            }
+        }
+        return normal
     }
 
     // MARK: Full coverage

@@ -63,7 +63,7 @@ package final class ClientSession {
         }
         guard isAdmitted else { return }
         if id.mayNeedMemory, case .slot(let slot) = route,
-            !thread.keyspace.hasMemory(for: 0, in: slot, mayNeedMore: false)
+            thread.admitGrowth(of: 0, in: slot, mayNeedMore: false) == .refused
         {
             reply.error("OOM command not allowed when used memory > 'maxmemory'.")
             return abort()
@@ -136,6 +136,8 @@ package final class ClientSession {
         guard mayExecute(transaction, watching: watched, thread, into: &reply) else {
             return .refused
         }
+        let memory = admitGrowth(of: transaction, thread, into: &reply)
+        guard memory == .admitted else { return memory }
         let copied = open == nil ? copiedSlot(of: transaction, thread) : nil
         let now = thread.wallMilliseconds
         var run = TransactionRun(transaction, reply)
@@ -178,25 +180,28 @@ package final class ClientSession {
                 ? reply.nullArray() : thread.changeSlots(transaction, into: &reply)
         } else if transaction.room(at: thread.gate) != .enough {
             thread.gate.refuseWrite(into: &reply)
-        } else if transaction.mayNeedMemory, !hasMemory(for: transaction, thread) {
-            reply.error(
-                """
-                EXECABORT Transaction discarded because of: OOM command not allowed when used \
-                memory > 'maxmemory'.
-                """)
         } else {
             return true
         }
         return false
     }
 
-    private func hasMemory(for transaction: Transaction, _ thread: some CommandThread) -> Bool {
-        let byteCount = transaction.expandedByteCount
-        guard case .slot(let slot) = transaction.routing else {
-            return thread.keyspace.hasMemory(for: byteCount)
+    private func admitGrowth(
+        of transaction: Transaction, _ thread: some CommandThread, into reply: inout ReplyWriter
+    ) -> Admission {
+        guard transaction.mayNeedMemory else { return .admitted }
+        var slot: HashSlot?
+        if case .slot(let own) = transaction.routing { slot = own }
+        let admission = thread.admitGrowth(
+            of: transaction.expandedByteCount, in: slot, mayNeedMore: transaction.mayOutgrowRequest)
+        if admission == .refused {
+            reply.error(
+                """
+                EXECABORT Transaction discarded because of: OOM command not allowed when used \
+                memory > 'maxmemory'.
+                """)
         }
-        return thread.keyspace.hasMemory(
-            for: byteCount, in: slot, mayNeedMore: transaction.mayOutgrowRequest)
+        return admission
     }
 
     /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.

@@ -35,11 +35,13 @@ extension ServingGate {
             CommandTable.standard[call.command], call.arguments, in: call.slot, isAsking: isAsking)
         let room = request.isWrite ? self.room(for: call.command, call.arguments) : .enough
         guard room != .afterRewrite else { return .postponed }
-        let hasMemory =
-            !call.command.mayNeedMemory
-            || keyspace.hasMemory(
-                for: call.arguments.byteCount + call.arguments.uncompressedByteCount, in: call.slot,
-                mayNeedMore: call.command.mayOutgrowRequest)
+        var memory = Admission.admitted
+        if call.command.mayNeedMemory {
+            memory = admitGrowth(
+                of: call.arguments.byteCount + call.arguments.uncompressedByteCount, in: call.slot,
+                mayNeedMore: call.command.mayOutgrowRequest, keyspace, now: call.time)
+        }
+        guard memory != .postponed else { return .postponed }
         return keyspace.withUnit(.slot(call.slot)) { unit in
             let admission = admit(request, by: route, in: unit, now: call.time, into: &reply)
             guard admission == .admitted else { return admission }
@@ -47,7 +49,7 @@ extension ServingGate {
                 refuseWrite(into: &reply)
                 return .refused
             }
-            guard hasMemory else {
+            guard memory == .admitted else {
                 reply.refuseForFullMemory()
                 return .refused
             }

@@ -57,6 +57,12 @@ package struct ServingGate {
         routing = serving.routing
     }
 
+    /// A gate for one moment, for a thread that does not make the store follow the topology.
+    package init(_ serving: ServingState, at now: Instant) {
+        self.init(serving)
+        refresh(serving, clock: { now }, follow: { _, _ in })
+    }
+
     /// From now on each refresh reports which topology this thread uses.
     package mutating func report(as reader: TopologyReaders.ID) {
         self.reader = reader

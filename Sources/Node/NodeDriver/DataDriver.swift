@@ -81,6 +81,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         member = ShardMember(replicator) { replies.apply($0) }
         mover = SlotMover(replicator.store, node: replicator.node, settings: migration)
         keyMover = KeyMover(replicator.store) { [unowned ports] in ports.wallMilliseconds }
+        mover.evictionScope = { [unowned ports] in
+            ports.refreshedGate()?.evictionScope(now: ports.wallMilliseconds)
+        }
+        keyMover.evictionScope = mover.evictionScope
     }
 
     // MARK: Inputs

@@ -1,3 +1,4 @@
+package import DataPath
 package import EmberCluster
 package import ShardReplication
 
@@ -46,6 +47,8 @@ package protocol DataPorts: AnyObject {
     func setTimer(to deadline: Instant)
     /// The time of day in Unix milliseconds.
     var wallMilliseconds: Int64 { get }
+    /// A gate with the routing and the lease of this moment; nil if the node serves no clients.
+    func refreshedGate() -> ServingGate?
 
     /// Hands a change to the log, and answers with ``DataTask/proposalEnded(_:isDecided:)``.
     func propose(_ command: ClusterCommand)

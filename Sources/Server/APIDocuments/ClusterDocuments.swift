@@ -194,10 +194,13 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
     public var replica_migration: Bool
     /// Replicas that a shard keeps when it gives one away.
     public var replica_migration_barrier: Int
+    /// Parameters of `CONFIG SET` that hold for all nodes. Nil from releases before 0.6.0.
+    public var parameters: [String: String]?
 
     package init(
         durability: String, sync_without_replicas: String, automatic_failover: Bool,
-        max_lag_ms: Int64, replica_migration: Bool, replica_migration_barrier: Int
+        max_lag_ms: Int64, replica_migration: Bool, replica_migration_barrier: Int,
+        parameters: [String: String]
     ) {
         self.durability = durability
         self.sync_without_replicas = sync_without_replicas
@@ -205,6 +208,7 @@ public struct ClusterConfigDocument: Codable, Hashable, Sendable {
         self.max_lag_ms = max_lag_ms
         self.replica_migration = replica_migration
         self.replica_migration_barrier = replica_migration_barrier
+        self.parameters = parameters
     }
 }
 
@@ -222,12 +226,14 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
     public var replica_migration: Bool?
     /// From 1 to 255.
     public var replica_migration_barrier: Int?
+    /// Parameters of `CONFIG SET` for all nodes. A nil value removes one.
+    public var parameters: [String: String?]?
 
     /// The body of `PATCH /v1/cluster/config`.
     public init(
         durability: String? = nil, sync_without_replicas: String? = nil,
         automatic_failover: Bool? = nil, max_lag_ms: Int64? = nil, replica_migration: Bool? = nil,
-        replica_migration_barrier: Int? = nil
+        replica_migration_barrier: Int? = nil, parameters: [String: String?]? = nil
     ) {
         self.durability = durability
         self.sync_without_replicas = sync_without_replicas
@@ -235,6 +241,7 @@ public struct ClusterConfigChangeDocument: Codable, Hashable, Sendable {
         self.max_lag_ms = max_lag_ms
         self.replica_migration = replica_migration
         self.replica_migration_barrier = replica_migration_barrier
+        self.parameters = parameters
     }
 }
 

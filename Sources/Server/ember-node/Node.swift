@@ -42,7 +42,7 @@ struct Node: Service {
         let replication = ReplicationService(
             keyspace, backlogByteLimit: settings.backlogByteLimit,
             effects: runtime.published.effects, witness: witness,
-            claim: runtime.published.serving.claim, log: log)
+            serving: runtime.published.serving, log: log)
 
         let certificates = CertificateWatch(tls, reportingTo: runtime.published, log: log)
         var ports = BusyPorts(log: log)

@@ -54,6 +54,10 @@ enum RESPMetrics {
             "ember_keyspace_expired_keys_total",
             "Keys that this node has removed, as a primary, because their time had come.",
             totals.keyspace.expiredKeys)
+        page.counter(
+            "ember_keyspace_evicted_keys_total",
+            "Keys that this node has removed, as a primary, to stay below its memory limit.",
+            totals.keyspace.evictedKeys)
         let commands = resp.commands
         writeCounters(of: commands, to: &page)
         writeDurations(of: commands, to: &page)

@@ -153,7 +153,7 @@ import Testing
 
     @Test func `a store without a limit has none`() {
         let store = StoreHarness()
-        #expect(store.keyspace.hasMemory(for: .max))
+        #expect(store.keyspace.makeRoom(for: .max) == .enough)
         #expect(fill(store) { "{\($0)}" } == 1_000)
     }
 

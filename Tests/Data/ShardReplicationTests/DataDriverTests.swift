@@ -42,6 +42,7 @@ private final class DrivenNode: DataPorts {
     var disk: (any KeyDiskPort)? { nil }
     func setTimer(to deadline: Instant) { deadlines.append(deadline) }
     var wallMilliseconds: Int64 { 0 }
+    func refreshedGate() -> ServingGate? { nil }
     func propose(_ command: ClusterCommand) { proposals.append(command) }
     func claim(_ slots: SlotSet) {}
     func report(_ report: DataReport) { if case .paused = report { pauseCount += 1 } }

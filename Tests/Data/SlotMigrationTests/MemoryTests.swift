@@ -71,7 +71,7 @@ import Testing
         #expect(run() <= limit * 9 / 10)
         #expect(hasFailedForMemory(job))
         #expect(!world.state.slots.slots(of: world.shard(1)).isEmpty)
-        #expect(target.hasMemory(for: limit / 10))
+        #expect(target.makeRoom(for: limit / 10) == .enough)
     }
 
     @Test func `keys of a broken attempt make room for the next one`() throws {

@@ -119,7 +119,9 @@ import Testing
             }
             let type = try #require(schema["type"] as? String)
             let meaning = try #require(schema["description"] as? String)
-            return ["`\(name)`", type, "\(field.value)", limits, meaning]
+            return [
+                "`\(name)`", type, type == "object" ? "empty" : "\(field.value)", limits, meaning,
+            ]
         }
         return table(["field", "type", "default", "limits", "meaning"], rows)
     }

@@ -9,6 +9,8 @@ package struct KeyspaceCounters: Hashable, Sendable {
     package internal(set) var expiredKeys: UInt64 = 0
     /// The same for fields of hashes. A hash whose fields have all expired counts as one key.
     package internal(set) var expiredFields: UInt64 = 0
+    /// Keys that were removed to stay below the memory limit. A replica evicts none by itself.
+    package internal(set) var evictedKeys: UInt64 = 0
 
     package init() {}
 }
@@ -46,6 +48,7 @@ extension EmbeddedKeyspace {
             sum.misses += $0.counters.misses
             sum.expiredKeys += $0.counters.expiredKeys
             sum.expiredFields += $0.counters.expiredFields
+            sum.evictedKeys += $0.counters.evictedKeys
         }
         return sum
     }

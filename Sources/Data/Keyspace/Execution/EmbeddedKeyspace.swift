@@ -23,17 +23,23 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     ///
     /// A refusal is an error reply: `OOM` above the memory limit, `LOADING` during a copy, and
     /// `NOREPLICAS` or `CLUSTERDOWN` for a write that the store may not take. The caller has
-    /// checked that this node serves the slot.
+    /// checked that this node serves the slot. No key is evicted.
     @inlinable @inline(__always)
     public func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        if call.command.isKeyed {
-            let index = partitions.layout.partition(of: call.slot)
-            let isExecuted = partitions.withPartition(index) { partition in
-                partition.executeWithinShare(call, into: &reply)
-            }
-            if !isExecuted { executeBeyondShare(call, into: &reply) }
-        } else {
+        if !executeWithinShare(call, into: &reply) { executeWithoutEviction(call, into: &reply) }
+    }
+
+    /// Like ``execute(_:into:)``, unless the command needs more memory than its partition's share.
+    ///
+    /// - Returns: Whether it was executed.
+    @inlinable @inline(__always)
+    public func executeWithinShare(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
+        guard call.command.isKeyed else {
             executeSpanning(call, into: &reply)
+            return true
+        }
+        return partitions.withPartition(partitions.layout.partition(of: call.slot)) { partition in
+            partition.executeWithinShare(call, into: &reply)
         }
     }
 
@@ -117,7 +123,7 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
     /// Gives all partitions the role. A new primary judges the slots of the last topology at once.
     package func take(_ role: StoreRole) {
         guard role == .primary else { return withUnit(.allSlots) { $0.take(role) } }
-        divideMemory()
+        resetMemoryShares()
         // A primary propagates the generation of each slot that has changed hands, in a unit of its
         // own.
         forEachPartition { $0.take(role) }

@@ -91,7 +91,7 @@ package struct KeyspaceUnit: ~Copyable {
     }
 
     /// Executes a command of the keyspace. In a unit of one slot its keys must be in that slot. The
-    /// caller has asked ``EmbeddedKeyspace/hasMemory(for:)`` before.
+    /// caller has asked ``EmbeddedKeyspace/makeRoom(for:in:)`` before.
     package func execute(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         if case .slot(let slot) = scope {
             precondition(

@@ -1,11 +1,13 @@
-// The limit for the memory of a store: Redis' `maxmemory` with the policy `noeviction`.
+// The limit for the memory of a store: Redis' `maxmemory`.
 //
 // Each partition has a share of the limit, and all shares together are at most the limit. So a
 // command checks its own partition only. When it does not fit into the share, the free memory is
-// divided anew, and the command is refused if the whole store has no room for it.
+// divided anew. If the whole store has no room, keys are evicted, or the command is refused.
 //
 // Most commands need about the size of their request, which is checked before they run. Others,
 // such as `SETRANGE`, `COPY` and `ZUNIONSTORE`, call `admitGrowth` when they know their need.
+// No key can be evicted under their lock. So in a cache they pass the limit, as in Redis, and keys
+// are evicted afterwards.
 //
 // Only commands of clients are checked. Effects from a primary or from the disk are always
 // executed. The target of a migration asks for room before it executes what arrives.
@@ -13,20 +15,51 @@
 @_spi(Mutants) package import EmberCluster
 public import RESPCodec
 
+/// Whether a store has memory for a write.
+package enum MemoryVerdict: Hashable, Sendable {
+    case enough
+    /// The write must wait, because eviction has not caught up with the writes before it.
+    case afterEviction
+    /// The write is refused.
+    case exhausted
+}
+
+/// The memory of a whole store at about one moment.
+struct MemoryUsage {
+    /// The bytes that count against the limit.
+    var used = 0
+    /// The bytes of an empty store.
+    var fixed = 0
+    /// Whether the policy allows to evict some key.
+    var isCache = false
+}
+
 /// The part of a store's memory limit that a partition may use; `Int.max` without a limit.
 struct MemoryShare {
     var limitOfStore = Int.max
     var byteCount = Int.max
-    /// The share, and all memory that was free for other partitions at the last division. It is the
-    /// limit for a command that runs after a division.
+    /// The share, and all memory that was free for other partitions at the last division, or that
+    /// eviction can free. It is the limit for a command that runs after a division.
     var ceiling = Int.max
     /// Set while a command must stay within the share.
     fileprivate var isStrict = false
     /// Whether such a command has needed more, and has changed nothing.
     fileprivate var isExceeded = false
+    /// Only in the first partition: the least memory that a step of eviction has left since the
+    /// limit was set. Writes go on while a store shrinks to a lower limit.
+    fileprivate var lowWater = Int.max
+    /// Only in the first partition: the evictors that no thread uses now.
+    fileprivate var evictors: [Evictor] = []
 }
 
 extension StorePartition {
+    /// The bytes that count against the limit. A running copy keeps the values that are evicted, so
+    /// a cache that counted them would evict all its keys.
+    fileprivate var countedByteCount: Int {
+        guard !snapshots.isEmpty, clock.eviction.policy.evicts else { return bytesUsed }
+        return snapshots.reduce(bytesUsed) { $0 - $1.byteCount }
+    }
+
     /// Executes a command of a client, unless it may need more memory than the partition's share.
     ///
     /// - Returns: Whether it was executed.
@@ -42,7 +75,9 @@ extension StorePartition {
     private mutating func executeWithinLimit(
         _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Bool {
-        guard call.neededByteCount <= memory.byteCount &- bytesUsed || !call.command.mayNeedMemory
+        guard
+            call.neededByteCount <= memory.byteCount &- countedByteCount
+                || !call.command.mayNeedMemory
         else { return false }
         let mark = reply.count
         (memory.isStrict, memory.isExceeded) = (true, false)
@@ -58,9 +93,10 @@ extension StorePartition {
         _ byteCount: Int, _ call: KeyspaceCall, into reply: inout ReplyWriter
     ) -> Bool {
         guard !call.isEffect, byteCount > 0 else { return true }
+        let limit = memory.isStrict ? memory.byteCount : memory.ceiling
         if byteCount >= call.diskByteLimit {
             reply.refuseForFullDisk()
-        } else if byteCount > (memory.isStrict ? memory.byteCount : memory.ceiling) - bytesUsed {
+        } else if byteCount > limit - countedByteCount {
             memory.isExceeded = true
             reply.refuseForFullMemory()
         } else {
@@ -71,14 +107,18 @@ extension StorePartition {
 }
 
 extension EmbeddedKeyspace {
-    /// Refuses commands that may need memory when the store has none left. Nil lifts the limit.
+    /// A write that evicts frees so many bytes more than it needs, or 1/256 of the limit. Lower:
+    /// more writes lock all partitions. Higher: the write takes longer.
+    private static var headroomMax: Int { 32 << 10 }
+
+    /// Nil lifts the limit. This evicts nothing by itself.
     package func limitMemory(to byteCount: Int?) {
         forEachPartition {
             $0.memory.limitOfStore = byteCount ?? .max
             $0.memory.byteCount = byteCount == nil ? .max : 0
             $0.memory.ceiling = .max
         }
-        _ = hasMemory(for: 0)
+        resetMemoryShares()
     }
 
     /// In bytes; nil without a limit.
@@ -87,72 +127,127 @@ extension EmbeddedKeyspace {
         return limit == .max ? nil : limit
     }
 
-    /// Effects of another store and of the disk are in no partition's share. Call this before
-    /// clients write after them.
-    func divideMemory() {
-        _ = hasMemory(for: 0)
+    /// Whether the policy allows to evict some key that the store has.
+    package var isCache: Bool { usage().isCache }
+
+    func usage() -> MemoryUsage {
+        var usage = MemoryUsage()
+        forEachPartition {
+            usage.used += $0.countedByteCount
+            usage.fixed += $0.contents.tablesByteCount
+            usage.isCache = usage.isCache || $0.hasEvictableKeys
+        }
+        return usage
     }
 
-    /// Whether so many bytes fit into the store. Divides the free memory among the partitions.
-    package func hasMemory(for byteCount: Int) -> Bool {
-        guard let limit = memoryLimit else { return true }
-        let free = limit - bytesUsed()
+    /// Call this when the limit or the policy has changed, and before clients write behind effects
+    /// of another store or of the disk. Those are in no partition's share.
+    func resetMemoryShares() {
+        guard let limit = memoryLimit else { return }
+        partitions.withPartition(0) { $0.memory.lowWater = .max }
+        divide(limit, usage())
+    }
+
+    /// Divides the free memory among the partitions.
+    private func divide(_ limit: Int, _ usage: MemoryUsage) {
+        let free = limit - usage.used
         let part = free > 0 ? free / layout.partitionCount : free
+        let growth = usage.isCache ? limit - usage.fixed : free
         forEachPartition {
             // Another thread may have changed the limit meanwhile.
             guard $0.memory.limitOfStore == limit else { return }
-            $0.memory.byteCount = $0.bytesUsed + part
-            $0.memory.ceiling = $0.bytesUsed + free
+            $0.memory.byteCount = $0.countedByteCount + part
+            $0.memory.ceiling = $0.countedByteCount + growth
         }
-        return byteCount <= free
     }
 
-    /// Whether so many bytes fit for a key of the slot. Usually its partition's share is enough,
-    /// and no other partition is locked.
+    // MARK: Writes of clients
+
+    /// Whether so many bytes fit into the share of the slot's partition. No other one is locked.
     ///
     /// - Parameter mayNeedMore: See ``CommandID/mayOutgrowRequest``.
-    package func hasMemory(for byteCount: Int, in slot: HashSlot, mayNeedMore: Bool) -> Bool {
-        if mayNeedMore { return hasMemory(for: byteCount) }
-        let hasShare = partitions.withPartition(layout.partition(of: slot)) {
-            byteCount <= $0.memory.byteCount &- $0.bytesUsed
-        }
-        return hasShare || hasMemory(for: byteCount)
-    }
-
-    /// Bytes that keys from other shards may still take. A tenth of the limit stays free for this
-    /// store's own clients, so the result is negative when they have used some of that. Dropped
-    /// keys do not count. Nil without a limit.
-    package func roomForArrivals() -> Int? {
-        guard let limit = arrivalLimit else { return nil }
-        return (0..<layout.partitionCount).reduce(limit) { room, index in
-            room - partitions.withPartition(index) { $0.bytesUsed - $0.contents.droppedByteCount }
+    package func hasShare(for byteCount: Int, in slot: HashSlot, mayNeedMore: Bool) -> Bool {
+        withPartition(of: slot) {
+            $0.memory.byteCount == .max
+                || !mayNeedMore && byteCount <= $0.memory.byteCount &- $0.countedByteCount
         }
     }
 
-    /// Whether so many bytes of keys from another shard fit; see ``roomForArrivals()``. Frees as
-    /// many dropped keys as that takes.
-    package func makeRoom(forArrivalOf byteCount: Int) -> Bool {
-        guard let limit = arrivalLimit, let room = roomForArrivals() else { return true }
-        var freed = 1
-        while freed > 0, byteCount <= room, byteCount > limit - bytesUsed() {
-            freed = (0..<layout.partitionCount).reduce(0) { count, index in
-                count + partitions.withPartition(index) { $0.contents.freeDropped(128) }
-            }
+    /// Evicts for at most one step, so that so many bytes fit. Then divides the free memory.
+    ///
+    /// A write that needs more than one step passes the limit, as long as eviction keeps up.
+    ///
+    /// - Parameter scope: Nil if the caller may not evict.
+    package func makeRoom(for byteCount: Int, in scope: EvictionScope? = nil) -> MemoryVerdict {
+        guard let limit = memoryLimit else { return .enough }
+        var usage = usage()
+        defer { divide(limit, usage) }
+        if byteCount <= limit - usage.used { return .enough }
+        guard usage.isCache, byteCount <= limit - usage.fixed else { return .exhausted }
+        // The write gets the error of a store that takes none.
+        guard partitions.withPartition(0, { $0.takesWrites }) else { return .enough }
+        if let scope {
+            let headroom = min((limit - usage.fixed) / 256, Self.headroomMax)
+            let hasMore = evict(toward: limit - byteCount - headroom, in: scope)
+            usage = self.usage()
+            if byteCount <= limit - usage.used { return .enough }
+            guard hasMore else { return .exhausted }
         }
-        // Keys that have arrived are in no partition's share yet.
-        return hasMemory(for: byteCount) && byteCount <= room
+        let used = usage.used
+        let lowWater = partitions.withPartition(0) {
+            $0.memory.lowWater = max(limit, min($0.memory.lowWater, used))
+            return $0.memory.lowWater
+        }
+        return used <= lowWater + limit / 32 ? .enough : .afterEviction
     }
 
-    private var arrivalLimit: Int? {
-        if Mutant.arrivalsIgnoreMemory.isPlanted { return nil }
-        return memoryLimit.map { $0 - $0 / 10 }
+    /// Evicts for one step if the store is above its limit.
+    ///
+    /// - Returns: Whether it still is, and can evict more.
+    package func evictExcess(in scope: EvictionScope) -> Bool {
+        guard let limit = memoryLimit, eviction.policy.evicts,
+            partitions.withPartition(0, { $0.mayEvict })
+        else { return false }
+        let hasMore = evict(toward: limit, in: scope)
+        let usage = usage()
+        if usage.used <= limit { partitions.withPartition(0) { $0.memory.lowWater = limit } }
+        return hasMore && usage.used > limit
+    }
+
+    /// - Returns: False if nothing is left to evict.
+    private func evict(toward goal: Int, in scope: EvictionScope) -> Bool {
+        // Dropped keys go first, because nobody can read them.
+        if freeDropped() > 0 { return true }
+        var evictor = partitions.withPartition(0) { $0.memory.evictors.popLast() } ?? Evictor()
+        let hasMore = evictor.step(toward: goal, of: self, in: scope)
+        partitions.withPartition(0) { [evictor] in $0.memory.evictors.append(evictor) }
+        return hasMore
+    }
+
+    /// - Returns: The number of freed keys.
+    private func freeDropped() -> Int {
+        var count = 0
+        forEachPartition { count += $0.contents.freeDropped(32) }
+        return count
+    }
+
+    /// Executes a command for which ``executeWithinShare(_:into:)`` has returned false. Nothing is
+    /// written for ``MemoryVerdict/afterEviction``.
+    @discardableResult
+    package func executeBeyondShare(
+        _ call: KeyspaceCall, in scope: EvictionScope?, into reply: inout ReplyWriter
+    ) -> MemoryVerdict {
+        var verdict = makeRoom(for: call.neededByteCount, in: scope)
+        if Mutant.memoryLimitIgnored.isPlanted { verdict = .enough }
+        if verdict == .enough { executeKeyed(call, into: &reply) }
+        if verdict == .exhausted { reply.refuseForFullMemory() }
+        return verdict
     }
 
     @usableFromInline
-    func executeBeyondShare(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
-        if Mutant.memoryLimitIgnored.isPlanted { return executeKeyed(call, into: &reply) }
-        guard hasMemory(for: call.neededByteCount) else { return reply.refuseForFullMemory() }
-        executeKeyed(call, into: &reply)
+    func executeWithoutEviction(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
+        guard executeBeyondShare(call, in: nil, into: &reply) == .afterEviction else { return }
+        reply.refuseForFullMemory()
     }
 
     /// Executes a command on keys whatever memory it needs.
@@ -160,6 +255,39 @@ extension EmbeddedKeyspace {
         partitions.withPartition(layout.partition(of: call.slot)) { partition in
             partition.execute(call, into: &reply)
         }
+    }
+
+    // MARK: Keys from other shards
+
+    /// Bytes that keys from other shards may still take. A tenth of the limit stays for this
+    /// store's own clients, so the result is negative when they have used some of that. Keys that
+    /// are dropped or can be evicted do not count. Nil without a limit.
+    package func roomForArrivals() -> Int? {
+        guard var room = arrivalLimit else { return nil }
+        forEachPartition {
+            room -= $0.countedByteCount - $0.contents.droppedByteCount - $0.evictableByteCount
+        }
+        return room
+    }
+
+    /// Whether so many bytes of keys from another shard fit; see ``roomForArrivals()``. Frees as
+    /// many dropped keys as that takes, and evicts for up to 50 ms.
+    package func makeRoom(forArrivalOf byteCount: Int, in scope: EvictionScope?) -> Bool {
+        guard let limit = arrivalLimit, let room = roomForArrivals() else { return true }
+        guard byteCount <= room else { return false }
+        while byteCount > limit - bytesUsed(), freeDropped() > 0 {}
+        if Mutant.arrivalsEvictNothing.isPlanted { return byteCount <= limit - bytesUsed() }
+        // This also divides the memory, because keys that have arrived are in no share yet.
+        var verdict = MemoryVerdict.afterEviction
+        for _ in 0..<256 where verdict == .afterEviction {
+            verdict = makeRoom(for: byteCount, in: scope)
+        }
+        return verdict == .enough
+    }
+
+    private var arrivalLimit: Int? {
+        if Mutant.arrivalsIgnoreMemory.isPlanted { return nil }
+        return memoryLimit.map { $0 - $0 / 10 }
     }
 }
 

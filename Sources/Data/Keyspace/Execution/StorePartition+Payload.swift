@@ -5,12 +5,12 @@ private struct RestoreOptions {
     var replaces = false
     var isAbsolute = false
     var idleSeconds: Int64 = 0
+    var frequency: Int?
 
-    /// Writes an error and returns nil if the options are wrong. The frequency is checked but not
-    /// stored, because this store has no eviction.
+    /// Writes an error and returns nil if the options are wrong.
     init?(_ frame: CommandFrame, into reply: inout ReplyWriter) {
         var position = 4
-        var (hasIdleTime, hasFrequency) = (false, false)
+        var hasIdleTime = false
         while position < frame.count {
             let option = frame[position]
             let following = position + 1 < frame.count ? frame[position + 1] : nil
@@ -18,7 +18,7 @@ private struct RestoreOptions {
                 replaces = true
             } else if equalsIgnoringCase(option, "absttl") {
                 isAbsolute = true
-            } else if equalsIgnoringCase(option, "idletime"), !hasFrequency, let following {
+            } else if equalsIgnoringCase(option, "idletime"), frequency == nil, let following {
                 guard let value = integerArgument(following, into: &reply) else { return nil }
                 guard value >= 0 else {
                     reply.error("ERR Invalid IDLETIME value, must be >= 0")
@@ -32,7 +32,7 @@ private struct RestoreOptions {
                     reply.error("ERR Invalid FREQ value, must be >= 0 and <= 255")
                     return nil
                 }
-                hasFrequency = true
+                frequency = Int(value)
                 position += 1
             } else {
                 reply.error("ERR syntax error")
@@ -81,7 +81,12 @@ extension StorePartition {
         if place.entry != nil { notify(.newKey, "new", entry.key) }
         notify(.generic, "restore", entry.key)
         if time > 0 { setExpiry(of: entry, to: when) }
-        clock.setIdleSeconds(of: entry, to: options.idleSeconds)
+        // As in Redis, the option that the policy has no use for is ignored.
+        if !clock.countsFrequency {
+            clock.setIdleSeconds(of: entry, to: options.idleSeconds)
+        } else if let frequency = options.frequency {
+            clock.setFrequency(of: entry, to: frequency)
+        }
         effects?.add(
             payload: call.arguments[3], of: entry.key, expiry: contents.expiries.when(entry))
         reply.ok()

@@ -32,6 +32,9 @@ struct ExpiryQueue: ~Copyable {
         for index in 0..<size { body(items[(2 * index + 1) * count / (2 * size)].when) }
     }
 
+    /// - Parameter position: In `0..<count`.
+    func entry(at position: Int) -> Entry { items![position].entry }
+
     /// When the entry expires; nil when it does not.
     @inline(__always)
     func when(_ entry: Entry) -> Int64? {

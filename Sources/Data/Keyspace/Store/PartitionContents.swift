@@ -68,12 +68,12 @@ package struct PartitionContents: ~Copyable, @unchecked Sendable {
 
     /// Adds up a number of the tables whose bit is not set. `DBSIZE` and `INFO` ask for it. Usually
     /// these tables have no keys, so the loop checks 64 tables per step.
-    func sum(outside places: [UInt64], _ number: (SlotTable) -> UInt32) -> Int {
+    func sum(outside places: [UInt64], _ number: (SlotTable) -> Int) -> Int {
         var count = 0
         for index in 0..<wordCount {
             var rest = occupied[index] & ~places[index]
             while rest != 0 {
-                count += Int(number(tables[index * 64 + rest.trailingZeroBitCount]))
+                count += number(tables[index * 64 + rest.trailingZeroBitCount])
                 rest &= rest - 1
             }
         }

@@ -93,12 +93,12 @@ package struct OutdatedKeys: Hashable, Sendable {
 extension StorePartition {
     /// Keys in slots that are served.
     package var servedKeyCount: Int {
-        contents.count - contents.sum(outside: keeping.served) { $0.count }
+        contents.count - contents.sum(outside: keeping.served) { Int($0.count) }
     }
 
     /// The number of served keys that have an expiry time.
     package var servedExpiringKeyCount: Int {
-        contents.expiringCount - contents.sum(outside: keeping.served) { $0.expiringCount }
+        contents.expiringCount - contents.sum(outside: keeping.served) { Int($0.expiringCount) }
     }
 
     /// The first served slot from `start` on that has keys.

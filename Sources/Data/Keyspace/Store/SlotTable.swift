@@ -230,6 +230,13 @@ extension SlotTable {
         forEachBucket(in: unit) { $0.forEach(body) }
     }
 
+    var unitCount: Int { Int(unitMask) + 1 }
+
+    /// Calls `body` with the keys of the unit that this hash belongs to.
+    func forEach(inUnitOf hash: UInt32, _ body: (Entry) -> Void) {
+        forEach(in: hash & unitMask, body)
+    }
+
     /// Calls `body` with the keys at `cursor` and returns the next cursor, 0 at the end.
     ///
     /// The cursor counts with its bits reversed, as Redis' `dictScan` does: what it has passed in a

@@ -38,7 +38,7 @@ extension StorePartition {
         if let old = contents.tables[place].find(key, hash: hash)?.entry {
             willChange(old)
             removeExpiry(of: old)
-            entry.clock = clock.seconds
+            entry.clock = clock.countsFrequency ? old.clock : clock.seconds
             replace(old, by: entry)
         } else {
             insert(entry, into: place)
@@ -182,7 +182,7 @@ extension StorePartition {
 
     private mutating func insert(_ entry: Entry, into place: Int) {
         if !snapshots.isEmpty { preserve(entry, isNew: true) }
-        entry.clock = clock.seconds
+        clock.stamp(entry)
         contents.insert(entry, into: place)
         notify(.newKey, "new", entry.key)
     }

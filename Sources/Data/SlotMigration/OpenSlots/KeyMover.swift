@@ -51,6 +51,8 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
     private let store: ReplicatedStore<Partitions, Log>
     private let settings: KeyMoverSettings
     private let wallClock: () -> Int64
+    /// Returns where this node may evict now, to make room for arriving keys.
+    package var evictionScope: () -> EvictionScope? = { nil }
     private var assignment: MigrationAssignment?
     /// All threads of clients know the openings up to this revision.
     private var barrier: Revision = 0
@@ -372,7 +374,7 @@ package final class KeyMover<Partitions: PartitionAccess, Log: BacklogAccess> {
             do throws(LinkEnd) {
                 try receiver.advance(
                     { imports[$0].flatMap { $0.entry.opening <= barrier ? $0 : nil } }, in: store,
-                    settings: settings, now: wallClock)
+                    settings: settings, now: wallClock, evictionScope: evictionScope)
             } catch {
                 failure = error
             }

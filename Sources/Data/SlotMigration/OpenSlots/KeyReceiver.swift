@@ -43,7 +43,7 @@ struct KeyReceiver: Identifiable, Sendable {
     ///   - now: In Unix milliseconds.
     mutating func advance<Partitions, Log>(
         _ imports: (HashSlot) -> OpenSlotAssignment?, in store: ReplicatedStore<Partitions, Log>,
-        settings: KeyMoverSettings, now: () -> Int64
+        settings: KeyMoverSettings, now: () -> Int64, evictionScope: () -> EvictionScope?
     ) throws(LinkEnd) {
         guard let offer else { return }
         for entry in pending {
@@ -58,8 +58,9 @@ struct KeyReceiver: Identifiable, Sendable {
                 throw .refused("the source has another primary")
             }
             pending[entry.id] = nil
-            guard let reply = try execute(entry, in: store, settings: settings, now: now())
-            else { continue }
+            let result = try execute(
+                entry, in: store, settings: settings, now: now(), scope: evictionScope())
+            guard let reply = result else { continue }
             let message = KeyMessage.reply(reply, entry.id, opening: entry.opening)
             var isImmediate = entry.request == .discard([]) || reply.isRefusal
             if Mutant.replyBeforeSecured.isPlanted { isImmediate = true }
@@ -69,7 +70,7 @@ struct KeyReceiver: Identifiable, Sendable {
 
     private func execute<Partitions, Log>(
         _ entry: Pending, in store: ReplicatedStore<Partitions, Log>, settings: KeyMoverSettings,
-        now: Int64
+        now: Int64, scope: EvictionScope?
     ) throws(LinkEnd) -> KeyReply? {
         let (slot, keyspace) = (entry.id, store.keyspace)
         switch entry.request {
@@ -78,10 +79,11 @@ struct KeyReceiver: Identifiable, Sendable {
             guard store.hasDiskRoom(for: keys) else {
                 return .stored(errors: keys.map { _ in "MISCONF No space left on device" })
             }
-            let fitsWhole = keyspace.makeRoom(forArrivalOf: keys.byteCount)
+            let fitsWhole = keyspace.makeRoom(forArrivalOf: keys.byteCount, in: scope)
             return .stored(
                 errors: keys.map { key in
-                    guard fitsWhole || keyspace.makeRoom(forArrivalOf: [key].byteCount) else {
+                    guard fitsWhole || keyspace.makeRoom(forArrivalOf: [key].byteCount, in: scope)
+                    else {
                         return "OOM \(LinkEnd.noMemory)"
                     }
                     return keyspace.restore(key, in: slot, replaces: replaces, now: now) ?? ""

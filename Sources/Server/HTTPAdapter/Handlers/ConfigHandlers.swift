@@ -34,7 +34,8 @@ extension ClusterConfigDocument {
             automatic_failover: settings.failsOver,
             max_lag_ms: settings.lagMax.wholeMilliseconds,
             replica_migration: settings.migratesReplicas,
-            replica_migration_barrier: settings.replicaMigrationBarrier)
+            replica_migration_barrier: settings.replicaMigrationBarrier,
+            parameters: settings.parameters)
     }
 }
 
@@ -52,7 +53,8 @@ extension ClusterConfigChangeDocument {
                     to: ClusterSettings.replicaMigrationBarrierRange,
                     at: "/replica_migration_barrier"),
                 lagMax: (try max_lag_ms?.limited(to: lagRange, at: "/max_lag_ms"))
-                    .map { .milliseconds($0) })
+                    .map { .milliseconds($0) },
+                parameters: parameters ?? [:])
         }
     }
 }

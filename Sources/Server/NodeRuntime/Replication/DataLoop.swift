@@ -17,7 +17,8 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     /// The receivers of what the data thread publishes. They may be called on any thread.
     struct Outputs {
         let control: DataControl
-        let claim: (SlotSet) -> Void
+        /// Nil if the node serves no clients.
+        let serving: ServingState?
         let status: (ReplicationStatus?) -> Void
         let migrations: (MigrationMetrics) -> Void
         /// Puts a task into the queue of this thread.
@@ -124,13 +125,17 @@ extension DataLoop: DataPorts {
 
     var wallMilliseconds: Int64 { NodeClock.wallMilliseconds() }
 
+    func refreshedGate() -> ServingGate? {
+        outputs.serving.map { ServingGate($0, at: NodeClock.now()) }
+    }
+
     func propose(_ command: ClusterCommand) {
         outputs.control.propose(command) { [enqueue = outputs.enqueue] isDecided in
             enqueue(.proposalEnded(command, isDecided: isDecided))
         }
     }
 
-    func claim(_ slots: SlotSet) { outputs.claim(slots) }
+    func claim(_ slots: SlotSet) { outputs.serving?.claim(slots) }
 
     func report(_ report: DataReport) { outputs.control.report(report) }
 

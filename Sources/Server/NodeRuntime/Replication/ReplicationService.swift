@@ -55,7 +55,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     let backlog: GuardedBacklog
     let effects: EffectProgress
     let log: Logger
-    private let claim: @Sendable (SlotSet) -> Void
+    private let serving: ServingState?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop: any EventLoop
     private let dataLoop: NIOLoopBoundBox<DataLoop<Partitions>?>
@@ -79,13 +79,13 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     ///   - backlogByteLimit: Bytes of the stream that are kept for replicas that are behind.
     ///   - effects: Where the I/O threads read which replies may leave.
     ///   - witness: Reports the end of the stream if this process dies.
-    ///   - claim: Publishes to the I/O threads the slots that this node asks the log for.
+    ///   - serving: Has the routing and the lease, and takes the slots that this node claims.
     package init(
         _ keyspace: EmbeddedKeyspace<Partitions>, backlogByteLimit: Int,
         effects: EffectProgress = EffectProgress(), witness: Witness? = nil,
-        claim: @escaping @Sendable (SlotSet) -> Void = { _ in }, log: Logger
+        serving: ServingState? = nil, log: Logger
     ) {
-        self.claim = claim
+        self.serving = serving
         self.effects = effects
         self.keyspace = keyspace
         self.log = log
@@ -133,7 +133,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
             store.disk = keyDisk
             found.withLock { $0 = FoundKeys(store) }
             let outputs = DataLoop<Partitions>.Outputs(
-                control: control, claim: claim,
+                control: control, serving: serving,
                 status: { [weak self] status in self?.published.withLock { $0 = status } },
                 migrations: { [weak self] metrics in self?.migrated.withLock { $0 = metrics } },
                 enqueue: { [weak self] in self?.send($0) })

@@ -64,11 +64,12 @@ enum ConfigCommands {
             news.map { "\($0.parameter.names[0])=\($0.value)" }.joined(separator: " "))
         let apply: @Sendable () -> Void = { [changes, service = client.service] in
             guard !news.isEmpty else { return }
-            server.configChanges.withLock { _ in for change in changes { change.apply(server) } }
+            server.parameters.change(server) { for change in changes { change.apply(server) } }
             service.recordChange(summary)
         }
         guard let password else {
             apply()
+            client.thread.evictSoon()
             return reply.ok()
         }
         let commit = ACLCommands.change(

@@ -72,7 +72,16 @@ struct ConfigParameter: Sendable {
         } set: {
             $0.keyspace.limitMemory(to: $1 == 0 ? nil : $1)
         },
-        .fixed("maxmemory-policy") { _ in "noeviction" },
+        .choice("maxmemory-policy") {
+            $0.keyspace.eviction.policy
+        } set: { server, policy in
+            var eviction = server.keyspace.eviction
+            eviction.policy = policy
+            server.keyspace.setEviction(eviction)
+        },
+        .eviction("maxmemory-samples", \.samples, from: 1),
+        .eviction("lfu-decay-time", \.decayMinutes, from: 0),
+        .eviction("lfu-log-factor", \.logFactor, from: 0),
         .fixed("sanitize-dump-payload") { _ in "yes" },
         .fixed("save") { _ in "" },
         .number(["slowlog-log-slower-than"], -1...Int.max) {
@@ -149,6 +158,19 @@ extension ConfigParameter {
             var limits = server.keyspace.encodingLimits
             limits[keyPath: limit] = value
             server.keyspace.setEncodingLimits(limits)
+        }
+    }
+
+    private static func eviction(
+        _ name: StaticString, _ path: any WritableKeyPath<EvictionSettings, Int> & Sendable,
+        from lowest: Int
+    ) -> Self {
+        number([name], lowest...Int(Int32.max)) { server in
+            server.keyspace.eviction[keyPath: path]
+        } set: { server, value in
+            var eviction = server.keyspace.eviction
+            eviction[keyPath: path] = value
+            server.keyspace.setEviction(eviction)
         }
     }
 

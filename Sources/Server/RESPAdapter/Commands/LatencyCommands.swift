@@ -128,6 +128,9 @@ enum LatencyCommands {
                 + "swap. SLOWLOG GET names the commands."
         case .expireCycle:
             "Many keys expire at once. Spread their expiry times, or raise --io-threads."
+        case .evictionCycle:
+            "Many keys are evicted at once. Lower maxmemory in smaller steps, or write smaller "
+                + "values."
         case .keyLogWrite:
             "The kernel was slow to take writes. Check the load of the data directory's disk."
         }

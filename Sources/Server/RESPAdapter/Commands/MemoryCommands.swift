@@ -12,6 +12,7 @@ struct MemoryReport {
     let clients: Int
     /// Nil without one.
     let limit: Int?
+    let policy: EvictionPolicy
     let settings: RESPServerSettings
 
     init(_ server: ServerContext) {
@@ -21,6 +22,7 @@ struct MemoryReport {
         backlog = server.service.replicas.status?.backlogByteCount ?? 0
         clients = server.heldBytes.load(ordering: .relaxed)
         limit = server.keyspace.memoryLimit
+        policy = server.keyspace.eviction.policy
         settings = server.settings
     }
 
@@ -49,7 +51,7 @@ struct MemoryReport {
         info.field("maxmemory_clients", settings.totalHeldInputLimit)
         info.field("maxmemory", limit ?? 0)
         info.field("maxmemory_human", humanBytes: limit ?? 0)
-        info.field("maxmemory_policy", "noeviction")
+        info.field("maxmemory_policy", text: policy.rawValue)
         info.field(
             "lazyfree_pending_objects", LockedPartitions.pendingKeyCount.load(ordering: .relaxed))
     }
@@ -67,7 +69,7 @@ enum MemoryCommands {
     static func objectHelp(_: Request, into reply: inout ReplyWriter) {
         let lines = [
             "ENCODING <key>", "    The name that Redis has for the layout of the value.",
-            "FREQ <key>", "    An error: the frequency of accesses is not counted.",
+            "FREQ <key>", "    The logarithmic counter of accesses, under an LFU policy.",
             "IDLETIME <key>", "    Seconds since the last access to the key.",
             "REFCOUNT <key>", "    Always 1: keys share no values.",
         ]
@@ -105,7 +107,7 @@ enum MemoryCommands {
         let report = MemoryReport(request.server)
         let (used, settings) = (report.store.used, report.settings)
         var findings: [String] = []
-        if let limit = report.limit, used > limit / 10 * 9 {
+        if let limit = report.limit, used > limit / 10 * 9, !request.server.keyspace.isCache {
             findings.append(
                 "The keys take \(used) of the \(limit) bytes of --max-memory, and nothing is "
                     + "evicted. Raise the limit, delete keys, or move slots to another shard.")

@@ -278,10 +278,24 @@ extension RESPConnection {
         }
         shared.pointee.dependsOnKeys = true
         let mark = shared.pointee.reply.count
-        server.keyspace.execute(call, into: &shared.pointee.reply)
+        if !server.keyspace.executeWithinShare(call, into: &shared.pointee.reply) {
+            executeBeyondShare(call)
+        }
         if id.isKeyspaceWrite, !shared.pointee.acknowledgesWrite {
             noteWrite(shared.pointee.reply.bytes, since: mark)
         }
+    }
+
+    /// The write may have to evict keys first, or wait for that.
+    @inline(never)
+    private func executeBeyondShare(_ call: KeyspaceCall) {
+        let (shared, gate) = (thread.state, thread.state.pointee.gate)
+        if !gate.executeBeyondShare(call, in: server.keyspace, into: &shared.pointee.reply) {
+            postpone()
+        }
+        shared.pointee.gate.nextRefresh = 0
+        // The write may have passed the limit.
+        thread.evictSoon()
     }
 
     /// Whether the disk has room for the write. If not, it is refused or waits.

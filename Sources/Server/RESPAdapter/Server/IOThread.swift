@@ -40,6 +40,7 @@ final class IOThread: @unchecked Sendable {
         /// When this node became primary, as of that command.
         fileprivate(set) var primarySince: Revision = 0
         fileprivate var expiry = ActiveExpiry()
+        fileprivate var isEvictionDue = false
         /// The commands that `CLIENT PAUSE` holds back, as of the last refresh.
         private(set) var pause: ClientPause.Scope?
         let counters: ThreadCounters
@@ -61,6 +62,7 @@ final class IOThread: @unchecked Sendable {
             if server.serving.effects.isCommitDue { server.persistence?.commit() }
             gate.refresh(server.serving, at: progress, clock: NodeClock.now) {
                 server.keyspace.follow($0, at: $1)
+                server.parameters.follow(server)
             }
             wallMilliseconds = NodeClock.wallMilliseconds()
             pause = server.pause.scope(at: gate.refreshedAt)
@@ -139,8 +141,26 @@ final class IOThread: @unchecked Sendable {
             if delay == ActiveExpiry.pause, !gate.isThrottled {
                 state.pointee.counters.add(1, to: .interruptedExpiryCycles)
             }
+            evictSoon()
             expireKeys(after: delay)
         }
+    }
+
+    /// Makes this thread evict keys between its clients' turns, until the store is within its limit.
+    func evictSoon() {
+        guard !state.pointee.isEvictionDue else { return }
+        state.pointee.isEvictionDue = true
+        eventLoop.execute { self.evict() }
+    }
+
+    private func evict() {
+        guard let (gate, now) = refreshedGate() else { return }
+        let hasMore = gate.evictExcess(of: server.keyspace, now: now, clock: NodeClock.now)
+        server.latency.add(.evictionCycle, nanoseconds: state.pointee.timer.lap())
+        state.pointee.isEvictionDue = hasMore
+        guard hasMore else { return }
+        let pause = ActiveExpiry.pause.wholeNanoseconds
+        eventLoop.scheduleTask(in: .nanoseconds(pause)) { self.evict() }
     }
 
     /// Answers the watchdog and the barriers of migrations. Call it only between two batches.

@@ -53,9 +53,11 @@ package final class RESPServer: Sendable {
         logger: Logger
     ) async throws(RESPServerError) -> RESPServer {
         if let problem = settings.problems.first { throw RESPServerError(description: problem) }
+        keyspace.setEviction(EvictionSettings(policy: settings.evictionPolicy))
         if let limit = settings.memoryLimit { keyspace.limitMemory(to: limit) }
         let context = ServerContext(
             settings, service: service, keyspace: keyspace, logger: logger)
+        service.published.parseParameters(with: ClusterParameters.parse)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)
         let threads = group.makeIterator().map { IOThread(context, on: $0) }
         for thread in threads {

@@ -1,3 +1,4 @@
+package import Keyspace
 package import RESPCodec
 package import TransportSecurity
 
@@ -52,6 +53,8 @@ package struct RESPServerSettings: Sendable {
     /// nil for no limit. Client buffers, the backlog and the allocator need memory too: about three
     /// quarters of the machine's are safe. Higher: the system may kill the process.
     package var memoryLimit: Int?
+    /// The keys that are evicted at ``memoryLimit``, so that such commands are not refused.
+    package var evictionPolicy = EvictionPolicy.noEviction
     /// How long a peer may be silent before it is suspected, in milliseconds; what
     /// `CONFIG GET cluster-node-timeout` reports.
     package var nodeTimeoutMilliseconds = 2_000

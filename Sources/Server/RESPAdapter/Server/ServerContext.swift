@@ -24,8 +24,7 @@ final class ServerContext: Sendable {
     let latency: LatencyMonitor
     let pause = ClientPause()
     let pushLimits: PushLimits
-    /// Held while one `CONFIG SET` applies its values.
-    let configChanges = Mutex(())
+    let parameters = ClusterParameters()
     /// `CONFIG GET` shows it, and nothing else reads it.
     let listCompressDepth = Atomic<Int>(0)
     let topology = TopologyReplies()

@@ -77,7 +77,9 @@ final class StoreUpkeep: @unchecked Sendable {
         guard let limit = server.keyspace.memoryLimit ?? unlimited else { return }
         let used = server.keyspace.bytesUsed()
         // Below the limit by a little more, so that a store at the border does not come and go.
-        let isFull = used > (self.isFull == true ? limit / 100 * 97 : limit / 100 * 98)
+        let threshold = self.isFull == true ? limit / 100 * 97 : limit / 100 * 98
+        // A cache is meant to be full.
+        let isFull = used > threshold && !server.keyspace.isCache
         guard isFull != self.isFull else { return }
         let isFirst = self.isFull == nil
         self.isFull = isFull
@@ -87,7 +89,7 @@ final class StoreUpkeep: @unchecked Sendable {
                 isFull
                     ? "the keys take almost all of the \(limit) bytes of --max-memory; writes that "
                         + "do not fit are refused"
-                    : "the keys take less than --max-memory allows"))
+                    : "the keys take less than --max-memory allows, or can be evicted"))
         if isFull {
             server.logger.warning(
                 "memory for keys is almost used up; writes that do not fit are refused",

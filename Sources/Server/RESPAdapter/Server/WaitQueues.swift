@@ -21,7 +21,7 @@ final class WaitQueues {
     private let state: UnsafeMutablePointer<IOThread.State>
     /// Connections with more requests than fit one turn, in the order in which they resume.
     private var yielding: [RESPConnection] = []
-    /// Connections that wait for a lease, for slots that change hands, or for room on the disk.
+    /// Connections that wait for a lease, for slots that change hands, or for room.
     private var waiting: [RESPConnection] = []
     /// Connections whose writes wait for the links, in the order in which they resume.
     private var throttled: [RESPConnection] = []
@@ -31,7 +31,7 @@ final class WaitQueues {
     private var blocked = BlockedClients<RESPConnection>()
     private var isBlockedCheckDue = false
     /// The routing when the first of ``waiting`` began to wait for slots. Nil if one waits for a
-    /// lease, or for room on the disk.
+    /// lease, for room on the disk, or for eviction.
     private var routingOfWait: RoutingSnapshot?
 
     init(
@@ -73,7 +73,8 @@ final class WaitQueues {
     func resumeWhenServing(_ connection: RESPConnection) {
         let gate = state.pointee.gate
         waiting.append(connection)
-        if gate.mustWait || gate.disk.isRewriting {
+        let waitsForSlots = gate.isPaused(.anywhere, writesAllKeys: true)
+        if gate.mustWait || gate.disk.isRewriting || !waitsForSlots {
             routingOfWait = nil
         } else if waiting.count == 1 {
             routingOfWait = gate.routing

@@ -10,6 +10,7 @@ final class LatencyMonitor: Sendable {
         /// A command with the flag `fast`.
         case fastCommand = "fast-command"
         case expireCycle = "expire-cycle"
+        case evictionCycle = "eviction-cycle"
         /// Handing the writes of a turn to the kernel.
         case keyLogWrite = "aof-write"
     }

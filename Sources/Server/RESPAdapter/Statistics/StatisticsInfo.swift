@@ -30,6 +30,7 @@ struct StatisticsInfo {
         let stale = server.keyspace.estimateExpiry(now: NodeClock.wallMilliseconds()).staleShare
         info.field("expired_stale_perc", text: decimalText(100 * stale))
         count("expired_time_cap_reached_count", \.interruptedExpiryCycles)
+        count("evicted_keys", \.keyspace.evictedKeys)
         count("keyspace_hits", \.keyspace.hits)
         count("keyspace_misses", \.keyspace.misses)
         for name in Self.absent { info.field(name, 0) }
@@ -43,7 +44,7 @@ struct StatisticsInfo {
 
     /// Counts of things that a node never has.
     private static let absent: [StaticString] = [
-        "evicted_keys", "pubsub_channels", "pubsub_patterns", "migrate_cached_sockets",
+        "pubsub_channels", "pubsub_patterns", "migrate_cached_sockets",
         "tracking_total_keys", "tracking_total_items", "tracking_total_prefixes",
     ]
 

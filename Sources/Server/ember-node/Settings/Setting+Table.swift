@@ -9,6 +9,7 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import HTTPServer
+import Keyspace
 import Logging
 import NodeRuntime
 import RESPAdapter
@@ -42,8 +43,14 @@ extension Setting {
             Setting(
                 "max-memory", \.resp.memoryLimit, .byteLimit(1 << 20...1 << 50),
                 default: "0: no limit",
-                help: "memory for keys and values; above it, commands that need more are refused "
-                    + "with -OOM and nothing is evicted"),
+                help: "memory for keys and values; above it, keys are evicted, or commands that "
+                    + "need more are refused with -OOM"),
+            Setting(
+                "max-memory-policy", \.resp.evictionPolicy,
+                .cases(unit: "POLICY", refusal: "is no maxmemory-policy of Redis"),
+                help: "the keys that are evicted at max-memory: noeviction, allkeys-lru, "
+                    + "allkeys-lfu, allkeys-random, volatile-lru, volatile-lfu, volatile-random "
+                    + "or volatile-ttl"),
             Setting(
                 "replication-backlog-mb", \.backlogByteLimit, .mebibytes(1...65_536),
                 help: "the latest writes, kept for replicas that are slow or were away"),

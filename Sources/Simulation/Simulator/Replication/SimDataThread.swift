@@ -87,6 +87,10 @@ final class SimDataThread: DataPorts {
 
     var wallMilliseconds: Int64 { node.clock.wallMilliseconds(at: world.time) }
 
+    func refreshedGate() -> ServingGate? {
+        process.map { ServingGate($0.published.serving, at: node.clock.now(at: world.time)) }
+    }
+
     // MARK: Other threads
 
     func propose(_ command: ClusterCommand) {

@@ -5,7 +5,7 @@ import ArgumentParser
 struct ConfigCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "config", abstract: "Shows and changes the settings of the whole cluster.",
-        subcommands: [Show.self, Set.self], defaultSubcommand: Show.self)
+        subcommands: [Show.self, Set.self, Unset.self], defaultSubcommand: Show.self)
 
     private static let path = "/v1/cluster/config"
 
@@ -19,11 +19,12 @@ struct ConfigCommand: ParsableCommand {
         func run() throws {
             let settings: [String: SettingValue] = try options.client().get(ConfigCommand.path)
             if let name {
-                let value = try settings.value(of: name)
+                let value = try settings.flattened.value(of: name)
                 return try options.output.print(value) { ["\(value)"] }
             }
             try options.output.print(settings) {
-                Table.fields(settings.sorted { $0.key < $1.key }.map { ($0.key, "\($0.value)") })
+                Table.fields(
+                    settings.flattened.sorted { $0.key < $1.key }.map { ($0.key, "\($0.value)") })
             }
         }
     }
@@ -32,42 +33,81 @@ struct ConfigCommand: ParsableCommand {
         static let configuration = CommandConfiguration(
             abstract: "Changes settings, at once on all nodes.")
 
-        @Argument(help: ArgumentHelp("Such as durability=sync.", valueName: "name=value"))
+        @Argument(
+            help: ArgumentHelp(
+                "Such as durability=sync, or maxmemory=4gb for a parameter of Redis.",
+                valueName: "name=value"))
         var assignments: [String]
         @OptionGroup var change: ChangeOptions
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
-            let (wanted, client) = (try parsedAssignments(), try options.client())
-            let present: [String: SettingValue] = try client.get(ConfigCommand.path)
-            let steps = try wanted.sorted { $0.key < $1.key }.compactMap {
-                name, value -> StyledText? in
-                let old = try present.value(of: name)
-                return old == value ? nil : "change \(name) from \(old) to \(value)"
-            }
-            var update = Change(try APIRequest("PATCH", ConfigCommand.path, json: wanted))
-            update.describe = { _, _ in steps }
-            guard let reply = try update.apply(with: client, change, output: options.output)
-            else { return }
-            try options.output.print(reply.decode([String: SettingValue].self)) {
-                ["Changed \(Format.count(steps.count, "setting"))."]
-            }
+            try ConfigCommand.update(try parsedAssignments(), change, options)
         }
 
-        private func parsedAssignments() throws -> [String: SettingValue] {
-            var wanted: [String: SettingValue] = [:]
+        private func parsedAssignments() throws -> [String: String?] {
+            var wanted: [String: String?] = [:]
             for text in assignments {
-                let parts = text.split(separator: "=", maxSplits: 1).map(String.init)
+                let parts = text.split(
+                    separator: "=", maxSplits: 1, omittingEmptySubsequences: false
+                ).map(String.init)
                 guard parts.count == 2 else {
                     throw CommandError(
                         "'\(text)' is not NAME=VALUE", hint: "write, for example, durability=sync",
                         status: .usage)
                 }
-                guard wanted.updateValue(SettingValue(parts[1]), forKey: parts[0]) == nil else {
+                guard wanted.updateValue(parts[1], forKey: parts[0]) == nil else {
                     throw CommandError("\(parts[0]) is named twice", status: .usage)
                 }
             }
             return wanted
+        }
+    }
+
+    struct Unset: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Removes parameters of Redis, so that each node has its own value again.")
+
+        @Argument(help: ArgumentHelp("Such as maxmemory.", valueName: "name"))
+        var names: [String]
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            var wanted: [String: String?] = [:]
+            for name in names { wanted.updateValue(nil, forKey: name) }
+            try ConfigCommand.update(wanted, change, options)
+        }
+    }
+
+    /// - Parameter wanted: A nil value removes a parameter.
+    private static func update(
+        _ wanted: [String: String?], _ change: ChangeOptions, _ options: GlobalOptions
+    ) throws {
+        let client = try options.client()
+        let present: [String: SettingValue] = try client.get(path)
+        var body: [String: SettingValue] = [:]
+        var parameters: [String: String?] = [:]
+        var steps: [StyledText] = []
+        for (name, text) in wanted.sorted(by: { $0.key < $1.key }) {
+            // The names of Redis have no underscore. The nodes refuse those that they do not know.
+            if let text, present[name] != nil || name.contains("_") {
+                _ = try present.flattened.value(of: name)
+                body[name] = SettingValue(text)
+            } else {
+                parameters.updateValue(text, forKey: name)
+            }
+            let old = present.flattened[name]?.description
+            guard old != text else { continue }
+            steps.append("change \(name) from \(old ?? "unset") to \(text ?? "unset")")
+        }
+        if !parameters.isEmpty { body["parameters"] = .parameters(parameters) }
+        var update = Change(try APIRequest("PATCH", path, json: body))
+        update.describe = { [steps] _, _ in steps }
+        guard let reply = try update.apply(with: client, change, output: options.output)
+        else { return }
+        try options.output.print(reply.decode([String: SettingValue].self)) {
+            ["Changed \(Format.count(steps.count, "setting"))."]
         }
     }
 }
@@ -77,6 +117,7 @@ private enum SettingValue: Codable, Equatable, CustomStringConvertible {
     case flag(Bool)
     case number(Int64)
     case text(String)
+    case parameters([String: String?])
 
     init(_ text: String) {
         self = Bool(text).map(Self.flag) ?? Int64(text).map(Self.number) ?? .text(text)
@@ -88,8 +129,10 @@ private enum SettingValue: Codable, Equatable, CustomStringConvertible {
             self = .flag(flag)
         } else if let number = try? container.decode(Int64.self) {
             self = .number(number)
+        } else if let text = try? container.decode(String.self) {
+            self = .text(text)
         } else {
-            self = .text(try container.decode(String.self))
+            self = .parameters(try container.decode([String: String?].self))
         }
     }
 
@@ -99,6 +142,7 @@ private enum SettingValue: Codable, Equatable, CustomStringConvertible {
         case .flag(let flag): try container.encode(flag)
         case .number(let number): try container.encode(number)
         case .text(let text): try container.encode(text)
+        case .parameters(let parameters): try container.encode(parameters)
         }
     }
 
@@ -107,11 +151,22 @@ private enum SettingValue: Codable, Equatable, CustomStringConvertible {
         case .flag(let flag): "\(flag)"
         case .number(let number): "\(number)"
         case .text(let text): text
+        case .parameters(let parameters): parameters.keys.sorted().joined(separator: ", ")
         }
     }
 }
 
 extension [String: SettingValue] {
+    /// The settings, with each parameter of Redis as one of them.
+    fileprivate var flattened: Self {
+        var all = self
+        guard case .parameters(let parameters)? = all.removeValue(forKey: "parameters") else {
+            return all
+        }
+        for (name, text) in parameters { all[name] = text.map(SettingValue.text) }
+        return all
+    }
+
     fileprivate func value(of name: String) throws -> SettingValue {
         guard let value = self[name] else {
             throw CommandError(

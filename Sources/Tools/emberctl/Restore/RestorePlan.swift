@@ -37,16 +37,25 @@ struct RestorePlan {
     }
 
     mutating func addSettings(of manifest: BackupManifest) throws {
-        let (saved, path) = (manifest.settings, "/v1/cluster/config")
+        let path = "/v1/cluster/config"
+        var saved = manifest.settings
         let present: ClusterConfigDocument = try client.get(path)
         let fields = zip(Mirror(reflecting: saved).children, Mirror(reflecting: present).children)
-        let changed = fields.filter { "\($0.value)" != "\($1.value)" }
-            .map { new, _ in "\(new.label ?? "")=\(new.value)" }
+        var changed = fields.filter {
+            $0.0.label != "parameters" && "\($0.0.value)" != "\($0.1.value)"
+        }
+        .map { new, _ in "\(new.label ?? "")=\(new.value)" }
+        // Parameters that the backup does not name stay as they are.
+        let parameters = (saved.parameters ?? [:]).filter {
+            present.parameters?[$0.key] != $0.value
+        }
+        changed += parameters.map { "\($0.key)=\($0.value)" }.sorted()
+        saved.parameters = parameters.isEmpty ? nil : parameters
         try add(
             APIRequest("PATCH", path, json: saved), "set \(changed.joined(separator: ", "))",
             override: "skip_settings")
         guard saved.durability == "sync", saved.sync_without_replicas == "refuse",
-            saved != present,
+            !changed.isEmpty,
             let shard = topology.shards.first(where: {
                 $0.slot_count > 0 && $0.in_sync_replica_ids.isEmpty
             })

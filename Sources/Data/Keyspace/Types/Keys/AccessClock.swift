@@ -1,13 +1,23 @@
+import EmberCluster
 import RESPCodec
 
-/// The time that entries keep of their last access: Unix seconds in 24 bits, as Redis' LRU clock.
-/// It starts over every 194 days.
+/// Writes and reads the 24 bits that an entry has for its accesses, as Redis does.
+///
+/// They hold the Unix seconds of the last access, which start over every 194 days. Under an LFU
+/// policy they hold its minute in 16 bits, and a logarithmic counter of accesses in the low 8.
 struct AccessClock {
     private static let mask: UInt32 = 0xFF_FFFF
     /// Longer idle times are accesses in the near future: the clocks of two threads differ a
     /// little, and the wall clock can step back.
     private static let idleLimit = mask - 3_600
 
+    /// The same for minutes.
+    private static let idleMinuteLimit = 0xFFFF - 60
+    /// The counter of a new key, so that it is not evicted before it can be read.
+    private static let initialFrequency = 5
+
+    var eviction = EvictionSettings() { didSet { countsFrequency = eviction.policy.isLFU } }
+    private(set) var countsFrequency = false
     /// Effects have no time, so they get that of the last command or tick. 0 before the first one.
     private(set) var seconds: UInt32 = 0
     /// The first tick. It stands for the access of keys that were loaded before it.
@@ -32,6 +42,39 @@ struct AccessClock {
     func setIdleSeconds(of entry: Entry, to idle: Int64) {
         entry.clock = seconds &- UInt32(min(idle, Int64(Self.idleLimit)))
     }
+
+    /// Marks a new key.
+    @inline(__always)
+    func stamp(_ entry: Entry) {
+        guard countsFrequency else { return entry.clock = seconds }
+        setFrequency(of: entry, to: Self.initialFrequency)
+    }
+
+    // MARK: Frequency
+
+    func idleMinutes(of entry: Entry) -> Int {
+        let idle = Int((seconds / 60 &- entry.clock &>> 8) & 0xFFFF)
+        return idle > Self.idleMinuteLimit ? 0 : idle
+    }
+
+    /// The counter after its decay, from 0 to 255.
+    func frequency(of entry: Entry) -> Int {
+        let period = eviction.decayMinutes
+        return max(0, Int(entry.clock & 0xFF) - (period == 0 ? 0 : idleMinutes(of: entry) / period))
+    }
+
+    func setFrequency(of entry: Entry, to frequency: Int) {
+        entry.clock = (seconds / 60) &<< 8 | UInt32(frequency)
+    }
+
+    /// The higher the counter is, the less likely it grows.
+    @inline(never)
+    func countAccess(to entry: Entry, using generator: inout SplitMix64) {
+        let old = frequency(of: entry)
+        let odds = UInt64(max(0, old - Self.initialFrequency) * eviction.logFactor + 1)
+        let grows = old < 255 && generator.next(upperBound: odds) == 0
+        setFrequency(of: entry, to: grows ? old + 1 : old)
+    }
 }
 
 extension EmbeddedKeyspace {
@@ -44,6 +87,14 @@ extension EmbeddedKeyspace {
 }
 
 extension StorePartition {
+    /// Records an access to the key.
+    @inline(__always)
+    mutating func touch(_ entry: Entry) {
+        guard clock.countsFrequency else { return entry.clock = clock.seconds }
+        let clock = clock
+        clock.countAccess(to: entry, using: &generator)
+    }
+
     /// A subcommand of `OBJECT`. It answers null for a missing key, and is no access.
     mutating func inspect(
         _ call: KeyspaceCall, into reply: inout ReplyWriter,

@@ -40,9 +40,18 @@ extension Command {
                     ? entry.object(as: ValueObject.self).encoding
                     : entry.type.codec!.encoding(entry.value))
         },
-        object("idletime") { entry, clock, reply in reply.integer(clock.idleSeconds(of: entry)) },
+        object("idletime") { entry, clock, reply in
+            guard clock.countsFrequency else { return reply.integer(clock.idleSeconds(of: entry)) }
+            reply.error(
+                """
+                ERR An LFU maxmemory policy is selected, idle time not tracked. Please note that \
+                when switching between policies at runtime LRU and LFU data will take some time to \
+                adjust.
+                """)
+        },
         object("refcount") { _, _, reply in reply.integer(1) },
-        object("freq") { _, _, reply in
+        object("freq") { entry, clock, reply in
+            if clock.countsFrequency { return reply.integer(clock.frequency(of: entry)) }
             reply.error(
                 """
                 ERR An LFU maxmemory policy is not selected, access frequency not tracked. Please \

@@ -7,7 +7,8 @@ extension StorePartition {
         let place = find(call, 2)
         let isMoved = place.entry == nil || replaces && place.entry != source
         if isMoved {
-            transfer(source, object: source.isObject ? source.object() : nil, to: place, call)
+            let object: ValueObject? = source.isObject ? source.object() : nil
+            transfer(source, object: object, to: place, call).clock = source.clock
             discard(source)
             notify(.generic, "rename_from", call.arguments[1])
             notify(.generic, "rename_to", call.arguments[2])
@@ -35,9 +36,10 @@ extension StorePartition {
     }
 
     /// Gives the key at position 2 the value and the expiry of the source.
+    @discardableResult
     private mutating func transfer(
         _ source: Entry, object: ValueObject?, to place: Place, _ call: KeyspaceCall
-    ) {
+    ) -> Entry {
         let key = call.arguments[2]
         let entry: Entry
         if source.type == .string {
@@ -48,6 +50,7 @@ extension StorePartition {
             entry = put(value, of: key, in: call.slot)
         }
         if let when = contents.expiries.when(source) { setExpiry(of: entry, to: when) }
+        return entry
         // Redis removes a key that is in the way, and then adds a new one.
         if place.entry != nil { notify(.newKey, "new", key) }
     }

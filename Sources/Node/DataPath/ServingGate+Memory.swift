@@ -1,0 +1,82 @@
+// Eviction is a write. So it needs the lease, and it stays within the slots that the gate admits.
+
+import ClusterEngine
+@_spi(Mutants) package import EmberCluster
+package import Keyspace
+package import RESPCodec
+
+extension ServingGate {
+    /// The time for which a thread evicts before its clients have a turn.
+    private static let evictionTimeLimit = Duration.milliseconds(1)
+
+    /// Where this node may evict now; nil if it may not. Slots that are paused, held, open or
+    /// arriving are left out.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    package func evictionScope(now: Int64) -> EvictionScope? {
+        let routing = routing
+        if Mutant.replicaEvicts.isPlanted, routing.isReplica {
+            return EvictionScope(now: now) { _ in true }
+        }
+        guard mayServe, disk.admitsDeletions else { return nil }
+        if Mutant.evictionIgnoresRouting.isPlanted { return EvictionScope(now: now) { _ in true } }
+        return EvictionScope(now: now) { routing.isOwnedHere($0) }
+    }
+
+    /// Executes an admitted command that needs more memory than its partition's share.
+    ///
+    /// - Returns: False if nothing is written. The command must be tried again in a moment.
+    package func executeBeyondShare(
+        _ call: KeyspaceCall, in keyspace: EmbeddedKeyspace<some PartitionAccess>,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let scope = evictionScope(now: call.time)
+        return keyspace.executeBeyondShare(call, in: scope, into: &reply) != .afterEviction
+    }
+
+    /// Makes room for a unit before it begins, because nothing is evicted within one. The caller
+    /// writes the error for ``Admission/refused``.
+    ///
+    /// - Parameters:
+    ///   - slot: Nil if it is not known.
+    ///   - mayNeedMore: See ``CommandID/mayOutgrowRequest``.
+    func admitGrowth(
+        of byteCount: Int, in slot: HashSlot?, mayNeedMore: Bool,
+        _ keyspace: EmbeddedKeyspace<some PartitionAccess>, now: Int64
+    ) -> Admission {
+        if let slot, keyspace.hasShare(for: byteCount, in: slot, mayNeedMore: mayNeedMore) {
+            return .admitted
+        }
+        return switch keyspace.makeRoom(for: byteCount, in: evictionScope(now: now)) {
+        case .enough: .admitted
+        case .afterEviction: .postponed
+        case .exhausted: .refused
+        }
+    }
+
+    /// Evicts for a limited time while the store is above its limit. The gate is just refreshed.
+    ///
+    /// - Parameter now: In Unix milliseconds.
+    /// - Returns: Whether the thread should call this again as soon as its clients have had a turn.
+    package func evictExcess(
+        of keyspace: EmbeddedKeyspace<some PartitionAccess>, now: Int64, clock: () -> Instant
+    ) -> Bool {
+        // Removals wait for the links, as writes do.
+        guard !isThrottled, let scope = evictionScope(now: now) else { return false }
+        let end = refreshedAt.advanced(by: Self.evictionTimeLimit)
+        while keyspace.evictExcess(in: scope) {
+            let time = clock()
+            guard time < end, holdsLease(at: time) else { return true }
+        }
+        return false
+    }
+}
+
+extension CommandThread {
+    /// See ``ServingGate/admitGrowth(of:in:mayNeedMore:_:now:)``.
+    package func admitGrowth(of byteCount: Int, in slot: HashSlot?, mayNeedMore: Bool) -> Admission
+    {
+        gate.admitGrowth(
+            of: byteCount, in: slot, mayNeedMore: mayNeedMore, keyspace, now: wallMilliseconds)
+    }
+}

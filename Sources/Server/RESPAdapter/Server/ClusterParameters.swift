@@ -1,0 +1,88 @@
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import Synchronization
+
+/// Applies ``ClusterSettings/parameters`` to this node, through the rows of ``ConfigParameter``.
+///
+/// A value of the cluster replaces that of the node's options. `CONFIG SET` replaces both, until
+/// the node restarts or the cluster's value changes.
+final class ClusterParameters: Sendable {
+    private struct State {
+        /// The cluster's values at the last change.
+        var shared: [String: String] = [:]
+        /// For each of them, the value that the node had before.
+        var own: [String: String] = [:]
+    }
+
+    /// Held while any parameter changes.
+    private let state = Mutex(State())
+
+    /// See ``PublishedState/ParameterParser``.
+    @Sendable static func parse(
+        name: String, value: String?
+    ) throws(ClusterError) -> (name: String, value: String?) {
+        let pointer = "/parameters"
+        let found = Array(name.utf8).withUnsafeBytes { ConfigParameter.named($0) }
+        guard let found, case .variable(let parse, _) = found.kind else {
+            let names = ConfigParameter.all.compactMap { row -> String? in
+                guard case .variable = row.kind else { return nil }
+                return "\(row.names[0])"
+            }
+            throw .invalidArgument(
+                pointer: pointer,
+                message: "cannot have '\(name.prefix(64))'; it takes "
+                    + names.joined(separator: ", "))
+        }
+        let canonical = "\(found.names[0])"
+        guard let value else { return (canonical, nil) }
+        do throws(ParameterError) {
+            return (canonical, try parse(value))
+        } catch {
+            throw .invalidArgument(pointer: "\(pointer)/\(canonical)", message: error.reason)
+        }
+    }
+
+    /// Applies the values that the latest routing has changed. No partition may be held.
+    @inline(never)
+    func follow(_ server: ServerContext) {
+        state.withLock { state in
+            let shared = server.serving.routing.parameters
+            guard shared != state.shared else { return }
+            for row in ConfigParameter.all {
+                let name = "\(row.names[0])"
+                guard case .variable(let parse, let set) = row.kind,
+                    shared[name] != state.shared[name]
+                else { continue }
+                let own = state.own[name] ?? row.value(server)
+                state.own[name] = shared[name] == nil ? nil : own
+                // A later release may have proposed a value that this one does not know.
+                set(server, shared[name].flatMap { try? parse($0) } ?? own)
+            }
+            state.shared = shared
+            Self.reportDifferences(from: shared, of: server)
+        }
+    }
+
+    /// Runs the changes of one `CONFIG SET`.
+    func change(_ server: ServerContext, by body: () -> Void) {
+        state.withLock { state in
+            body()
+            if !state.shared.isEmpty { Self.reportDifferences(from: state.shared, of: server) }
+        }
+    }
+
+    private static func reportDifferences(from shared: [String: String], of server: ServerContext) {
+        let differences = shared.sorted { $0.key < $1.key }.compactMap { name, value -> String? in
+            let row = Array(name.utf8).withUnsafeBytes { ConfigParameter.named($0) }
+            let own = row?.value(server) ?? "unknown"
+            return own == value ? nil : "\(name) is '\(own)' here and '\(value)' in the cluster"
+        }
+        let message = differences.joined(separator: "; ")
+        server.published.report(
+            HostCondition(
+                .parameters, isWell: differences.isEmpty,
+                differences.isEmpty ? "the parameters are those of the cluster" : message))
+    }
+}
