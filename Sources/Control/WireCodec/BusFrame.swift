@@ -37,8 +37,12 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     /// Single keys between the two ends of open slots.
     case keys = 0x91
 
+    // 0xA0...0xAF
+    /// Topics and messages of Pub/Sub, from `FeatureLevel.sixth` on.
+    case pubSub = 0xA0
+
     /// Whether the stream belongs to the data side behind such a frame.
-    package var carriesData: Bool { self == .replication || self == .migration || self == .keys }
+    package var carriesData: Bool { self != .message && self != .join }
 
     /// Whether the other side may belong to another cluster.
     package var crossesClusters: Bool { Self.crossesClusters(rawValue) }
@@ -52,7 +56,7 @@ package enum FrameKind: UInt8, CaseIterable, Sendable {
     package var payloadByteLimit: Int {
         switch self {
         case .join: 1 << 20
-        case .message, .replication, .migration, .keys: WireLimit.frameByteCount
+        case .message, .replication, .migration, .keys, .pubSub: WireLimit.frameByteCount
         }
     }
 }

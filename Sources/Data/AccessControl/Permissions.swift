@@ -198,12 +198,26 @@ package final class Permissions: Sendable {
         }
         guard row.channels != .none, let allowed = scope.channels else { return nil }
         let positions = 1..<(row.channels == .first ? min(2, frame.count) : frame.count)
-        return positions.first { position in
-            guard row.channels == .patterns else {
-                return !matches(frame[position], [], allowed, &matcher)
-            }
-            return !allowed.contains { bytes[patterns[$0].range].elementsEqual(frame[position]) }
+        return positions.first {
+            !allows(frame[$0], isPattern: row.channels == .patterns, allowed, &matcher)
         }.map(Denial.channel)
+    }
+
+    /// Whether some selector allows the channel, whatever the command.
+    package func allows(channel: UnsafeRawBufferPointer, isPattern: Bool) -> Bool {
+        var matcher = GlobMatcher()
+        return scopes.contains { scope in
+            scope.channels.map { allows(channel, isPattern: isPattern, $0, &matcher) } ?? true
+        }
+    }
+
+    /// A pattern of a client must be equal to one of the rules.
+    private func allows(
+        _ channel: UnsafeRawBufferPointer, isPattern: Bool, _ allowed: Range<Int>,
+        _ matcher: inout GlobMatcher
+    ) -> Bool {
+        guard isPattern else { return matches(channel, [], allowed, &matcher) }
+        return allowed.contains { bytes[patterns[$0].range].elementsEqual(channel) }
     }
 
     /// The position of the first key that no pattern allows.

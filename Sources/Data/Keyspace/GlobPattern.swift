@@ -12,10 +12,14 @@ package struct GlobMatcher {
     private static let stepsPerText = 256
     private static let stepsPerByte = 8
 
-    /// Steps that are left. The first ones take some hundredths of a second.
-    private var steps = 1 << 24
+    /// Steps that are left, and all that it has had.
+    private var steps: Int
+    private var budget: Int
 
-    package init() {}
+    /// - Parameter steps: The default takes some hundredths of a second.
+    package init(steps: Int = 1 << 24) { (self.steps, budget) = (steps, steps) }
+
+    package var stepsTaken: Int { budget - steps }
 
     /// Whether the matcher has given up. Its answers mean nothing then.
     package var isExhausted: Bool { steps < 0 }
@@ -30,7 +34,8 @@ package struct GlobMatcher {
         _ pattern: UnsafeRawBufferPointer, _ text: UnsafeRawBufferPointer
     ) -> Bool {
         guard !isExhausted else { return false }
-        steps += Self.stepsPerText + Self.stepsPerByte * text.count
+        let added = Self.stepsPerText + Self.stepsPerByte * text.count
+        (steps, budget) = (steps + added, budget + added)
         var position = 0
         var textPosition = 0
         var star: (pattern: Int, text: Int)?

@@ -163,6 +163,14 @@ package struct ServingGate {
         !routing.isSealed && routing.isReplicatedHere(slot)
     }
 
+    /// Whether the slot's sharded channels are here: this node's shard owns the slot.
+    package func hasChannels(of slot: HashSlot) -> Bool {
+        switch routing.route(slot) {
+        case .here, .paused, .open: true
+        case .moved, .unassigned: routing.isReplicatedHere(slot)
+        }
+    }
+
     /// Whether the slot may be read although this node does not serve it now: it is the primary as
     /// far as it knows, and `cluster-allow-reads-when-down` is set. Another node may have become
     /// the primary since, so the data may be old.

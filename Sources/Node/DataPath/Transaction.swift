@@ -131,6 +131,10 @@ package struct Transaction {
         (commands, ranges, bytes) = ([], [], [])
     }
 
+    package func contains(_ isWanted: (CommandID) -> Bool) -> Bool {
+        commands.contains { isWanted($0.id) }
+    }
+
     /// Calls `body` with every command, in order. The frames are valid during the call.
     package func forEach(_ body: (CommandID, CommandFrame) -> Void) {
         // One byte more, so that there is an address even when every argument is empty.

@@ -40,17 +40,19 @@ final class ControlLoop: BusReceiver {
     /// Called when this process may not go on as its node.
     private let mustEnd: () -> Void
     private let data: any DataSide
+    private let messages: MessageLoop
     private let witness: Witness?
     private var isWitnessLost = false
     private var dispatcher = AssignmentDispatcher()
 
     init(
         loop: any EventLoop, bus: Bus, engine: ClusterEngine, published: PublishedState,
-        counters: BusCounters, log: Logger, data: any DataSide, witness: Witness?,
-        mustEnd: @escaping () -> Void
+        counters: BusCounters, log: Logger, data: any DataSide, messages: MessageLoop,
+        witness: Witness?, mustEnd: @escaping () -> Void
     ) {
         self.witness = witness
         self.data = data
+        self.messages = messages
         self.mustEnd = mustEnd
         self.loop = loop
         self.bus = bus
@@ -136,7 +138,9 @@ final class ControlLoop: BusReceiver {
         if engine.receive(message, from: peer, at: NodeClock.now()) { scheduleTurn() }
     }
 
-    func opened(_ stream: InboundDataStream) { data.accept(stream) }
+    func opened(_ stream: InboundDataStream) {
+        stream.kind == .pubSub ? messages.accept(stream) : data.accept(stream)
+    }
 
     func received(_ report: DataReport) {
         input { engine, now in dispatcher.receive(report, for: &engine, at: now) }
@@ -435,5 +439,8 @@ extension ControlLoop: AssignmentPorts {
         published.readers.whenAllHaveRefreshed { [data] in data.send(task) }
     }
 
-    func show(_ view: ClusterView) { published.publish(view, at: NodeClock.now()) }
+    func show(_ view: ClusterView) {
+        messages.follow(view)
+        published.publish(view, at: NodeClock.now())
+    }
 }

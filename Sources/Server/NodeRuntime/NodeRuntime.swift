@@ -4,6 +4,7 @@
 package import BusSecurity
 package import ClusterEngine
 package import ClusterService
+import DataPath
 import DurableLog
 package import EmberCluster
 import Glibc
@@ -67,6 +68,7 @@ package final class NodeRuntime: ControlPlane {
     private let log: Logger
     private let group: MultiThreadedEventLoopGroup
     private let loop: any EventLoop
+    private let messages: MessageLoop
     private let running = Mutex<Running?>(nil)
 
     private struct Running: Sendable {
@@ -86,6 +88,7 @@ package final class NodeRuntime: ControlPlane {
         group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
         loop = group.next()
         published = PublishedState(view: .starting(stored.identity, boot: stored.boot))
+        messages = MessageLoop(published.serving.messages, log: log)
         closedMark = ClosedMark(in: directory.path, for: published.access, log: log)
     }
 
@@ -136,6 +139,7 @@ package final class NodeRuntime: ControlPlane {
         let (loop, published, log, counters) = (loop, published, log, busCounters)
         published.access.setImportPasswords(protection?.ring.importPasswords ?? [])
         let (stored, recovered, place) = (stored, recovered, directory.place)
+        let messages = messages
         let started = try await loop.submit { () -> EventLoopFuture<Started> in
             let bus = NIOLoopBound(
                 Bus(
@@ -159,7 +163,8 @@ package final class NodeRuntime: ControlPlane {
                 }
                 let control = ControlLoop(
                     loop: loop, bus: bus.value, engine: engine, published: published,
-                    counters: counters, log: log, data: data, witness: witness, mustEnd: mustEnd)
+                    counters: counters, log: log, data: data, messages: messages,
+                    witness: witness, mustEnd: mustEnd)
                 relay.value.target = control
                 return Started(
                     control: NIOLoopBound(control, eventLoop: loop), address: address)
@@ -174,6 +179,7 @@ package final class NodeRuntime: ControlPlane {
             },
             report: { [loop] report in loop.execute { started.control.value.received(report) } })
         data.start(as: stored.identity.node, boot: stored.boot, control: control)
+        messages.start(plan: control.plan)
         run(started.control)
         log.info(
             "node started",
@@ -287,6 +293,7 @@ package final class NodeRuntime: ControlPlane {
                 loop.scheduleTask(in: .milliseconds(1_500)) { bound.value() }
             }
         }
+        await messages.stop()
         try? await loop.submit { control.value.stop() }.get()
         running.writer.stop()
         closedMark.save()

@@ -2,6 +2,7 @@
 // the keys, the bus or the disk. Dashboards and alerts depend on these names.
 
 import ClusterService
+import DataPath
 import EmberCluster
 import HTTPAdapter
 import Keyspace
@@ -30,6 +31,8 @@ extension Node {
         let logQueue = logQueue
         return [
             { page in RESPMetrics.write(resp, to: &page) },
+            { page in RESPMetrics.write(runtime.published.serving.messages.totals, resp, to: &page)
+            },
             { page in
                 page.counter(
                     "ember_log_lines_dropped_total", "Log lines dropped because nobody read them.",

@@ -1,6 +1,7 @@
 // The clients and their commands in `/metrics`. A command has series only when it was used, and
 // the commands share three histograms, so that the series stay few.
 
+import DataPath
 import HTTPAdapter
 import Keyspace
 import RESPAdapter
@@ -61,6 +62,28 @@ enum RESPMetrics {
         let commands = resp.commands
         writeCounters(of: commands, to: &page)
         writeDurations(of: commands, to: &page)
+    }
+
+    static func write(_ messages: MessageTotals, _ resp: RESPServer, to page: inout MetricsText) {
+        page.gauge("ember_pubsub_clients", "Clients with subscriptions.", resp.subscribers)
+        page.counter(
+            "ember_pubsub_disconnections_total",
+            "Clients that were disconnected because they did not read their messages.",
+            resp.slowSubscribers)
+        page.counter(
+            "ember_pubsub_forwarded_total", "Messages queued for other nodes, once for each node.",
+            messages.forwarded)
+        page.counter(
+            "ember_pubsub_dropped_total", "Messages that did not fit into the queue for a node.",
+            messages.dropped)
+        page.counter(
+            "ember_pubsub_received_total", "Messages from other nodes.", messages.received)
+        page.counter(
+            "ember_pubsub_sent_bytes_total", "Bytes of messages and subscriptions to other nodes.",
+            messages.sentBytes)
+        page.gauge(
+            "ember_pubsub_queued_bytes", "Messages that wait for other nodes.",
+            messages.queuedBytes)
     }
 
     private static func writeCounters(

@@ -125,23 +125,25 @@ package struct CommandFlags: NamedOptions {
     package static let readOnly = Self(rawValue: 1 << 1)
     package static let denyOOM = Self(rawValue: 1 << 2)
     package static let admin = Self(rawValue: 1 << 3)
-    package static let noScript = Self(rawValue: 1 << 4)
+    package static let pubSub = Self(rawValue: 1 << 4)
+    package static let noScript = Self(rawValue: 1 << 5)
     /// The command may wait for keys.
-    package static let blocking = Self(rawValue: 1 << 5)
-    package static let loading = Self(rawValue: 1 << 6)
-    package static let stale = Self(rawValue: 1 << 7)
-    package static let fast = Self(rawValue: 1 << 8)
-    package static let noAuth = Self(rawValue: 1 << 9)
-    package static let noAsyncLoading = Self(rawValue: 1 << 10)
+    package static let blocking = Self(rawValue: 1 << 6)
+    package static let loading = Self(rawValue: 1 << 7)
+    package static let stale = Self(rawValue: 1 << 8)
+    package static let fast = Self(rawValue: 1 << 9)
+    package static let noAuth = Self(rawValue: 1 << 10)
+    package static let noAsyncLoading = Self(rawValue: 1 << 11)
     /// The table sets it: see ``CommandSpec/hasMovableKeys``.
-    static let movableKeys = Self(rawValue: 1 << 11)
-    package static let allowBusy = Self(rawValue: 1 << 12)
-    package static let skipSlowlog = Self(rawValue: 1 << 13)
-    package static let noMulti = Self(rawValue: 1 << 14)
-    package static let asking = Self(rawValue: 1 << 15)
+    static let movableKeys = Self(rawValue: 1 << 12)
+    package static let allowBusy = Self(rawValue: 1 << 13)
+    package static let skipSlowlog = Self(rawValue: 1 << 14)
+    package static let noMulti = Self(rawValue: 1 << 15)
+    package static let asking = Self(rawValue: 1 << 16)
 
     static let names: [StaticString] = [
-        "write", "readonly", "denyoom", "admin", "noscript", "blocking", "loading", "stale", "fast",
+        "write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading",
+        "stale", "fast",
         "no_auth", "no_async_loading", "movablekeys", "allow_busy", "skip_slowlog", "no_multi",
         "asking",
     ]

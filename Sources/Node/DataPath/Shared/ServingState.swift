@@ -35,6 +35,8 @@ package final class ServingState: Sendable {
     private let functionChanges = Atomic<UInt64>(1)
     /// Which replies may leave.
     package let effects = EffectProgress()
+    /// The messages of Pub/Sub to and from other nodes.
+    package let messages = MessageRelay()
     /// Which topology each I/O thread uses.
     package let readers: TopologyReaders
 

@@ -3,27 +3,29 @@ import EmberCluster
 import HostSystem
 import NIOCore
 import NIOPosix
-import NodeDriver
 
 /// Receives the events of the data connections that it owns.
-protocol DataConnectionOwner: AnyObject {
-    func received(_ bytes: [UInt8], on link: DataLink)
+protocol DataConnectionOwner<Link>: AnyObject {
+    /// The owner's name of a connection.
+    associatedtype Link: Sendable
+
+    func received(_ bytes: [UInt8], on link: Link)
     /// The connection takes more.
-    func becameWritable(_ link: DataLink)
-    func closed(_ link: DataLink, _ reason: String)
+    func becameWritable(_ link: Link)
+    func closed(_ link: Link, _ reason: String)
 }
 
 /// One data stream on its event loop: opens and seals what its owner receives and sends.
-final class DataConnection: ChannelInboundHandler {
+final class DataConnection<Link: Sendable>: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
 
     /// How long sent bytes may stay without an acknowledgement, in milliseconds. A replica that
     /// executes a huge value reads nothing meanwhile, which must not end its connection.
-    private static let userTimeout = 10_000
+    private static var userTimeout: Int { 10_000 }
 
-    private let link: DataLink
-    private weak var owner: (any DataConnectionOwner)?
+    private let link: Link
+    private weak var owner: (any DataConnectionOwner<Link>)?
     private var input: StreamInput
     private var output: DataOutput
     /// The first bytes of this side. Nil when they are sent.
@@ -35,7 +37,8 @@ final class DataConnection: ChannelInboundHandler {
     private var reason = "the connection was closed"
 
     private init(
-        _ link: DataLink, _ owner: any DataConnectionOwner, input: StreamInput, output: DataOutput,
+        _ link: Link, _ owner: any DataConnectionOwner<Link>, input: StreamInput,
+        output: DataOutput,
         beginning: [UInt8], isAccepted: Bool
     ) {
         self.link = link
@@ -51,7 +54,7 @@ final class DataConnection: ChannelInboundHandler {
 
     /// Continues a stream that another node has opened.
     static func accept(
-        _ stream: InboundDataStream, as link: DataLink, for owner: any DataConnectionOwner,
+        _ stream: InboundDataStream, as link: Link, for owner: any DataConnectionOwner<Link>,
         on loop: any EventLoop
     ) -> DataConnection {
         let connection = DataConnection(
@@ -65,7 +68,7 @@ final class DataConnection: ChannelInboundHandler {
     }
 
     static func open(
-        _ stream: OutboundDataStream, as link: DataLink, for owner: any DataConnectionOwner,
+        _ stream: OutboundDataStream, as link: Link, for owner: any DataConnectionOwner<Link>,
         on loop: any EventLoop
     ) -> DataConnection {
         let connection = DataConnection(

@@ -31,7 +31,7 @@ final class DataLoop<Partitions: PartitionAccess & Sendable> {
     private let loop: any EventLoop
     private let outputs: Outputs
     private let log: Logger
-    private var connections: [DataLink: DataConnection] = [:]
+    private var connections: [DataLink: DataConnection<DataLink>] = [:]
     private var timer: NIOScheduledCallback?
     private var migrations = MigrationMetrics()
 

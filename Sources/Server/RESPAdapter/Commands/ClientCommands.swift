@@ -44,7 +44,7 @@ enum ClientCommands {
         request.sender.touch(request.id, at: now)
         var clients = request.server.registry.clients
         if request.count == 4, request.has("type", at: 2) {
-            if try !request.isNormalClientType(at: 3) { clients = [] }
+            clients = clients.filter(try request.clientType(at: 3))
         } else if request.count > 3, request.has("id", at: 2) {
             let ids = Set((3..<request.count).map { parseDigits(request.frame[$0]) })
             guard !ids.contains(nil) else { throw .line("ERR Invalid client ID") }
@@ -95,13 +95,17 @@ enum ClientCommands {
 }
 
 extension Request {
-    /// Reads a type of client. All clients of a node have the type `normal`.
-    func isNormalClientType(at position: Int) throws(CommandError) -> Bool {
+    /// Reads a type of client. No client has the type of a primary or of a replica.
+    ///
+    /// - Returns: Whether a client has this type.
+    func clientType(at position: Int) throws(CommandError) -> (ClientInfo) -> Bool {
         let type = text(at: position)
         guard ["normal", "master", "replica", "slave", "pubsub"].contains(type.lowercased()) else {
             throw .line("ERR Unknown client type '\(type)'")
         }
-        return has("normal", at: position)
+        if has("pubsub", at: position) { return { $0.isSubscriber } }
+        let isNormal = has("normal", at: position)
+        return { isNormal && !$0.isSubscriber }
     }
 
     /// An argument that `CLIENT LIST` can show as it is.

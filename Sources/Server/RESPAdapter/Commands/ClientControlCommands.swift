@@ -70,9 +70,7 @@ enum ClientControlCommands {
             guard seconds > 0 else { throw .line("ERR maxage should be greater than 0") }
             let now = NodeClock.now()
             return { $0.since.duration(to: now).components.seconds >= seconds }
-        case "type":
-            let isNormal = try request.isNormalClientType(at: position)
-            return { _ in isNormal }
+        case "type": return try request.clientType(at: position)
         case "user":
             guard request.server.access.gate.table.user(named: text) != nil else {
                 throw .line("ERR No such user '\(text)'")

@@ -82,7 +82,7 @@ extension ConfigParameter {
     }
 
     /// Reads a number with one of Redis' units: `1k` is 1,000 bytes, and `1kb` is 1,024.
-    private static func byteCount(of text: String) -> Int? {
+    static func byteCount(of text: String) -> Int? {
         let units = [
             "": 1, "b": 1, "k": 1_000, "kb": 1 << 10, "m": 1_000_000, "mb": 1 << 20,
             "g": 1_000_000_000, "gb": 1 << 30,

@@ -40,6 +40,7 @@ struct ConfigParameter: Sendable {
     private static let node: [Self] = [
         .fixed("appendfsync") { $0.persistence?.status.flushing.rawValue ?? "no" },
         .fixed("appendonly") { $0.persistence == nil ? "no" : "yes" },
+        .fixed("cluster-allow-pubsubshard-when-down") { _ in "yes" },
         .flag("cluster-allow-reads-when-down") {
             $0.serving.allowsReadsWhenDown
         } set: {
@@ -98,6 +99,7 @@ struct ConfigParameter: Sendable {
 
     private static let connections: [Self] = [
         .fixed("bind") { $0.settings.host },
+        .outputBufferLimit,
         .fixed("client-query-buffer-limit") { "\($0.settings.heldInputLimit)" },
         .fixed("maxclients") { "\($0.settings.connectionLimit)" },
         .fixed("maxmemory-clients") { "\($0.settings.totalHeldInputLimit)" },

@@ -10,6 +10,13 @@ enum ConnectionCommands {
     /// `PING [message]`
     static func ping(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.count <= 2 else { throw request.arityError }
+        if !request.server.broker.isEmpty, request.sender.isSubscriber,
+            request.sender.pushes.version == .two
+        {
+            reply.array(2)
+            reply.bulk("pong")
+            return request.count == 1 ? reply.bulk("") : reply.bulk(request.frame[1])
+        }
         request.count == 1 ? reply.simple("PONG") : reply.bulk(request.frame[1])
     }
 
@@ -20,6 +27,7 @@ enum ConnectionCommands {
 
     static func reset(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         client.endSession()
+        client.subscriber.reset()
         client.logOut()
         client.options.replyMode = .on
         client.options.readsCopies = false

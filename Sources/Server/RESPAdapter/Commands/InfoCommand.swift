@@ -104,6 +104,7 @@ struct InfoCommand {
         let blocked = statistics.blockedClients.load(ordering: .relaxed)
         info.field("blocked_clients", statistics.waitingClients)
         info.field("tracking_clients", 0)
+        info.field("pubsub_clients", server.broker.clientCount.load(ordering: .relaxed))
         info.field("clients_in_timeout_table", blocked)
         let pause = server.pause.current(at: now)
         info.field("paused_actions", pause.map { $0.scope == .all ? "all" : "write" } ?? "none")

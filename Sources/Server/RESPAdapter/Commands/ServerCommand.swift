@@ -42,13 +42,14 @@ struct ServerCommand: Sendable {
     ///   - slotChange: Reads the request as one step of a transaction of slot changes.
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec] = [],
-        _ categories: CommandCategories, tips: CommandTips = [],
+        _ categories: CommandCategories, tips: CommandTips = [], channels: ChannelSpec = .none,
         inTransaction: TransactionRule = .queued, isListed: Bool = true, carriesData: Bool = false,
         slotChange: SlotChangeParser? = nil, _ handler: Handler
     ) {
         spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
         spec.inTransaction = slotChange == nil ? inTransaction : .slotChange
         spec.isListed = isListed
+        spec.channels = channels
         (self.handler, self.slotChange, self.carriesData) = (handler, slotChange, carriesData)
     }
 
@@ -93,7 +94,7 @@ extension CommandID {
     static let setUser = named("acl|setuser")
     static let unpause = named("client|unpause")
 
-    private static func named(_ name: String) -> CommandID {
+    static func named(_ name: String) -> CommandID {
         ServerCommand.table.all.first { $0.fullName == name }!.id
     }
 }

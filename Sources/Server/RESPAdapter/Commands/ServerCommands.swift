@@ -17,8 +17,10 @@ extension ServerCommand {
             ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
             ("function", function), ("object", object),
             ("xgroup", streamGroup), ("xinfo", streamInfo),
+            ("pubsub", PubSubCommands.subcommands),
         ]
-        return topLevel + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
+        return topLevel + PubSubCommands.rows
+            + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
 
     private static let topLevel: [Row] = [

@@ -44,6 +44,7 @@ struct Client {
     }
 
     var thread: IOThread { connection.thread }
+    var subscriber: Subscriber { Subscriber(connection) }
     /// See ``RESPConnection/mustWait``.
     var mustWait: Bool { connection.mustWait }
     /// Whether `EXEC` executes the present command, which cannot wait then.
@@ -107,6 +108,9 @@ struct Client {
 
     /// See ``RESPConnection/movePushes(into:)``.
     func movePushes(into reply: inout ReplyWriter) { connection.movePushes(into: &reply) }
+
+    /// See ``RESPConnection/slowDown()``.
+    func slowDown() { connection.slowDown() }
 
     /// The connection closes when all replies are written.
     func close() { state.pointee.phase = .closing }

@@ -85,6 +85,14 @@ struct ConnectionState: ~Copyable {
     var lastCommand = CommandID.hello
     /// Transaction and watched keys. Nil until the client needs one.
     var session: ClientSession?
+    /// The subscriptions, and the sum of their costs.
+    var topics = TopicTable<Void>()
+    var topicCost = 0
+    /// Whether ``topics`` has any.
+    var isSubscribed = false
+    var announcement = Announcement.done
+    /// The present command has composed pushes up to here, which `CLIENT REPLY` must not drop.
+    var pushEnd = 0
     /// Whether commands are queued and not executed.
     var isInTransaction = false
     /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.

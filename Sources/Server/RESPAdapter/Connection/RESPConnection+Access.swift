@@ -69,9 +69,16 @@ extension RESPConnection {
         state.pointee.closesWhenServed = true
     }
 
+    /// Also closes a subscriber that may no longer use one of its channels, as Redis does.
     /// A client that has revoked its own login still gets the reply to that.
     func closeIfRevoked(_ context: ChannelHandlerContext) {
         renewLogin()
+        if state.pointee.isSubscribed, let permissions = state.pointee.access.permissions,
+            !permissions.isUnrestricted, !Subscriber(self).isPermitted(by: permissions)
+        {
+            Subscriber(self).reset()
+            (state.pointee.access.isRevoked, state.pointee.closesWhenServed) = (true, true)
+        }
         let changesUsers = [.setUser, .deleteUser].contains(state.pointee.lastCommand)
         guard state.pointee.access.isRevoked, !(changesUsers && state.pointee.phase == .waiting)
         else { return }

@@ -54,6 +54,7 @@ extension RESPConnection {
     /// - Returns: False if the connection was closed.
     @inline(__always) @discardableResult
     func release(_ context: ChannelHandlerContext) -> Bool {
+        if state.pointee.announcement != .done, awaitsAnnouncement() { return true }
         if server.persistence?.commit() == false, state.pointee.acknowledgesWrite {
             closeWithoutReply(context)
             return false

@@ -42,6 +42,13 @@ extension RESPConnection {
     func movePushes(into reply: inout ReplyWriter) {
         guard !info.pushes.isEmpty, !state.pointee.isInExec else { return }
         takePushes { bytes in bytes.withUnsafeReadableBytes { reply.raw($0) } }
+        keepAsPushes(reply)
+    }
+
+    /// Keeps what the present command has composed so far from `CLIENT REPLY`.
+    func keepAsPushes(_ reply: borrowing ReplyWriter) {
+        guard state.pointee.options.replyMode != .on, !state.pointee.isInExec else { return }
+        state.pointee.pushEnd = reply.count
     }
 
     private func takePushes(_ write: (ByteBuffer) -> Void) {

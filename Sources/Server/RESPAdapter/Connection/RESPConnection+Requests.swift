@@ -145,7 +145,7 @@ extension RESPConnection {
             return releaseWaiter()
         }
         if state.pointee.isInTransaction || state.pointee.options.isAsking
-            || thread.state.pointee.pause != nil
+            || state.pointee.isSubscribed || thread.state.pointee.pause != nil
         {
             executeInContext(id, frame)
         } else if id.isKeyed {
@@ -155,9 +155,10 @@ extension RESPConnection {
         }
     }
 
-    /// A command behind `MULTI`, `ASKING` or `CLIENT PAUSE`.
+    /// A command behind `MULTI`, `ASKING`, `SUBSCRIBE` or `CLIENT PAUSE`.
     @inline(never)
     private func executeInContext(_ id: CommandID, _ frame: CommandFrame) {
+        if state.pointee.isSubscribed, refusesAsSubscriber(id) { return }
         if mustPause(id, frame) { return pause() }
         if state.pointee.isInTransaction {
             executeInTransaction(id, frame)
@@ -366,6 +367,8 @@ extension RESPConnection {
     /// Carries out `CLIENT REPLY` on what was composed since `mark`.
     @inline(never)
     func keepOrDropReply(since mark: Int) {
+        let mark = min(max(mark, state.pointee.pushEnd), thread.state.pointee.reply.count)
+        state.pointee.pushEnd = 0
         // A reply that is dropped has taken its time, too.
         thread.state.pointee.gate.nextRefresh &-= thread.state.pointee.reply.count &- mark
         switch state.pointee.options.replyMode {

@@ -88,7 +88,9 @@ extension RESPConnection {
         guard let scope = thread.state.pointee.pause else { return false }
         let transaction = id == .exec ? state.pointee.session?.transaction : nil
         let isWrite = transaction?.hasWrites ?? id.isWrite
-        guard isWrite || scope == .all else { return false }
+        guard isWrite || scope == .all || transaction?.contains(\.publishes) ?? id.publishes else {
+            return false
+        }
         // Otherwise only a restart could end a pause that was too long by mistake.
         if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
         let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)

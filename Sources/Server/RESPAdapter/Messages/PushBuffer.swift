@@ -53,14 +53,16 @@ final class PushBuffer: Sendable {
 
     /// Appends whole RESP values as they are. A closed connection drops them.
     func append(_ bytes: UnsafeRawBufferPointer) {
-        append(byteCount: bytes.count) { state in
+        _ = append(byteCount: bytes.count) { state in
             state.batch.tail.writeBytes(bytes)
             state.copiedByteCount &+= bytes.count
         }
     }
 
     /// Appends the form that fits the client's protocol.
-    func append(_ message: inout PushMessage) {
+    ///
+    /// - Returns: The number of bytes that wait for the I/O thread.
+    func append(_ message: inout PushMessage) -> Int {
         append(byteCount: message.byteCount) { state in
             guard message.isLarge else {
                 state.copiedByteCount &+= message.write(as: state.version, to: &state.batch.tail)
@@ -73,9 +75,9 @@ final class PushBuffer: Sendable {
     }
 
     @inline(__always)
-    private func append(byteCount: Int, _ write: (inout State) -> Void) {
+    private func append(byteCount: Int, _ write: (inout State) -> Void) -> Int {
         state.withLock { state in
-            guard state.queue != nil, !state.batch.hasOverflowed, byteCount > 0 else { return }
+            guard state.queue != nil, !state.batch.hasOverflowed, byteCount > 0 else { return 0 }
             if state.batch.byteCount == 0 {
                 isDue.store(true, ordering: .releasing)
                 state.queue?.schedule(id)
@@ -83,6 +85,7 @@ final class PushBuffer: Sendable {
             write(&state)
             state.batch.byteCount &+= byteCount
             if state.batch.byteCount >= state.nextCheck { Self.checkLimits(&state) }
+            return state.batch.byteCount
         }
     }
 

@@ -29,3 +29,58 @@ final class PushLimits: Sendable {
         admits(byteCount) && bufferedBytes.load(ordering: .relaxed) <= totalLimit
     }
 }
+
+extension ConfigParameter {
+    /// Normal clients have limits of their own, and replicas are no clients. So only the class
+    /// `pubsub` has an effect.
+    static let outputBufferLimit = text(
+        "client-output-buffer-limit",
+        parse: { (text: String) throws(ParameterError) -> String in
+            try pushLimits(in: text).map(outputBufferText) ?? "normal 0 0 0"
+        },
+        get: { server in
+            let limits = server.pushLimits
+            return outputBufferText([
+                limits.hardBytes.load(ordering: .relaxed),
+                limits.softBytes.load(ordering: .relaxed),
+                limits.softSeconds.load(ordering: .relaxed),
+            ])
+        },
+        set: { server, text in
+            guard let numbers = try? pushLimits(in: text) else { return }
+            server.pushLimits.hardBytes.store(numbers[0], ordering: .relaxed)
+            server.pushLimits.softBytes.store(numbers[1], ordering: .relaxed)
+            server.pushLimits.softSeconds.store(numbers[2], ordering: .relaxed)
+        })
+
+    private static func outputBufferText(_ numbers: [Int]) -> String {
+        "normal 0 0 0 slave 0 0 0 pubsub \(numbers[0]) \(numbers[1]) \(numbers[2])"
+    }
+
+    /// The hard limit, the soft limit and its seconds; nil if the text has no class `pubsub`.
+    private static func pushLimits(in text: String) throws(ParameterError) -> [Int]? {
+        let words = text.lowercased().split(separator: " ").map { String($0) }
+        guard words.count % 4 == 0 else {
+            throw ParameterError("Wrong number of arguments in buffer limit configuration.")
+        }
+        var found: [Int]?
+        for start in stride(from: 0, to: words.count, by: 4) {
+            guard ["normal", "slave", "replica", "pubsub"].contains(words[start]) else {
+                throw ParameterError(
+                    "Invalid client class specified in buffer limit configuration.")
+            }
+            guard let hard = byteCount(of: words[start + 1]),
+                let soft = byteCount(of: words[start + 2]), let seconds = Int(words[start + 3]),
+                seconds >= 0
+            else {
+                throw ParameterError(
+                    "Error in hard, soft or soft_seconds setting in buffer limit configuration.")
+            }
+            if words[start] == "pubsub" { found = [hard, soft, seconds] }
+            guard words[start] != "normal" || hard == 0 && soft == 0 else {
+                throw ParameterError("the class normal has no limit here; see --client-buffers-mb")
+            }
+        }
+        return found
+    }
+}

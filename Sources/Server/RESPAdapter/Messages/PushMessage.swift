@@ -1,7 +1,8 @@
+import DataPath
 import NIOCore
 import RESPCodec
 
-/// A push of bulk strings, encoded once for any number of connections.
+/// A published message, encoded once for any number of connections.
 ///
 /// The forms of RESP2 and RESP3 differ only in their first byte.
 struct PushMessage {
@@ -12,17 +13,18 @@ struct PushMessage {
     /// Nil until a client of RESP3 needs it.
     private var push: ByteBuffer?
 
-    /// - Parameter kind: The first element, such as `message`. The others follow in their order.
-    init(
-        _ kind: StaticString, pattern: UnsafeRawBufferPointer? = nil,
-        channel: UnsafeRawBufferPointer, payload: UnsafeRawBufferPointer
-    ) {
-        array.reserveCapacity(96 + (pattern?.count ?? 0) + channel.count + payload.count)
-        array.writeStaticString(pattern == nil ? "*3\r\n" : "*4\r\n")
-        writeBulk(UnsafeRawBufferPointer(start: kind.utf8Start, count: kind.utf8CodeUnitCount))
-        if let pattern { writeBulk(pattern) }
-        writeBulk(channel)
-        writeBulk(payload)
+    /// The message as the subscribers of a topic get it.
+    init(_ message: Message, for topic: Topic) {
+        array.reserveCapacity(96 + topic.name.count + message.channel.count + message.payload.count)
+        switch topic.kind {
+        case .channel: array.writeStaticString("*3\r\n$7\r\nmessage\r\n")
+        case .shardChannel: array.writeStaticString("*3\r\n$8\r\nsmessage\r\n")
+        case .pattern:
+            array.writeStaticString("*4\r\n$8\r\npmessage\r\n")
+            topic.name.withUnsafeBytes { writeBulk($0) }
+        }
+        writeBulk(message.channel)
+        writeBulk(message.payload)
     }
 
     private mutating func writeBulk(_ bytes: UnsafeRawBufferPointer) {

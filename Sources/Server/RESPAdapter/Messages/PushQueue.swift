@@ -1,12 +1,16 @@
+import ClusterEngine
+import DataPath
 import EmberCluster
 import HostSystem
+import Keyspace
 import NIOCore
 import Synchronization
 
 /// The connections of one I/O thread whose ``PushBuffer`` has bytes. The thread is woken once for
 /// all of them, and writes once to each.
 ///
-/// Owner: the event loop (hence unchecked). Only ``schedule(_:)`` runs on other threads.
+/// Owner: the event loop (hence unchecked). ``schedule(_:)`` and ``withConnection(_:_:)`` run on
+/// any thread.
 final class PushQueue: @unchecked Sendable {
     /// A round of writes to so many connections takes much longer than a `PUBLISH`. The next round
     /// then waits as long as this one took, so that each write carries more messages.
@@ -20,6 +24,8 @@ final class PushQueue: @unchecked Sendable {
     private let due = Mutex<[UInt64]>([])
     private var connections: [UInt64: RESPConnection] = [:]
     private var nextRound = Instant.zero
+    /// The number of the topology at the last check of the sharded channels.
+    private var checkedTopology: UInt64 = 0
 
     init(_ limits: PushLimits, on eventLoop: any EventLoop, executor: EventLoopExecutor) {
         (self.limits, self.eventLoop, self.executor) = (limits, eventLoop, executor)
@@ -42,6 +48,20 @@ final class PushQueue: @unchecked Sendable {
             return due.count == 1
         }
         if isFirst { executor.execute { self.writeWhenDue() } }
+    }
+
+    /// Calls `body` on the event loop, unless the connection is gone by then.
+    func withConnection(_ id: UInt64, _ body: @escaping @Sendable (RESPConnection) -> Void) {
+        executor.execute { if let connection = self.connections[id] { body(connection) } }
+    }
+
+    /// Call it only between two batches, with a gate that is up to date.
+    func dropMovedChannels(_ gate: ServingGate) {
+        guard gate.routing.owned.number != checkedTopology else { return }
+        checkedTopology = gate.routing.owned.number
+        for connection in connections.values where connection.state.pointee.isSubscribed {
+            Subscriber(connection).dropMovedChannels(gate)
+        }
     }
 
     private func writeWhenDue() {

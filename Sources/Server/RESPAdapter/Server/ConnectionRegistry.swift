@@ -12,6 +12,7 @@ final class ClientInfo: Sendable {
         var libraryName = ""
         var libraryVersion = ""
         var version = 2
+        var subscriptions = SubscriptionCounts()
         /// The user that the client's verified certificate names.
         var certificateName: String?
     }
@@ -50,23 +51,30 @@ final class ClientInfo: Sendable {
         commandCode.store(command.rawValue, ordering: .relaxed)
     }
 
+    var isSubscriber: Bool { details.withLock { $0.subscriptions != SubscriptionCounts() } }
+
     /// Since the last batch of commands.
     func idleTime(at now: Instant) -> Duration {
         Instant(nanoseconds: activeAt.load(ordering: .relaxed)).duration(to: now)
     }
 
     /// One line of `CLIENT LIST`, without its line end. What does not exist here (databases,
-    /// subscriptions) reads as in Redis when it is unused.
+    /// buffers) reads as in Redis when it is unused.
     func line(at now: Instant) -> String {
         let details = details.withLock { $0 }
         let age = since.duration(to: now).components.seconds
         let idle = max(0, now.nanoseconds - activeAt.load(ordering: .relaxed)) / 1_000_000_000
         let queued = transactionLength.load(ordering: .relaxed)
-        let flags = isBlocked.load(ordering: .relaxed) ? "b" : queued < 0 ? "N" : "x"
+        let counts = details.subscriptions
+        var flags = counts == SubscriptionCounts() ? "" : "P"
+        if queued >= 0 { flags += "x" }
+        if isBlocked.load(ordering: .relaxed) { flags += "b" }
+        if flags.isEmpty { flags = "N" }
         let command = ServerCommand.table[CommandID(rawValue: commandCode.load(ordering: .relaxed))]
         return """
             id=\(id) addr=\(address) laddr=\(localAddress) fd=-1 name=\(details.name) age=\(age) \
-            idle=\(idle) flags=\(flags) db=0 sub=0 psub=0 ssub=0 \
+            idle=\(idle) flags=\(flags) db=0 \
+            sub=\(counts.channels) psub=\(counts.patterns) ssub=\(counts.shardChannels) \
             multi=\(queued) qbuf=0 qbuf-free=0 argv-mem=0 \
             multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r \
             cmd=\(command.fullName) user=\(details.user) redir=-1 resp=\(details.version) \

@@ -121,6 +121,7 @@ final class IOThread: @unchecked Sendable {
             thread.eventLoop.execute {
                 thread.refresh()
                 thread.waits.checkBlocked()
+                thread.pushes.dropMovedChannels(thread.state.pointee.gate)
             }
         }
         eventLoop.execute {

@@ -106,6 +106,12 @@ package final class RESPServer: Sendable {
     /// Commands that have entered `SLOWLOG` since the start.
     package var slowCommands: Int { context.slowLog.total }
 
+    /// Connections with subscriptions.
+    package var subscribers: Int { context.broker.clientCount.load(ordering: .relaxed) }
+
+    /// Clients that were disconnected since the start, because they did not read their pushes.
+    package var slowSubscribers: Int { context.pushLimits.disconnections.load(ordering: .relaxed) }
+
     /// Whether `CLIENT PAUSE` holds commands back.
     package var isPaused: Bool { context.pause.scope(at: NodeClock.now()) != nil }
 

@@ -24,6 +24,7 @@ final class ServerContext: Sendable {
     let latency: LatencyMonitor
     let pause = ClientPause()
     let pushLimits: PushLimits
+    let broker: Broker
     let parameters = ClusterParameters()
     /// `CONFIG GET` shows it, and nothing else reads it.
     let listCompressDepth = Atomic<Int>(0)
@@ -61,6 +62,7 @@ final class ServerContext: Sendable {
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         pushLimits = PushLimits(settings)
+        broker = Broker(service.published.serving.messages)
         access = ServerAccess(service.published.access)
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }

@@ -1,4 +1,5 @@
 import ClusterService
+import DataPath
 import HostSystem
 import Keyspace
 
@@ -33,6 +34,9 @@ struct StatisticsInfo {
         count("evicted_keys", \.keyspace.evictedKeys)
         count("keyspace_hits", \.keyspace.hits)
         count("keyspace_misses", \.keyspace.misses)
+        info.field("pubsub_channels", server.broker.topicCount(of: .channel))
+        info.field("pubsub_patterns", server.broker.topicCount(of: .pattern))
+        info.field("pubsubshard_channels", server.broker.topicCount(of: .shardChannel))
         for name in Self.absent { info.field(name, 0) }
         count("total_error_replies", \.errorReplies)
         count("total_reads_processed", \.reads)
@@ -44,7 +48,7 @@ struct StatisticsInfo {
 
     /// Counts of things that a node never has.
     private static let absent: [StaticString] = [
-        "pubsub_channels", "pubsub_patterns", "migrate_cached_sockets",
+        "migrate_cached_sockets",
         "tracking_total_keys", "tracking_total_items", "tracking_total_prefixes",
     ]
 

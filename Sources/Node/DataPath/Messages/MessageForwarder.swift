@@ -1,0 +1,165 @@
+import EmberCluster
+
+/// The outcome of a message for the other nodes.
+package enum Forwarding: Comparable, Sendable {
+    case unwanted
+    case queued
+    /// A link has much to send. The publisher should slow down before messages are dropped.
+    case congested
+}
+
+/// The publishers' end of the message links: keeps the topics of other nodes, and queues each
+/// message for the nodes that want it.
+struct MessageForwarder: Sendable {
+    private struct Link: Sendable {
+        let node: NodeID
+        var isAlive: Bool
+        var topics: Set<Topic> = []
+        /// The sum of their costs.
+        var cost = 0
+        var reader = FrameReader()
+        var queue = FrameQueue()
+        /// The last mark, until it is echoed.
+        var mark: UInt64?
+        /// The last message that matched. Several topics of one node may match the same.
+        var lastMessage = 0
+    }
+
+    /// Bytes in a queue from which publishers slow down.
+    private static let congestionByteCount = 4 << 20
+    /// Bytes in a queue beyond which messages are dropped.
+    private static let queueByteLimit = MessageFrame.byteLimit
+    /// Bytes in all queues beyond which only short queues take more.
+    private static let totalByteLimit = 256 << 20
+    private static let shortQueueByteLimit = 1 << 20
+
+    private var members: [NodeID: MessagePeer] = [:]
+    private var links: [Int: Link] = [:]
+    /// The numbers of the links that want each topic.
+    private var wanted = TopicTable<[Int]>()
+    private var lastLink = 0
+    private var lastMessage = 0
+    /// Links that have ended here, and that are still open.
+    private var closing: [Int] = []
+    private(set) var totals = MessageTotals()
+
+    // MARK: Inputs
+
+    mutating func follow(_ peers: [MessagePeer]) {
+        members = Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0) })
+        for number in links.keys.sorted() {
+            if let member = members[links[number]!.node] {
+                links[number]!.isAlive = member.isAlive
+            } else {
+                close(number)
+            }
+        }
+    }
+
+    /// A node opens a new link only when it has given up its former one.
+    mutating func accept(from node: NodeID) -> Int? {
+        guard let member = members[node] else { return nil }
+        if let former = links.first(where: { $0.value.node == node })?.key { close(former) }
+        lastLink += 1
+        links[lastLink] = Link(node: node, isAlive: member.isAlive)
+        return lastLink
+    }
+
+    mutating func receive(_ bytes: [UInt8], on number: Int) {
+        guard var link = links.removeValue(forKey: number) else { return }
+        var reader = FrameReader()
+        swap(&reader, &link.reader)
+        let isValid = reader.receive(bytes) { apply($0, to: &link, number) } != nil
+        link.reader = reader
+        links[number] = link
+        if !isValid { close(number) }
+    }
+
+    mutating func closed(_ number: Int) {
+        guard let link = links.removeValue(forKey: number) else { return }
+        totals.queuedBytes -= link.queue.byteCount
+        // The order of the table decides nothing that another node could see.
+        for topic in link.topics { wanted.removeMember(of: topic) { $0 == number } }
+    }
+
+    mutating func forward(_ message: Message) -> Forwarding {
+        lastMessage += 1
+        var outcome = Forwarding.unwanted
+        let wanted = wanted
+        wanted.forEachMatch(of: message) { entry in
+            for number in entry.value {
+                let own = Self.enqueue(message, lastMessage, for: &links[number]!, &totals)
+                outcome = max(outcome, own)
+            }
+        }
+        return outcome
+    }
+
+    // MARK: Outputs
+
+    mutating func poll(isWritable: (MessageLink) -> Bool, into actions: inout [MessageAction]) {
+        actions += closing.map { .close(.inbound($0)) }
+        closing = []
+        let due = links.compactMap {
+            $0.value.mark != nil || !$0.value.queue.isEmpty ? $0.key : nil
+        }
+        for number in due.sorted() where isWritable(.inbound(number)) {
+            var chunk = links[number]!.queue.isEmpty ? [] : links[number]!.queue.takeChunk()
+            totals.queuedBytes -= chunk.count
+            // The echo does not wait behind the queue.
+            if let mark = links[number]!.mark.take() { MessageFrame.mark(mark).write(to: &chunk) }
+            actions.append(.send(chunk, on: .inbound(number)))
+        }
+    }
+
+    func checkInvariants() {
+        let queued = links.values.reduce(0) { $0 + $1.queue.byteCount }
+        precondition(queued == totals.queuedBytes, "\(queued) bytes, not \(totals.queuedBytes)")
+        let topics = links.values.reduce(0) { $0 + $1.topics.count }
+        let listed = Topic.Kind.allCases.flatMap(wanted.entries).reduce(0) { $0 + $1.value.count }
+        precondition(topics == listed, "the links have \(topics) topics, the table \(listed)")
+    }
+
+    // MARK: Steps
+
+    private mutating func close(_ number: Int) {
+        closing.append(number)
+        closed(number)
+    }
+
+    /// - Returns: False if no correct node sends this frame.
+    private mutating func apply(_ frame: MessageFrame, to link: inout Link, _ number: Int) -> Bool {
+        switch frame {
+        case .subscribe(let topic):
+            guard link.topics.insert(topic).inserted else { return false }
+            link.cost += topic.cost
+            wanted.add(number, to: topic)
+            return link.cost <= Topic.totalCostLimit
+        case .unsubscribe(let topic):
+            guard link.topics.remove(topic) != nil else { return false }
+            link.cost -= topic.cost
+            wanted.removeMember(of: topic) { $0 == number }
+        case .mark(let version): link.mark = version
+        case .message: return false
+        }
+        return true
+    }
+
+    private static func enqueue(
+        _ message: Message, _ serial: Int, for link: inout Link, _ totals: inout MessageTotals
+    ) -> Forwarding {
+        guard link.lastMessage != serial else { return .unwanted }
+        link.lastMessage = serial
+        let size = MessageFrame.headerByteCount + message.channel.count + message.payload.count
+        let limit = totals.queuedBytes < totalByteLimit ? queueByteLimit : shortQueueByteLimit
+        if link.queue.byteCount + size <= limit {
+            link.queue.append(.message(message))
+            totals.forwarded += 1
+            totals.queuedBytes += size
+        } else {
+            totals.dropped += 1
+        }
+        // A node that hangs must not slow down the publishers.
+        return link.isAlive && link.queue.byteCount >= congestionByteCount ? .congested : .queued
+    }
+}

@@ -1,0 +1,145 @@
+// Pub/Sub between the nodes of a cluster (DESIGN D22). A node with subscribers opens a link to each
+// other node, and announces its topics there. The other node forwards the messages that match them
+// on the same link. The topics end with the link, and a new link announces all of them again.
+//
+// A message takes one link, and is never forwarded further or sent again. So it arrives at most
+// once, and in the order of its publisher.
+
+package import EmberCluster
+
+/// Another member of the cluster.
+package struct MessagePeer: Equatable, Sendable {
+    package let node: NodeID
+    /// Whether gossip has no doubt about it. Clients wait only for such nodes.
+    package var isAlive: Bool
+    package var sharesShard: Bool
+
+    package init(_ node: NodeID, isAlive: Bool = true, sharesShard: Bool = false) {
+        (self.node, self.isAlive, self.sharesShard) = (node, isAlive, sharesShard)
+    }
+}
+
+/// A connection that carries topics in one direction, and messages in the other.
+package enum MessageLink: Hashable, Sendable {
+    /// This node has opened it, and gets messages.
+    case outbound(Int)
+    /// Another node has opened it, and gets messages.
+    case inbound(Int)
+}
+
+package enum MessageAction: Equatable, Sendable {
+    /// The link becomes writable, or is reported as closed.
+    case connect(MessageLink, to: NodeID)
+    case send([UInt8], on: MessageLink)
+    case close(MessageLink)
+    /// The waits with this number and with all lower ones have ended.
+    case confirm(through: Int)
+}
+
+/// Counters of the messages between nodes, since the start.
+package struct MessageTotals: Equatable, Sendable {
+    /// A message counts once for each node.
+    package internal(set) var forwarded = 0
+    /// They did not fit into the queue of a link.
+    package internal(set) var dropped = 0
+    package internal(set) var received = 0
+    package internal(set) var sentBytes = 0
+    /// Bytes in the queues at this moment.
+    package internal(set) var queuedBytes = 0
+}
+
+/// Both ends of a node's message links. Every input is followed by ``poll(at:isWritable:)``.
+package struct MessageRouter: Sendable {
+    private var announcer = TopicAnnouncer()
+    private var forwarder = MessageForwarder()
+    private var sentBytes = 0
+
+    package init() {}
+
+    // MARK: Clients
+
+    /// The topic has got its first subscriber on this node.
+    package mutating func subscribe(to topic: Topic) { announcer.add(topic) }
+
+    /// The topic has lost its last subscriber on this node.
+    package mutating func unsubscribe(from topic: Topic) { announcer.remove(topic) }
+
+    /// Waits until the nodes that are alive know the present topics, for 100 ms at most.
+    ///
+    /// - Returns: The number of the wait; nil if they know them already.
+    package mutating func awaitAnnouncement(at now: Instant) -> Int? { announcer.wait(at: now) }
+
+    /// Queues the message for the nodes that want it.
+    package mutating func publish(_ message: Message) -> Forwarding { forwarder.forward(message) }
+
+    // MARK: The cluster
+
+    /// - Parameter peers: All other members.
+    package mutating func follow(_ peers: [MessagePeer]) {
+        announcer.follow(peers)
+        forwarder.follow(peers)
+    }
+
+    /// Another node has opened a connection.
+    ///
+    /// - Returns: Nil if it shall be closed. A new member tries again.
+    package mutating func accept(from node: NodeID) -> MessageLink? {
+        forwarder.accept(from: node).map(MessageLink.inbound)
+    }
+
+    /// Takes the next bytes of a link. They may be cut anywhere.
+    ///
+    /// - Returns: The messages for the subscribers of this node.
+    package mutating func receive(
+        _ bytes: [UInt8], on link: MessageLink, at now: Instant
+    ) -> MessageBatch {
+        switch link {
+        case .outbound(let number): return announcer.receive(bytes, on: number, at: now)
+        case .inbound(let number):
+            forwarder.receive(bytes, on: number)
+            return MessageBatch()
+        }
+    }
+
+    /// The connection is closed, or could not be opened.
+    package mutating func closed(_ link: MessageLink, at now: Instant) {
+        switch link {
+        case .outbound(let number): announcer.closed(number, at: now)
+        case .inbound(let number): forwarder.closed(number)
+        }
+    }
+
+    // MARK: Outputs
+
+    /// Each writable link gets one chunk at most.
+    ///
+    /// - Returns: With the instant of the next call, unless an input comes first or a link becomes
+    ///   writable.
+    package mutating func poll(
+        at now: Instant, isWritable: (MessageLink) -> Bool
+    ) -> (actions: [MessageAction], next: Instant) {
+        var actions: [MessageAction] = []
+        var next = announcer.poll(at: now, isWritable: isWritable, into: &actions)
+        forwarder.poll(isWritable: isWritable, into: &actions)
+        for case .send(let bytes, _) in actions {
+            sentBytes += bytes.count
+            // More chunks may wait.
+            if bytes.count >= FrameQueue.chunkByteCount { next = now }
+        }
+        return (actions, next)
+    }
+
+    /// Whether this node has anybody to announce its topics to.
+    package var hasPeers: Bool { announcer.hasPeers }
+
+    package var totals: MessageTotals {
+        var totals = forwarder.totals
+        (totals.received, totals.sentBytes) = (announcer.receivedCount, sentBytes)
+        return totals
+    }
+
+    package func checkInvariants() {
+        announcer.checkInvariants()
+        forwarder.checkInvariants()
+    }
+}

@@ -1,0 +1,45 @@
+/// A channel or a pattern that clients subscribe to.
+package struct Topic: Hashable, Sendable {
+    /// The numbers are those on the links between nodes.
+    package enum Kind: UInt8, CaseIterable, Sendable {
+        case channel
+        case pattern
+        /// A channel of sharded Pub/Sub. Only the shard of its slot knows it.
+        case shardChannel
+    }
+
+    /// Bytes of a name. Every `PUBLISH` hashes the channel, and compares it with all patterns.
+    package static let nameByteLimit = 64 << 10
+    /// The sum of ``cost`` over the subscriptions of one node. Every other node keeps their topics.
+    package static let totalCostLimit = 256 << 20
+
+    package let kind: Kind
+    package let name: [UInt8]
+
+    package init(_ kind: Kind, _ name: some Sequence<UInt8>) {
+        self.kind = kind
+        self.name = Array(name)
+    }
+
+    /// About the memory of one subscription, in bytes.
+    package var cost: Int { name.count + 192 }
+
+    package func hash(into hasher: inout Hasher) {
+        hasher.combine(kind.rawValue)
+        name.withUnsafeBytes { hasher.combine(bytes: $0) }
+    }
+}
+
+/// A published message. Its bytes are valid only during the call that gets it.
+package struct Message {
+    package let channel: UnsafeRawBufferPointer
+    package let payload: UnsafeRawBufferPointer
+    /// Whether it comes from `SPUBLISH`.
+    package let isSharded: Bool
+
+    package init(
+        _ payload: UnsafeRawBufferPointer, on channel: UnsafeRawBufferPointer, isSharded: Bool
+    ) {
+        (self.channel, self.payload, self.isSharded) = (channel, payload, isSharded)
+    }
+}

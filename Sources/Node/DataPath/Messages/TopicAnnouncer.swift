@@ -1,0 +1,229 @@
+import EmberCluster
+
+/// The subscribers' end of the message links: announces this node's topics, and takes messages.
+///
+/// Each new topic makes a new version. A mark follows the topics on a link, and its echo proves
+/// that the peer knows them up to that version.
+///
+///     no link → link       the peer needs a topic, and the delay after a failure is over
+///     link → no link       it fails, the peer reads too little, or it is no member any more
+struct TopicAnnouncer: Sendable {
+    private struct Link: Sendable {
+        let number: Int
+        /// The topics from before the link, which go first. The lists share the table's memory.
+        var unsent: [ArraySlice<TopicTable<Void>.Entry>]
+        /// The changes since then.
+        var queue = FrameQueue()
+        var reader = FrameReader()
+        /// The versions of the last mark, and of the last echo.
+        var marked: UInt64 = 0
+        var known: UInt64 = 0
+        var nextHeartbeat = Instant.zero
+    }
+
+    private struct Peer: Sendable {
+        var facts: MessagePeer
+        /// The last version that has a topic for it.
+        var needed: UInt64
+        var link: Link?
+        var retryAt = Instant.zero
+        var retryDelay = TopicAnnouncer.retryDelayMin
+
+        func needs(_ kind: Topic.Kind) -> Bool { kind != .shardChannel || facts.sharesShard }
+    }
+
+    private struct Wait: Sendable {
+        let number: Int
+        let version: UInt64
+        let deadline: Instant
+    }
+
+    /// Lower: a message may miss a new subscriber more often. Higher: `SUBSCRIBE` takes longer
+    /// while a node hangs and gossip has not noticed.
+    static let waitLimit = Duration.milliseconds(100)
+    /// Only a write shows that the peer has lost the link, for example with its machine.
+    private static let heartbeatInterval = Duration.seconds(1)
+    /// The delay doubles with each failure. The first ones fit into ``waitLimit``.
+    private static let retryDelayMin = Duration.milliseconds(10)
+    private static let retryDelayMax = Duration.seconds(1)
+    /// Bytes of changes that wait for a peer. A new link is cheaper than more of them.
+    private static let queueByteLimit = 32 << 20
+
+    private var topics = TopicTable<Void>()
+    private var version: UInt64 = 1
+    private var peers: [Peer] = []
+    /// In the order of their numbers, versions and deadlines.
+    private var waits: [Wait] = []
+    private var lastWait = 0
+    private var lastLink = 0
+    /// Links that have ended here, and that are still open.
+    private var closing: [Int] = []
+    private(set) var receivedCount = 0
+
+    var hasPeers: Bool { !peers.isEmpty }
+
+    // MARK: Inputs
+
+    mutating func add(_ topic: Topic) {
+        topics.insert((), for: topic)
+        version += 1
+        for index in peers.indices where peers[index].needs(topic.kind) {
+            peers[index].needed = version
+            enqueue(.subscribe(topic), for: index)
+        }
+    }
+
+    mutating func remove(_ topic: Topic) {
+        topics.remove(topic)
+        for index in peers.indices where peers[index].needs(topic.kind) {
+            enqueue(.unsubscribe(topic), for: index)
+        }
+    }
+
+    mutating func wait(at now: Instant) -> Int? {
+        guard knownVersion < version else { return nil }
+        lastWait += 1
+        waits.append(
+            Wait(number: lastWait, version: version, deadline: now.advanced(by: Self.waitLimit)))
+        return lastWait
+    }
+
+    mutating func follow(_ members: [MessagePeer]) {
+        var former = Dictionary(uniqueKeysWithValues: peers.map { ($0.facts.node, $0) })
+        peers = members.map { former.removeValue(forKey: $0.node) ?? Peer(facts: $0, needed: 1) }
+        closing += former.values.compactMap { $0.link?.number }.sorted()
+        for (index, facts) in members.enumerated() where facts != peers[index].facts {
+            let sharedShard = peers[index].facts.sharesShard
+            peers[index].facts = facts
+            (peers[index].retryAt, peers[index].retryDelay) = (.zero, Self.retryDelayMin)
+            guard facts.sharesShard != sharedShard else { continue }
+            version += 1
+            peers[index].needed = version
+            for entry in topics.entries(of: .shardChannel) {
+                enqueue(
+                    sharedShard ? .unsubscribe(entry.topic) : .subscribe(entry.topic), for: index)
+            }
+        }
+    }
+
+    mutating func receive(_ bytes: [UInt8], on number: Int, at now: Instant) -> MessageBatch {
+        guard let index = peers.firstIndex(where: { $0.link?.number == number }) else {
+            return MessageBatch()
+        }
+        var (known, count) = (UInt64(0), 0)
+        let whole = peers[index].link!.reader.receive(bytes) { frame in
+            switch frame {
+            case .mark(let echo): known = echo
+            case .message: count += 1
+            case .subscribe, .unsubscribe: return false
+            }
+            return true
+        }
+        guard let whole, known <= peers[index].link!.marked else {
+            closing.append(number)
+            closed(number, at: now)
+            return MessageBatch()
+        }
+        if known > 0 {
+            peers[index].link!.known = known
+            peers[index].retryDelay = Self.retryDelayMin
+        }
+        receivedCount += count
+        return MessageBatch(bytes: whole)
+    }
+
+    mutating func closed(_ number: Int, at now: Instant) {
+        guard let index = peers.firstIndex(where: { $0.link?.number == number }) else { return }
+        peers[index].link = nil
+        peers[index].retryAt = now.advanced(by: peers[index].retryDelay)
+        peers[index].retryDelay = min(peers[index].retryDelay * 2, Self.retryDelayMax)
+    }
+
+    // MARK: Outputs
+
+    /// - Returns: The next deadline.
+    mutating func poll(
+        at now: Instant, isWritable: (MessageLink) -> Bool, into actions: inout [MessageAction]
+    ) -> Instant {
+        actions += closing.map { .close(.outbound($0)) }
+        closing = []
+        var next = Instant.distantFuture
+        for index in peers.indices {
+            let isNeeded = isNeeded(by: peers[index])
+            if let number = peers[index].link?.number {
+                guard isWritable(.outbound(number)) else { continue }
+                let chunk = takeChunk(for: index, needsHeartbeat: isNeeded, at: now)
+                if !chunk.isEmpty { actions.append(.send(chunk, on: .outbound(number))) }
+                if isNeeded { next = min(next, peers[index].link!.nextHeartbeat) }
+            } else if isNeeded, peers[index].retryAt <= now {
+                actions.append(.connect(open(to: index), to: peers[index].facts.node))
+            } else if isNeeded {
+                next = min(next, peers[index].retryAt)
+            }
+        }
+        guard !waits.isEmpty else { return next }
+        let known = knownVersion
+        let ended = waits.prefix { $0.version <= known || $0.deadline <= now }.count
+        if ended > 0 { actions.append(.confirm(through: waits[ended - 1].number)) }
+        waits.removeFirst(ended)
+        return min(next, waits.first?.deadline ?? .distantFuture)
+    }
+
+    func checkInvariants() {
+        for link in peers.compactMap(\.link) {
+            precondition(link.known <= link.marked, "echo \(link.known) of mark \(link.marked)")
+            precondition(link.marked <= version, "mark \(link.marked) at version \(version)")
+        }
+    }
+
+    // MARK: Steps
+
+    private func isNeeded(by peer: Peer) -> Bool {
+        topics.count(of: .channel) + topics.count(of: .pattern) > 0
+            || peer.facts.sharesShard && !topics.isEmpty
+    }
+
+    /// The version up to which all peers that are alive know their topics.
+    private var knownVersion: UInt64 {
+        peers.reduce(version) { least, peer in
+            let known = peer.link?.known ?? 0
+            let isBehind = peer.facts.isAlive && known < peer.needed && isNeeded(by: peer)
+            return isBehind ? min(least, known) : least
+        }
+    }
+
+    private mutating func open(to index: Int) -> MessageLink {
+        lastLink += 1
+        let lists = Topic.Kind.allCases.filter(peers[index].needs).map { topics.entries(of: $0) }
+        peers[index].link = Link(
+            number: lastLink, unsent: lists.filter { !$0.isEmpty }.map { $0[...] })
+        return .outbound(lastLink)
+    }
+
+    private mutating func enqueue(_ frame: MessageFrame, for index: Int) {
+        guard let number = peers[index].link?.number else { return }
+        peers[index].link!.queue.append(frame)
+        guard peers[index].link!.queue.byteCount > Self.queueByteLimit else { return }
+        closing.append(number)
+        peers[index].link = nil
+    }
+
+    private mutating func takeChunk(
+        for index: Int, needsHeartbeat: Bool, at now: Instant
+    ) -> [UInt8] {
+        var link = peers[index].link.take()!
+        defer { peers[index].link = link }
+        var chunk: [UInt8] = []
+        while chunk.count < FrameQueue.chunkByteCount, !link.unsent.isEmpty {
+            MessageFrame.subscribe(link.unsent[0].removeFirst().topic).write(to: &chunk)
+            if link.unsent[0].isEmpty { link.unsent.removeFirst() }
+        }
+        if link.unsent.isEmpty, !link.queue.isEmpty { chunk += link.queue.takeChunk() }
+        guard link.unsent.isEmpty, link.queue.isEmpty,
+            link.marked < peers[index].needed || needsHeartbeat && link.nextHeartbeat <= now
+        else { return chunk }
+        MessageFrame.mark(version).write(to: &chunk)
+        (link.marked, link.nextHeartbeat) = (version, now.advanced(by: Self.heartbeatInterval))
+        return chunk
+    }
+}

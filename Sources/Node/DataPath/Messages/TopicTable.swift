@@ -1,0 +1,101 @@
+import Keyspace
+
+/// A value for each of some topics, and the search for the topics that a message matches.
+///
+/// The order of the entries follows from the order of the changes alone.
+package struct TopicTable<Value: Sendable>: Sendable {
+    package struct Entry: Sendable {
+        package let topic: Topic
+        package fileprivate(set) var value: Value
+    }
+
+    /// Steps that one pattern may take beyond some for each byte of the channel. A pattern that
+    /// needs more does not match, and so cannot keep messages from the other patterns.
+    private static var patternStepLimit: Int { 16 << 10 }
+    /// Steps for all patterns and one message: about a tenth of a second.
+    private static var totalStepLimit: Int { 1 << 26 }
+
+    /// One list for each kind.
+    private var lists: [[Entry]] = [[], [], []]
+    private var places: [Topic: Int] = [:]
+
+    package init() {}
+
+    package var isEmpty: Bool { places.isEmpty }
+
+    package func entries(of kind: Topic.Kind) -> [Entry] { lists[Int(kind.rawValue)] }
+
+    package func count(of kind: Topic.Kind) -> Int { entries(of: kind).count }
+
+    package subscript(topic: Topic) -> Value? {
+        places[topic].map { entries(of: topic.kind)[$0].value }
+    }
+
+    /// The topic must be absent.
+    package mutating func insert(_ value: Value, for topic: Topic) {
+        let former = places.updateValue(count(of: topic.kind), forKey: topic)
+        precondition(former == nil, "a topic of kind \(topic.kind) is inserted twice")
+        lists[Int(topic.kind.rawValue)].append(Entry(topic: topic, value: value))
+    }
+
+    /// - Returns: Whether the topic was present.
+    @discardableResult
+    package mutating func remove(_ topic: Topic) -> Bool {
+        guard let place = places.removeValue(forKey: topic) else { return false }
+        let list = Int(topic.kind.rawValue)
+        let last = lists[list].removeLast()
+        if place < lists[list].count {
+            lists[list][place] = last
+            places[last.topic] = place
+        }
+        // An empty table frees its memory.
+        if places.isEmpty { self = Self() }
+        return true
+    }
+
+    /// Calls `body` for the message's channel, and then for each pattern that matches it.
+    package func forEachMatch(of message: Message, _ body: (Entry) -> Void) {
+        guard !isEmpty, message.channel.count <= Topic.nameByteLimit else { return }
+        let kind = message.isSharded ? Topic.Kind.shardChannel : .channel
+        if let place = places[Topic(kind, message.channel)] { body(entries(of: kind)[place]) }
+        guard !message.isSharded else { return }
+        var steps = Self.totalStepLimit
+        for entry in entries(of: .pattern) {
+            var matcher = GlobMatcher(steps: Self.patternStepLimit)
+            if entry.topic.name.withUnsafeBytes({ matcher.matches($0, message.channel) }) {
+                body(entry)
+            }
+            steps -= matcher.stepsTaken
+            if steps < 0 { return }
+        }
+    }
+}
+
+// MARK: Lists of members
+
+extension TopicTable {
+    /// - Returns: Whether it is the first member of the topic.
+    @discardableResult
+    package mutating func add<Member: Sendable>(_ member: Member, to topic: Topic) -> Bool
+    where Value == [Member] {
+        guard let place = places[topic] else {
+            insert([member], for: topic)
+            return true
+        }
+        lists[Int(topic.kind.rawValue)][place].value.append(member)
+        return false
+    }
+
+    /// - Returns: Whether the topic has lost its last member.
+    @discardableResult
+    package mutating func removeMember<Member: Sendable>(
+        of topic: Topic, where isMember: (Member) -> Bool
+    ) -> Bool where Value == [Member] {
+        let list = Int(topic.kind.rawValue)
+        guard let place = places[topic],
+            let index = lists[list][place].value.firstIndex(where: isMember)
+        else { return false }
+        lists[list][place].value.remove(at: index)
+        return lists[list][place].value.isEmpty && remove(topic)
+    }
+}

@@ -1,0 +1,70 @@
+// The rules of a connection that subscribes or publishes (DESIGN D22).
+
+import DataPath
+import EmberCluster
+import HostSystem
+import Keyspace
+import NIOCore
+import RESPCodec
+
+/// Whether the other nodes know the subscriptions that the written replies confirm. No reply leaves
+/// before that, so a `PUBLISH` that follows a confirmation arrives from any node.
+///
+///     done → due       a command has subscribed
+///     due → awaited    the replies are about to leave; later requests wait too
+///     awaited → done   the nodes know, or the time is over
+enum Announcement: Equatable {
+    case done
+    case due
+    /// - hasYielded: Whether the connection has stopped its requests for this wait.
+    case awaited(hasYielded: Bool)
+}
+
+extension RESPConnection {
+    /// The pause of a publisher whose messages pile up.
+    private static let congestionPause = TimeAmount.milliseconds(1)
+
+    /// In RESP2 a client could not distinguish the replies of most commands from messages.
+    ///
+    /// - Returns: Whether the error is written.
+    func refusesAsSubscriber(_ id: CommandID) -> Bool {
+        guard state.pointee.options.version == .two, !CommandID.ofSubscribers.contains(id) else {
+            return false
+        }
+        thread.state.pointee.reply.error(
+            text: """
+                ERR Can't execute '\(ServerCommand.table[id].fullName)': only (P|S)SUBSCRIBE / \
+                (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context
+                """)
+        return true
+    }
+
+    /// Whether the written replies must wait. ``endAnnouncement()`` follows then.
+    @inline(never)
+    func awaitsAnnouncement() -> Bool {
+        if state.pointee.phase == .closing { state.pointee.announcement = .done }
+        guard state.pointee.announcement == .due else { return state.pointee.announcement != .done }
+        let (queue, id) = (thread.pushes, info.id)
+        let waits = server.broker.relay.awaitAnnouncement(at: NodeClock.now()) {
+            queue.withConnection(id) { $0.endAnnouncement() }
+        }
+        let yields = waits && state.pointee.phase == .serving
+        if yields { state.pointee.phase = .yielding }
+        state.pointee.announcement = waits ? .awaited(hasYielded: yields) : .done
+        return waits
+    }
+
+    private func endAnnouncement() {
+        guard case .awaited(let hasYielded) = state.pointee.announcement else { return }
+        state.pointee.announcement = .done
+        endTurn()
+        if hasYielded { takeTurn() }
+    }
+
+    /// The present command is answered, and the next one waits a moment.
+    func slowDown() {
+        guard state.pointee.phase == .serving, !state.pointee.isInExec else { return }
+        state.pointee.phase = .yielding
+        thread.eventLoop.assumeIsolated().scheduleTask(in: Self.congestionPause) { self.takeTurn() }
+    }
+}

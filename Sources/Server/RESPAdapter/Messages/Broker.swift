@@ -1,0 +1,142 @@
+import DataPath
+import Synchronization
+
+/// The subscriptions of this node's clients, and the delivery of messages to them (DESIGN D22).
+///
+/// Owner: the mutex. A message enters all buffers under it, so the subscribers of one node see all
+/// messages in one order. The locks of the relay and of the buffers are taken after it.
+final class Broker: Sendable {
+    /// Whose subscribers get a message.
+    enum Scope {
+        /// This node's, as for keyspace notifications.
+        case node
+        /// `PUBLISH`
+        case cluster
+        /// `SPUBLISH`
+        case shard
+    }
+
+    struct Receipt {
+        /// Subscriptions on this node that have got the message.
+        var receiverCount = 0
+        /// Whether an I/O thread or a link is behind, so that the publisher should slow down.
+        var isCongested = false
+    }
+
+    private struct State {
+        var subscribers = TopicTable<[PushBuffer]>()
+        /// The sum of the costs of all subscriptions.
+        var cost = 0
+    }
+
+    /// Distinct patterns on one node. Each `PUBLISH` in the cluster is compared with all of them.
+    static let patternLimit = 100_000
+    /// Bytes that wait for an I/O thread in one buffer, from which publishers slow down. A client
+    /// that does not read has no part in them.
+    private static let congestionByteCount = 1 << 20
+
+    let relay: MessageRelay
+    /// Connections with subscriptions.
+    let clientCount = Atomic<Int>(0)
+    private let state = Mutex(State())
+
+    init(_ relay: MessageRelay) {
+        self.relay = relay
+        relay.deliver { [weak self] batch in
+            var isCongested = false
+            batch.forEach { if self?.deliver($0).isCongested == true { isCongested = true } }
+            return !isCongested
+        }
+    }
+
+    /// Whether no client of this node has a subscription.
+    var isEmpty: Bool { clientCount.load(ordering: .relaxed) == 0 }
+
+    // MARK: Messages
+
+    /// May be called on any thread, but not with a partition held.
+    ///
+    /// - Returns: ``Receipt/receiverCount``.
+    @discardableResult
+    func publish(
+        _ payload: UnsafeRawBufferPointer, on channel: UnsafeRawBufferPointer, to scope: Scope
+    ) -> Int {
+        let message = Message(payload, on: channel, isSharded: scope == .shard)
+        return (scope == .node ? deliver(message) : publish(message)).receiverCount
+    }
+
+    /// Delivers the message here, and forwards it to the nodes that want it.
+    func publish(_ message: Message) -> Receipt {
+        var receipt = deliver(message)
+        if relay.publish(message) == .congested { receipt.isCongested = true }
+        return receipt
+    }
+
+    /// The result that ``publish(_:on:to:)`` would have now.
+    func receiverCount(on channel: UnsafeRawBufferPointer, to scope: Scope) -> Int {
+        let message = Message(.init(start: nil, count: 0), on: channel, isSharded: scope == .shard)
+        var count = 0
+        state.withLock { $0.subscribers.forEachMatch(of: message) { count += $0.value.count } }
+        return count
+    }
+
+    private func deliver(_ message: Message) -> Receipt {
+        var receipt = Receipt()
+        guard !isEmpty else { return receipt }
+        state.withLock { state in
+            state.subscribers.forEachMatch(of: message) { entry in
+                var push = PushMessage(message, for: entry.topic)
+                for buffer in entry.value where buffer.append(&push) >= Self.congestionByteCount {
+                    receipt.isCongested = true
+                }
+                receipt.receiverCount += entry.value.count
+            }
+        }
+        return receipt
+    }
+
+    // MARK: Subscriptions
+
+    /// Adds all subscriptions, or none. The topics are distinct, and new to the subscriber.
+    func subscribe(_ subscriber: PushBuffer, to topics: [Topic]) throws(CommandError) {
+        let cost = topics.reduce(0) { $0 + $1.cost }
+        let refusal = state.withLock { state -> String? in
+            guard state.cost + cost <= Topic.totalCostLimit else {
+                return "ERR the subscriptions on this node take \(Topic.totalCostLimit >> 20) MiB"
+            }
+            let patterns = topics.count { $0.kind == .pattern && state.subscribers[$0] == nil }
+            guard state.subscribers.count(of: .pattern) + patterns <= Self.patternLimit else {
+                return "ERR a node takes at most \(Self.patternLimit) patterns"
+            }
+            state.cost += cost
+            for topic in topics where state.subscribers.add(subscriber, to: topic) {
+                relay.change(topic, isWanted: true)
+            }
+            return nil
+        }
+        if let refusal { throw .line(refusal) }
+    }
+
+    /// The subscriber must have the topic. It gets no message for it after this call.
+    func unsubscribe(_ subscriber: PushBuffer, from topic: Topic) {
+        state.withLock { state in
+            state.cost -= topic.cost
+            let wasLast = state.subscribers.removeMember(of: topic) { $0 === subscriber }
+            if wasLast { relay.change(topic, isWanted: false) }
+        }
+    }
+
+    // MARK: Queries
+
+    func topicCount(of kind: Topic.Kind) -> Int {
+        state.withLock { $0.subscribers.count(of: kind) }
+    }
+
+    func names(of kind: Topic.Kind) -> [[UInt8]] {
+        state.withLock { $0.subscribers.entries(of: kind).map(\.topic.name) }
+    }
+
+    func subscriberCount(of topic: Topic) -> Int {
+        state.withLock { $0.subscribers[topic]?.count ?? 0 }
+    }
+}

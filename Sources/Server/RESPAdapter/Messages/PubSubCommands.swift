@@ -1,0 +1,172 @@
+// The commands of Pub/Sub, with the replies and the descriptions of Redis 7.0.15.
+
+import DataPath
+import EmberCluster
+import Keyspace
+import RESPCodec
+
+enum PubSubCommands {
+    static let rows: [ServerCommand] = [
+        row("subscribe", -2, channels: .all, subscribe(.channel)),
+        row("psubscribe", -2, channels: .patterns, subscribe(.pattern)),
+        row("ssubscribe", -2, keys: [shardChannels], channels: .all, subscribe(.shardChannel)),
+        row("unsubscribe", -1, unsubscribe(.channel)),
+        row("punsubscribe", -1, unsubscribe(.pattern)),
+        row("sunsubscribe", -1, keys: [shardChannels], unsubscribe(.shardChannel)),
+        ServerCommand(
+            "publish", 3, [.pubSub, .loading, .stale, .fast], [.pubSub, .fast], channels: .first,
+            carriesData: true, publish(isSharded: false)),
+        ServerCommand(
+            "spublish", 3, [.pubSub, .loading, .stale, .fast], keys: [.at(1, .notKey)],
+            [.pubSub, .fast], channels: .first, carriesData: true, publish(isSharded: true)),
+        ServerCommand("pubsub", -2, [], .slow, .container),
+    ]
+
+    static let subcommands: [ServerCommand] = [
+        query("channels", -2, channels(.channel)),
+        query("numsub", -2, subscriberCounts(.channel)),
+        query("numpat", 2, .now { $1.integer($0.server.broker.topicCount(of: .pattern)) }),
+        query("shardchannels", -2, channels(.shardChannel)),
+        query("shardnumsub", -2, subscriberCounts(.shardChannel)),
+        ServerCommand(
+            "help", 2, [.loading, .stale], .slow,
+            .now { writeHelp(of: "PUBSUB", pubSubHelp, into: &$1) }),
+    ]
+
+    private static let shardChannels = KeySpec.at(1, through: -1, .notKey)
+
+    private static func row(
+        _ name: StaticString, _ arity: Int, keys: [KeySpec] = [], channels: ChannelSpec = .none,
+        _ handler: ServerCommand.Handler
+    ) -> ServerCommand {
+        ServerCommand(
+            name, arity, [.pubSub, .noScript, .loading, .stale], keys: keys, [.pubSub, .slow],
+            channels: channels, carriesData: true, handler)
+    }
+
+    private static func query(
+        _ name: StaticString, _ arity: Int, _ handler: ServerCommand.Handler
+    ) -> ServerCommand {
+        ServerCommand(name, arity, [.pubSub, .loading, .stale], [.pubSub, .slow], handler)
+    }
+
+    // MARK: Handlers
+
+    private static func subscribe(_ kind: Topic.Kind) -> ServerCommand.Handler {
+        .client { request, client, reply throws(CommandError) in
+            if kind == .shardChannel {
+                guard !client.isInExec else {
+                    throw .line("ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client")
+                }
+                guard admitsSlot(of: request, client, into: &reply) else { return }
+            }
+            try client.subscriber.subscribe(to: topics(kind, of: request), into: &reply)
+        }
+    }
+
+    private static func unsubscribe(_ kind: Topic.Kind) -> ServerCommand.Handler {
+        .client { request, client, reply throws(CommandError) in
+            guard request.count > 1 else {
+                return client.subscriber.unsubscribe(fromAll: kind, into: &reply)
+            }
+            if kind == .shardChannel, !admitsSlot(of: request, client, into: &reply) { return }
+            try client.subscriber.unsubscribe(from: topics(kind, of: request), into: &reply)
+        }
+    }
+
+    private static func publish(isSharded: Bool) -> ServerCommand.Handler {
+        .client { request, client, reply in
+            if isSharded, !admitsSlot(of: request, client, into: &reply) { return }
+            let receipt = request.server.broker.publish(
+                Message(request.frame[2], on: request.frame[1], isSharded: isSharded))
+            reply.integer(receipt.receiverCount)
+            if receipt.isCongested { client.slowDown() }
+        }
+    }
+
+    /// `PUBSUB CHANNELS [pattern]` and `PUBSUB SHARDCHANNELS [pattern]`
+    private static func channels(_ kind: Topic.Kind) -> ServerCommand.Handler {
+        .now { request, reply throws(CommandError) in
+            guard request.count <= 3 else {
+                throw .line(
+                    "ERR unknown subcommand or wrong number of arguments for "
+                        + "'\(request.text(at: 1))'. Try PUBSUB HELP.")
+            }
+            var matcher = GlobMatcher()
+            let names = request.server.broker.names(of: kind).filter { name in
+                request.count == 2 || name.withUnsafeBytes { matcher.matches(request.frame[2], $0) }
+            }
+            if matcher.isExhausted { return GlobMatcher.refuse(into: &reply) }
+            reply.array(names.count)
+            for name in names { name.withUnsafeBytes { reply.bulk($0) } }
+        }
+    }
+
+    /// `PUBSUB NUMSUB [channel ...]` and `PUBSUB SHARDNUMSUB [channel ...]`
+    private static func subscriberCounts(_ kind: Topic.Kind) -> ServerCommand.Handler {
+        .now { request, reply in
+            reply.array(2 * (request.count - 2))
+            for position in 2..<request.count {
+                let name = request.frame[position]
+                reply.bulk(name)
+                reply.integer(request.server.broker.subscriberCount(of: Topic(kind, name)))
+            }
+        }
+    }
+
+    // MARK: Arguments
+
+    private static func topics(
+        _ kind: Topic.Kind, of request: Request
+    ) throws(CommandError) -> [Topic] {
+        var (topics, cost) = ([Topic](), 0)
+        for position in 1..<request.count {
+            guard request.frame[position].count <= Topic.nameByteLimit else {
+                throw .line("ERR a channel or pattern has at most \(Topic.nameByteLimit) bytes")
+            }
+            topics.append(Topic(kind, request.frame[position]))
+            cost += topics[position - 1].cost
+            guard cost <= Subscriber.costLimit else { throw Subscriber.limitError }
+        }
+        return topics
+    }
+
+    /// Whether this node has the slot of the request's channels. If not, the error is written.
+    ///
+    /// Messages change no data, so they need no lease. Redis too serves them in a cluster that is
+    /// down.
+    private static func admitsSlot(
+        of request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard case .slot(let slot) = client.commands.routing(of: request.frame, for: request.id)
+        else {
+            reply.error("CROSSSLOT Keys in request don't hash to the same slot")
+            return false
+        }
+        let gate = client.gate
+        if gate.hasChannels(of: slot) { return true }
+        gate.refuse(slot, into: &reply)
+        return false
+    }
+}
+
+extension CommandID {
+    static let publish = named("publish")
+    static let shardPublish = named("spublish")
+
+    /// The commands that a subscriber may send in RESP2.
+    static let ofSubscribers = [
+        "ping", "quit", "reset", "subscribe", "psubscribe", "ssubscribe", "unsubscribe",
+        "punsubscribe", "sunsubscribe",
+    ].map(named)
+
+    var publishes: Bool { self == .publish || self == .shardPublish }
+}
+
+private let pubSubHelp = [
+    "CHANNELS [pattern]", "    The channels that have subscribers on this node.",
+    "NUMPAT", "    The number of patterns that have subscribers on this node.",
+    "NUMSUB [channel ...]", "    The number of subscribers of each channel on this node.",
+    "SHARDCHANNELS [pattern]", "    As CHANNELS, for sharded channels.",
+    "SHARDNUMSUB [channel ...]", "    As NUMSUB, for sharded channels.",
+]

@@ -1,0 +1,150 @@
+import AccessControl
+import DataPath
+import EmberCluster
+import Keyspace
+import RESPCodec
+import Synchronization
+
+/// The subscriptions of one connection, and their confirmations.
+///
+/// Valid on the event loop of the connection only.
+struct Subscriber {
+    /// The sum of the costs of one client's subscriptions. It leaves room for other clients.
+    static let costLimit = Topic.totalCostLimit / 2
+    static let limitError = CommandError.line(
+        "ERR the subscriptions of a client take at most \(costLimit >> 20) MiB")
+
+    private let connection: RESPConnection
+    private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
+    private var broker: Broker { connection.server.broker }
+    private var pushes: PushBuffer { connection.info.pushes }
+
+    init(_ connection: RESPConnection) { self.connection = connection }
+
+    // MARK: Commands
+
+    /// The topics have one kind. The confirmations leave when the other nodes know them.
+    func subscribe(to topics: [Topic], into reply: inout ReplyWriter) throws(CommandError) {
+        var seen = Set<Topic>()
+        let new = topics.filter { state.pointee.topics[$0] == nil && seen.insert($0).inserted }
+        let cost = new.reduce(state.pointee.topicCost) { $0 + $1.cost }
+        guard cost <= Self.costLimit else { throw Self.limitError }
+        // Messages for the new topics come after their confirmations, and older ones before.
+        connection.movePushes(into: &reply)
+        setSubscribed(true)
+        defer { publishCounts() }
+        try broker.subscribe(pushes, to: new)
+        state.pointee.topicCost = cost
+        state.pointee.announcement = .due
+        for topic in topics {
+            if state.pointee.topics[topic] == nil { state.pointee.topics.insert((), for: topic) }
+            confirm(topic.name, topic.kind, isSubscription: true, into: &reply)
+        }
+        connection.keepAsPushes(reply)
+    }
+
+    func unsubscribe(from topics: [Topic], into reply: inout ReplyWriter) {
+        for topic in topics {
+            remove(topic)
+            // In RESP2, a client without subscriptions would take a message for a reply.
+            connection.movePushes(into: &reply)
+            confirm(topic.name, topic.kind, isSubscription: false, into: &reply)
+        }
+        publishCounts()
+        connection.keepAsPushes(reply)
+    }
+
+    func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) {
+        let topics = topics(of: kind)
+        if topics.isEmpty { confirm(nil, kind, isSubscription: false, into: &reply) }
+        unsubscribe(from: topics, into: &reply)
+    }
+
+    /// Ends all subscriptions without a confirmation: the client leaves, or sends `RESET`.
+    func reset() {
+        guard state.pointee.isSubscribed else { return }
+        for topic in Topic.Kind.allCases.flatMap(topics) { remove(topic) }
+        publishCounts()
+    }
+
+    // MARK: Changes of the cluster
+
+    /// Ends the subscriptions to channels whose slot has left this node's shard, and notifies the
+    /// client. Call it only between two batches.
+    func dropMovedChannels(_ gate: ServingGate) {
+        let moved = topics(of: .shardChannel).filter { !gate.hasChannels(of: keySlot($0.name)) }
+        guard !moved.isEmpty else { return }
+        var notices = ReplyWriter(version: state.pointee.options.version)
+        for topic in moved {
+            remove(topic)
+            confirm(topic.name, .shardChannel, isSubscription: false, into: &notices)
+        }
+        publishCounts()
+        pushes.append(notices.bytes)
+    }
+
+    /// Whether the rules allow all subscriptions.
+    func isPermitted(by permissions: Permissions) -> Bool {
+        Topic.Kind.allCases.flatMap(topics).allSatisfy { topic in
+            topic.name.withUnsafeBytes {
+                permissions.allows(channel: $0, isPattern: topic.kind == .pattern)
+            }
+        }
+    }
+
+    // MARK: Steps
+
+    private func topics(of kind: Topic.Kind) -> [Topic] {
+        state.pointee.topics.entries(of: kind).map(\.topic)
+    }
+
+    private func remove(_ topic: Topic) {
+        guard state.pointee.topics.remove(topic) else { return }
+        state.pointee.topicCost -= topic.cost
+        broker.unsubscribe(pushes, from: topic)
+    }
+
+    /// As in Redis, sharded channels have a count of their own.
+    private func confirm(
+        _ name: [UInt8]?, _ kind: Topic.Kind, isSubscription: Bool, into reply: inout ReplyWriter
+    ) {
+        let verb: StaticString =
+            switch kind {
+            case .channel: isSubscription ? "subscribe" : "unsubscribe"
+            case .pattern: isSubscription ? "psubscribe" : "punsubscribe"
+            case .shardChannel: isSubscription ? "ssubscribe" : "sunsubscribe"
+            }
+        reply.push(3)
+        reply.bulk(verb)
+        if let name { name.withUnsafeBytes { reply.bulk($0) } } else { reply.null() }
+        let counts = counts
+        reply.integer(
+            kind == .shardChannel ? counts.shardChannels : counts.channels + counts.patterns)
+    }
+
+    private var counts: SubscriptionCounts {
+        SubscriptionCounts(
+            channels: state.pointee.topics.count(of: .channel),
+            patterns: state.pointee.topics.count(of: .pattern),
+            shardChannels: state.pointee.topics.count(of: .shardChannel))
+    }
+
+    private func publishCounts() {
+        let counts = counts
+        connection.info.details.withLock { $0.subscriptions = counts }
+        setSubscribed(!state.pointee.topics.isEmpty)
+    }
+
+    private func setSubscribed(_ isSubscribed: Bool) {
+        guard isSubscribed != state.pointee.isSubscribed else { return }
+        state.pointee.isSubscribed = isSubscribed
+        broker.clientCount.wrappingAdd(isSubscribed ? 1 : -1, ordering: .relaxed)
+    }
+}
+
+/// The numbers of one client's subscriptions.
+struct SubscriptionCounts: Equatable, Sendable {
+    var channels = 0
+    var patterns = 0
+    var shardChannels = 0
+}
