@@ -34,6 +34,8 @@ package enum LinkMessage {
     case acknowledgement(UInt64, isComplete: Bool, hasRoom: Bool = false)
     /// Answers `compare`.
     case digest(HashSlot, SlotDigest)
+    /// Answers `flush`: the device has the effects up to this offset.
+    case flushed(UInt64)
 
     // From the primary.
     /// The effects from the replica's offset on follow.
@@ -51,6 +53,9 @@ package enum LinkMessage {
     case alive(end: UInt64, wantsAnswer: Bool)
     /// Asks for the digest of a slot at this place of the stream.
     case compare(HashSlot)
+    /// Asks for a flush of the stream up to this place. Older versions, and replicas without a
+    /// disk, do not answer.
+    case flush
     /// The last message.
     case refusal(String)
 
@@ -58,6 +63,7 @@ package enum LinkMessage {
         case request = 1
         case acknowledgement = 2
         case digest = 3
+        case flushed = 4
         case proceed = 16
         case synchronise = 17
         case effects = 18
@@ -66,6 +72,7 @@ package enum LinkMessage {
         case alive = 21
         case compare = 22
         case refusal = 23
+        case flush = 24
     }
 
     var kind: Kind {
@@ -73,6 +80,7 @@ package enum LinkMessage {
         case .request: .request
         case .acknowledgement: .acknowledgement
         case .digest: .digest
+        case .flushed: .flushed
         case .proceed: .proceed
         case .synchronise: .synchronise
         case .effects: .effects
@@ -80,6 +88,7 @@ package enum LinkMessage {
         case .complete: .complete
         case .alive: .alive
         case .compare: .compare
+        case .flush: .flush
         case .refusal: .refusal
         }
     }
@@ -143,6 +152,8 @@ extension [UInt8] {
                 $0.add(wantsAnswer ? 1 : 0 as UInt8)
             }
         case .compare(let slot): add(.compare) { $0.add(slot.rawValue) }
+        case .flush: add(.flush) { _ in }
+        case .flushed(let offset): add(.flushed) { $0.add(offset) }
         case .refusal(let reason): add(.refusal) { $0 += reason.utf8.prefix(1_000) }
         }
     }
@@ -239,6 +250,8 @@ extension LinkMessage {
         case .alive:
             return .alive(end: try reader.next(), wantsAnswer: try reader.next(UInt8.self) != 0)
         case .compare: return .compare(try reader.slot())
+        case .flush: return .flush
+        case .flushed: return .flushed(try reader.next())
         case .refusal: return .refusal(String(decoding: body, as: UTF8.self))
         }
     }

@@ -42,6 +42,9 @@ package struct PrimaryLink: Identifiable, Sendable {
     package private(set) var sent: UInt64 = 0
     /// Effects up to here are executed by the replica.
     package private(set) var acknowledged: UInt64 = 0
+    /// Effects up to here are on the replica's device. Nil until it has answered a request.
+    package private(set) var flushed: UInt64?
+    private var awaitsFlush = false
     /// Whether the replica has all keys, and not a part of a copy.
     package private(set) var isComplete = false
     /// Whether the replica's disk would take the writes of clients.
@@ -105,6 +108,9 @@ package struct PrimaryLink: Identifiable, Sendable {
             acknowledged = offset
             (self.isComplete, self.hasRoom) = (isComplete, hasRoom)
         case .digest(let slot, let digest): digests.append((slot, digest))
+        case .flushed(let offset) where awaitsFlush:
+            guard offset <= sent else { throw .malformed("\(offset) flushed of \(sent) bytes") }
+            (flushed, awaitsFlush) = (offset, false)
         default: throw .malformed("a message that a replica does not send")
         }
     }
@@ -186,6 +192,16 @@ package struct PrimaryLink: Identifiable, Sendable {
 
     /// Makes the next write end with a request for an acknowledgement.
     mutating func ask() { isAsking = true }
+
+    /// Asks the replica to flush the stream up to its end, unless it has flushed `needed` or
+    /// another request is under way.
+    mutating func askForFlush(through needed: UInt64, end: UInt64) {
+        guard phase == .following, !awaitsFlush, flushed.map({ $0 < needed }) ?? true else {
+            return
+        }
+        awaitsFlush = true
+        insert(.flush, at: end)
+    }
 
     /// Says that the link is alive, and how far the stream is.
     func writeHeartbeat(into output: inout [UInt8], end: UInt64) {

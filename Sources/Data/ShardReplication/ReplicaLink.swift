@@ -42,6 +42,8 @@ package struct ReplicaLink: Identifiable, Sendable {
     private var wantsAnswer = false
     /// Digests that the primary has asked for, oldest first.
     private var digests: [PendingDigest] = []
+    /// The flush that the primary has asked for: the ends of the stream and of the journal.
+    private var flush: (offset: UInt64, journaled: UInt64)?
 
     init(
         id: LinkID, to primary: NodeID, asking request: ReplicaRequest, keptThrough needed: UInt64,
@@ -120,6 +122,7 @@ package struct ReplicaLink: Identifiable, Sendable {
             guard unit.isEmpty else { throw .malformed("a question within a unit") }
             digests.append(store.keyspace.beginDigest(of: slot))
             if digests.count == 1 { continueDigests(in: store.keyspace) }
+        case (.flush, .following): flush = (store.offset, store.journaled)
         case (.refusal(let reason), _): throw .refused(reason)
         default: throw .malformed("a message that a primary does not send now")
         }
@@ -161,6 +164,18 @@ package struct ReplicaLink: Identifiable, Sendable {
             output.add(.digest(pending.slot, digest))
             digests.removeFirst()
         }
+    }
+
+    // MARK: Flushing
+
+    /// The primary waits until the device has so many bytes of the journal.
+    package var awaitedFlush: UInt64? { flush?.journaled }
+
+    /// Answers the primary if the device has enough of the journal.
+    mutating func noteFlushed(_ byteCount: UInt64) {
+        guard let flush, flush.journaled <= byteCount else { return }
+        output.add(.flushed(flush.offset))
+        self.flush = nil
     }
 
     // MARK: Acknowledging

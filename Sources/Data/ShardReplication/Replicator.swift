@@ -361,6 +361,15 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
         for index in replicas.indices { replicas[index].ask() }
     }
 
+    /// Asks the replicas to flush the stream at least up to this offset.
+    package func askReplicasToFlush(through offset: UInt64) {
+        let end = store.offset
+        for index in replicas.indices { replicas[index].askForFlush(through: offset, end: end) }
+    }
+
+    /// The device has so many bytes of the journal. The primary may wait for that.
+    package func noteFlushed(_ byteCount: UInt64) { primary?.noteFlushed(byteCount) }
+
     // MARK: Comparing
 
     /// Compares all slots with all replicas that are complete.

@@ -148,6 +148,14 @@ package protocol ShardReplicas: Sendable {
     /// - Returns: The number of replicas that have them, which is less when the time is over.
     func wait(for count: Int, until deadline: Instant) async -> Int
 
+    /// Waits until the devices of so many replicas have these writes, and perhaps that of this
+    /// node.
+    ///
+    /// - Returns: The devices that have them.
+    func waitForFlush(
+        here: Bool, on count: Int, until deadline: Instant
+    ) async -> (here: Bool, replicas: Int)
+
     /// Compares the store with those of all replicas that have a whole copy.
     func compare() async -> ReplicaComparison?
 
@@ -159,6 +167,10 @@ package protocol ShardReplicas: Sendable {
 extension ShardReplicas {
     package func place() async -> ReplicationPlace? { nil }
     package func transfer(_ transfer: KeyTransfer) async -> KeyTransfer.Outcome { .stopped }
+
+    package func waitForFlush(
+        here: Bool, on count: Int, until deadline: Instant
+    ) async -> (here: Bool, replicas: Int) { (false, 0) }
 }
 
 /// For nodes and tests without replication.

@@ -11,7 +11,7 @@ extension DataDriver {
     func answerCallers(at now: Instant) {
         reportPause(at: now)
         if !waiters.isEmpty {
-            answerWaiters { $0.deadline <= now || $0.replicaCount <= replicaCount(at: $0.offset) }
+            answerWaiters { $0.deadline <= now || isSatisfied($0) }
             timers.set(.wait, to: waiters.nextDeadline)
         }
         if !comparisons.isEmpty, let verification = replicator.verification, verification.isDone {
@@ -86,6 +86,23 @@ extension DataDriver {
         step(at: now)
     }
 
+    /// Waits until the devices of so many replicas have the stream up to the offset, and perhaps
+    /// that of this node. All of them flush at once.
+    ///
+    /// - Parameter answer: Gets whether this node's device has it, and how many replicas.
+    package func waitForFlush(
+        _ id: UInt64, here: Bool, on count: Int, through offset: UInt64, until deadline: Instant,
+        at now: Instant, answer: @escaping (Bool, Int) -> Void
+    ) {
+        guard mayWait else { return answer(false, 0) }
+        waiters.add(
+            .init(
+                id: id, offset: offset, replicaCount: count, deadline: deadline,
+                countsFlushes: true, needsOwnFlush: here
+            ) { [unowned self] in answer(hasFlushed(through: offset), $0) })
+        step(at: now)
+    }
+
     /// Ends the wait of a client that has disconnected. Its `answer` is still called.
     package func cancelWait(_ id: UInt64) { answerWaiters { $0.id == id } }
 
@@ -101,8 +118,24 @@ extension DataDriver {
         return replicator.replicas.count { $0.isComplete && $0.acknowledged >= offset }
     }
 
+    private func replicaCount(for waiter: ReplicaWaiters.Waiter) -> Int {
+        guard waiter.countsFlushes else { return replicaCount(at: waiter.offset) }
+        return replicator.replicas.count { link in
+            link.flushed.map { $0 >= waiter.offset } ?? false
+        }
+    }
+
+    private func hasFlushed(through offset: UInt64) -> Bool {
+        ports.disk != nil && flush.offset >= offset
+    }
+
+    private func isSatisfied(_ waiter: ReplicaWaiters.Waiter) -> Bool {
+        waiter.replicaCount <= replicaCount(for: waiter)
+            && (!waiter.needsOwnFlush || hasFlushed(through: waiter.offset))
+    }
+
     func answerWaiters(where isDone: (ReplicaWaiters.Waiter) -> Bool) {
-        for waiter in waiters.take(where: isDone) { waiter.answer(replicaCount(at: waiter.offset)) }
+        for waiter in waiters.take(where: isDone) { waiter.answer(replicaCount(for: waiter)) }
     }
 
     // MARK: Comparing

@@ -57,6 +57,19 @@ extension DataDriver {
             replicated: member.securedOffset, flushed: disk == nil ? .max : flush.offset, at: now)
     }
 
+    /// Asks for the flushes that `WAITAOF` waits for, here or at the primary.
+    func flushForWaiters() {
+        if let offset = waiters.awaitedFlush {
+            replicator.askReplicasToFlush(through: offset)
+            if let disk = ports.disk { advanceFlush(to: offset, on: disk) }
+        }
+        guard let byteCount = replicator.primary?.awaitedFlush, let disk = ports.disk else {
+            return
+        }
+        if disk.flushed < byteCount { disk.requestFlush(through: byteCount) }
+        replicator.noteFlushed(disk.flushed)
+    }
+
     func advanceFlush(to offset: UInt64, on disk: any KeyDiskPort) {
         while flush.offset < offset {
             // The journal is read second, so it has all effects up to that offset.

@@ -265,6 +265,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             member.noteAcknowledged()
             secureArrivals(at: now)
             secureKeys(at: now)
+            flushForWaiters()
             writeToMigrations(at: now)
             writeToReplicas(at: now)
             limitWriters(at: now)

@@ -1,6 +1,6 @@
 import EmberCluster
 
-/// Clients that wait until replicas have their writes: `WAIT`.
+/// Clients that wait until replicas have their writes: `WAIT` and `WAITAOF`.
 struct ReplicaWaiters {
     struct Waiter {
         let id: UInt64
@@ -8,6 +8,10 @@ struct ReplicaWaiters {
         let offset: UInt64
         let replicaCount: Int
         let deadline: Instant
+        /// Whether only replicas count whose device has the writes.
+        var countsFlushes = false
+        /// Whether the device of this node must have them too.
+        var needsOwnFlush = false
         let answer: (Int) -> Void
     }
 
@@ -15,6 +19,8 @@ struct ReplicaWaiters {
 
     var isEmpty: Bool { waiters.isEmpty }
     var nextDeadline: Instant { waiters.lazy.map(\.deadline).min() ?? .distantFuture }
+    /// The last offset that a client wants on devices.
+    var awaitedFlush: UInt64? { waiters.lazy.filter { $0.countsFlushes }.map { $0.offset }.max() }
 
     mutating func add(_ waiter: Waiter) { waiters.append(waiter) }
 

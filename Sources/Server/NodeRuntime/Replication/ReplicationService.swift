@@ -197,6 +197,32 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     }
 
     package func wait(for count: Int, until deadline: Instant) async -> Int {
+        await wait(otherwise: 0) { loop, id, offset, answer in
+            loop.driver.wait(
+                id, for: count, through: offset, until: deadline, at: NodeClock.now(),
+                answer: answer)
+        }
+    }
+
+    package func waitForFlush(
+        here: Bool, on count: Int, until deadline: Instant
+    ) async -> (here: Bool, replicas: Int) {
+        await wait(otherwise: (here: false, replicas: 0)) { loop, id, offset, answer in
+            loop.driver.waitForFlush(
+                id, here: here, on: count, through: offset, until: deadline, at: NodeClock.now()
+            ) { answer((here: $0, replicas: $1)) }
+        }
+    }
+
+    /// Runs a wait of the driver, which ends early if the task is cancelled.
+    ///
+    /// - Parameter begin: Gets the id of the wait, and the offset to wait for.
+    private func wait<Answer: Sendable>(
+        otherwise fallback: Answer,
+        _ begin:
+            @escaping @Sendable (DataLoop<Partitions>, UInt64, UInt64, @escaping (Answer) -> Void)
+            -> Void
+    ) async -> Answer {
         // The client's commands are executed, so all its writes are below this offset.
         let offset = backlog.offset
         let id = waitCount.wrappingAdd(1, ordering: .relaxed).newValue
@@ -204,10 +230,8 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
         return await withTaskCancellationHandler {
             await withCheckedContinuation { continuation in
                 onLoop { dataLoop in
-                    guard let dataLoop else { return continuation.resume(returning: 0) }
-                    dataLoop.driver.wait(
-                        id, for: count, through: offset, until: deadline, at: NodeClock.now()
-                    ) { continuation.resume(returning: $0) }
+                    guard let dataLoop else { return continuation.resume(returning: fallback) }
+                    begin(dataLoop, id, offset) { continuation.resume(returning: $0) }
                 }
                 // An earlier cancellation has found no wait.
                 if Task.isCancelled { cancel() }

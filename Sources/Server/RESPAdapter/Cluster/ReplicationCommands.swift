@@ -29,16 +29,56 @@ enum ReplicationCommands {
                 """)
         }
         let count = try request.integer(at: 1)
-        guard let timeout = parseDecimal(request.frame[2]), timeout <= Int64.max / 2_000_000 else {
-            throw .line("ERR timeout is not an integer or out of range")
-        }
-        guard timeout >= 0 else { throw .line("ERR timeout is negative") }
+        let deadline = try Self.deadline(of: request, client)
         // A transaction waits for nobody, and its own writes are not on their way yet.
         guard !client.isInExec else { return reply.integer(0) }
-        let limit = timeout == 0 ? longestWait : min(.milliseconds(timeout), longestWait)
-        let deadline = request.server.service.now().advanced(by: client.isLeaving ? .zero : limit)
         client.block(
             on: PendingReply { .integer(await $0.replicas.wait(for: count, until: deadline)) })
+    }
+
+    /// `WAITAOF numlocal numreplicas timeout`, as of Redis 7.2: whether this node has flushed the
+    /// earlier writes to its disk, and how many replicas have.
+    static func waitForFlush(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        let local = try request.integer(at: 1)
+        guard local == 0 || local == 1 else {
+            throw .line("ERR value is out of range, value must between 0 and 1")
+        }
+        guard let count = parseDecimal(request.frame[2]), count >= 0 else {
+            throw .line("ERR value is out of range, must be positive")
+        }
+        let (deadline, view) = (try Self.deadline(of: request, client), request.view)
+        guard view.state.role(of: view.selfID) != .replica else {
+            throw .line(
+                """
+                ERR WAITAOF cannot be used with replica instances. Please also note that writes \
+                to replicas are just local and are not propagated.
+                """)
+        }
+        guard local == 0 || request.server.persistence != nil else {
+            throw .line(
+                "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
+        }
+        guard !client.isInExec else { return reply.raw("*2\r\n:0\r\n:0\r\n") }
+        let pending = PendingReply { service in
+            let (here, replicas) = await service.replicas.waitForFlush(
+                here: local == 1, on: Int(count), until: deadline)
+            return .several([.success(.integer(here ? 1 : 0)), .success(.integer(replicas))])
+        }
+        client.block(on: pending)
+    }
+
+    /// Reads the last argument as a timeout in milliseconds.
+    private static func deadline(
+        of request: Request, _ client: Client
+    ) throws(CommandError) -> Instant {
+        guard let timeout = parseDecimal(request.frame[request.count - 1]),
+            timeout <= Int64.max / 2_000_000
+        else { throw .line("ERR timeout is not an integer or out of range") }
+        guard timeout >= 0 else { throw .line("ERR timeout is negative") }
+        let limit = timeout == 0 ? longestWait : min(.milliseconds(timeout), longestWait)
+        return request.server.service.now().advanced(by: client.isLeaving ? .zero : limit)
     }
 
     /// `CLUSTER FAILOVER [FORCE|TAKEOVER]`: this replica becomes the primary. As in Redis, OK means
