@@ -55,7 +55,15 @@ enum ClientCommands {
         reply.verbatim(clients.map { $0.line(at: now) + "\n" }.joined())
     }
 
-    /// `NO-EVICT` and `NO-TOUCH`: there is no eviction, so `ON` and `OFF` change nothing.
+    /// `CLIENT NO-EVICT ON|OFF`
+    static func protect(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let isOn = request.has("on", at: 2)
+        guard isOn || request.has("off", at: 2) else { throw .syntax }
+        request.sender.details.withLock { $0.isProtected = isOn }
+        reply.ok()
+    }
+
+    /// `NO-TOUCH`: `ON` and `OFF` change nothing.
     static func toggle(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.has("on", at: 2) || request.has("off", at: 2) else { throw .syntax }
         reply.ok()
@@ -77,20 +85,16 @@ enum ClientCommands {
         }
     }
 
-    static func tracking(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        if request.has("off", at: 2) { return reply.ok() }
-        guard request.has("on", at: 2) else { throw .syntax }
-        throw .line("ERR Client side caching is not supported by this version; read without it")
-    }
-
-    static func trackingInfo(_: Request, into reply: inout ReplyWriter) {
-        reply.map(3)
-        reply.bulk("flags")
-        reply.set(1)
-        reply.bulk("off")
-        reply.field("redirect", -1)
-        reply.bulk("prefixes")
-        reply.array(0)
+    /// `MONITOR`. As in Redis, a second one gets no reply.
+    static func monitor(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard !client.isInExec else {
+            throw .line("ERR MONITOR isn't allowed for DENY BLOCKING client")
+        }
+        guard request.server.monitors.set(request.sender, isMonitor: true) else { return }
+        client.recordChange("monitor_commands")
+        reply.ok()
     }
 }
 
@@ -127,8 +131,10 @@ extension Request {
 }
 
 private let clientHelp = [
+    "CACHING (YES|NO)",
+    "    Whether the keys of the next command are tracked, with OPTIN or OPTOUT.",
     "GETNAME", "    The name of this connection.",
-    "GETREDIR", "    Always -1: nothing is tracked.",
+    "GETREDIR", "    The connection that gets the invalidations: 0 for this one, -1 for none.",
     "ID", "    The number of this connection.",
     "INFO", "    This connection's line of LIST.",
     "KILL ip:port", "    Closes the connection from this address.",
@@ -136,13 +142,16 @@ private let clientHelp = [
     "    Closes the connections that match all filters: ID, ADDR, LADDR, USER, TYPE, NAME, MAXAGE",
     "    in seconds, and SKIPME (YES|NO), which spares this connection by default.",
     "LIST [TYPE type] [ID id ...]", "    One line per connection.",
-    "NO-EVICT (ON|OFF)", "    Accepted; no connection is ever evicted.",
+    "NO-EVICT (ON|OFF)",
+    "    Keeps this connection open when all clients together take too much memory.",
     "NO-TOUCH (ON|OFF)", "    Accepted; no access time is kept.",
     "PAUSE milliseconds [WRITE|ALL]", "    Makes writes, or all commands, wait for so long.",
     "REPLY (ON|OFF|SKIP)", "    Which replies are sent.",
     "SETINFO (LIB-NAME|LIB-VER) value", "    What the client library says of itself.",
     "SETNAME name", "    Names this connection.",
-    "TRACKING OFF", "    Accepted; tracking cannot be switched on.",
+    "TRACKING (ON|OFF) [REDIRECT id] [BCAST] [PREFIX prefix ...] [OPTIN] [OPTOUT] [NOLOOP]",
+    "    Sends invalidations for keys that this client may have cached.",
+    "TRACKINGINFO", "    The tracking options of this connection.",
     "UNBLOCK id [TIMEOUT|ERROR]", "    Ends the wait of a blocked connection.",
     "UNPAUSE", "    Ends a pause.",
 ]

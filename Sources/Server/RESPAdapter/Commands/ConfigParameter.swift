@@ -83,6 +83,21 @@ struct ConfigParameter: Sendable {
         .eviction("maxmemory-samples", \.samples, from: 1),
         .eviction("lfu-decay-time", \.decayMinutes, from: 0),
         .eviction("lfu-log-factor", \.logFactor, from: 0),
+        .text("notify-keyspace-events") { (text: String) throws(ParameterError) -> String in
+            guard let classes = NotificationClasses(letters: text) else {
+                throw ParameterError("Invalid event class character. Use 'Ag$lshzxeKEtmdn'.")
+            }
+            return classes.letters
+        } get: {
+            $0.keyEvents.classes.letters
+        } set: {
+            $0.keyEvents.setClasses(NotificationClasses(letters: $1) ?? [], in: $0)
+        },
+        .number(["tracking-table-max-keys"], 0...Int.max) { server in
+            server.keyEvents.readTable { $0.keyLimit }
+        } set: { server, limit in
+            server.keyEvents.changeTable(in: server) { $0.keyLimit = limit }
+        },
         .fixed("sanitize-dump-payload") { _ in "yes" },
         .fixed("save") { _ in "" },
         .number(["slowlog-log-slower-than"], -1...Int.max) {

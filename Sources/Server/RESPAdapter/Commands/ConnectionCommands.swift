@@ -20,7 +20,10 @@ enum ConnectionCommands {
         request.count == 1 ? reply.simple("PONG") : reply.bulk(request.frame[1])
     }
 
-    static func quit(_: Request, _ client: Client, into reply: inout ReplyWriter) {
+    static func quit(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
+        // Clients that redirect their invalidations here find the connection closed from now on.
+        client.movePushes(into: &reply)
+        request.sender.pushes.close()
         reply.ok()
         client.close()
     }
@@ -32,7 +35,7 @@ enum ConnectionCommands {
         client.options.replyMode = .on
         client.options.readsCopies = false
         setVersion(.two, request, client, &reply)
-        request.sender.details.withLock { $0.name = "" }
+        request.sender.details.withLock { ($0.name, $0.isProtected) = ("", false) }
         reply.simple("RESET")
     }
 

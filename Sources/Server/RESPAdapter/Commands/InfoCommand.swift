@@ -103,7 +103,7 @@ struct InfoCommand {
         info.field("client_recent_max_output_buffer", statistics.recentMax(.output, at: now))
         let blocked = statistics.blockedClients.load(ordering: .relaxed)
         info.field("blocked_clients", statistics.waitingClients)
-        info.field("tracking_clients", 0)
+        info.field("tracking_clients", server.keyEvents.readTable { $0.clientCount })
         info.field("pubsub_clients", server.broker.clientCount.load(ordering: .relaxed))
         info.field("clients_in_timeout_table", blocked)
         let pause = server.pause.current(at: now)

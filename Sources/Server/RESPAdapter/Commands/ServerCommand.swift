@@ -87,6 +87,7 @@ struct ServerCommand: Sendable {
 /// The commands that the connection itself must recognize.
 extension CommandID {
     static let asking = named("asking")
+    static let caching = named("client|caching")
     static let deleteUser = named("acl|deluser")
     static let exec = named("exec")
     static let hello = named("hello")

@@ -1,7 +1,7 @@
 // The table of the commands that the server executes itself, in the order of `COMMAND`. This is the
-// only place that names them. The descriptions are those of Redis 7.0.15; CLIENT SETINFO and
-// CLUSTER MYSHARDID have those of Redis 7.2. Positional: name, arity (negative: at least), flags,
-// ACL categories, handler.
+// only place that names them. The descriptions are those of Redis 7.0.15; CLIENT SETINFO,
+// CLUSTER MYSHARDID and WAITAOF have those of Redis 7.2. Positional: name, arity (negative: at
+// least), flags, ACL categories, handler.
 
 import ClusterService
 import EmberCluster
@@ -87,6 +87,11 @@ extension ServerCommand {
             "wait", 3, .noScript, .slowConnection, tips: [.requestAllShards, .responseLeast],
             .client(ReplicationCommands.wait)),
         Row(
+            "waitaof", 4, .noScript, .slowConnection, tips: [.requestAllShards, .responseLeast],
+            .client(ReplicationCommands.waitForFlush)),
+        Row(
+            "monitor", 1, [.admin, .noScript, .always], .slowAdmin, .client(ClientCommands.monitor)),
+        Row(
             "save", 1, [.admin, .noScript, .noAsyncLoading, .noMulti], .slowAdmin,
             .later(FileCommands.save)),
         Row(
@@ -151,12 +156,14 @@ extension ServerCommand {
             .now(ClientCommands.list)),
         Row(
             "no-evict", 3, [.admin, .noScript, .always], [.slowAdmin, .connection],
-            .now(ClientCommands.toggle)),
+            .now(ClientCommands.protect)),
         Row("setinfo", 4, [.noScript, .always], .slowConnection, .now(ClientCommands.setInfo)),
         Row("setname", 3, [.noScript, .always], .slowConnection, .now(ClientCommands.setName)),
         Row(
-            "getredir", 2, [.noScript, .always], .slowConnection, isListed: false,
-            .now { $1.integer(-1) }),
+            "getredir", 2, [.noScript, .always], .slowConnection, .now(TrackingCommands.getRedirect)
+        ),
+        Row(
+            "caching", 3, [.noScript, .always], .slowConnection, .client(TrackingCommands.caching)),
         Row(
             "kill", -3, [.admin, .noScript, .always], [.slowAdmin, .connection],
             .client(ClientControlCommands.kill)),
@@ -167,14 +174,14 @@ extension ServerCommand {
             "no-touch", 3, [.noScript, .always], .slowConnection, isListed: false,
             .now(ClientCommands.toggle)),
         Row(
-            "reply", 3, [.noScript, .always], .slowConnection, isListed: false,
+            "reply", 3, [.noScript, .always], .slowConnection, inTransaction: .refused,
             .client(ClientCommands.setReplyMode)),
         Row(
-            "tracking", -3, [.noScript, .always], .slowConnection, isListed: false,
-            .now(ClientCommands.tracking)),
+            "tracking", -3, [.noScript, .always], .slowConnection,
+            .client(TrackingCommands.tracking)),
         Row(
-            "trackinginfo", 2, [.noScript, .always], .slowConnection, isListed: false,
-            .now(ClientCommands.trackingInfo)),
+            "trackinginfo", 2, [.noScript, .always], .slowConnection, .client(TrackingCommands.info)
+        ),
         Row(
             "unblock", -3, [.admin, .noScript, .always], [.slowAdmin, .connection],
             .client(ClientControlCommands.unblock)),

@@ -26,6 +26,10 @@ struct ClientOptions {
     var isAsking = false
     /// Whether the client is a server of Redis that wants to be a replica.
     var isReplica = false
+    /// Goes with each command on keys.
+    var tracker = Tracker()
+    /// Set by `CLIENT CACHING`, until the next command or the next transaction has ended.
+    var isCachingReversed = false
 }
 
 /// What a handler may do with its connection. Buffers, backpressure and the release of replies stay
@@ -56,6 +60,8 @@ struct Client {
 
     /// Runs the handler of a command that the keyspace does not execute.
     func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        // The notifications of earlier commands come before the messages of this one.
+        connection.server.keyEvents.deliver(in: connection.server)
         ServerCommand.all[id.serverIndex].execute(request(id, frame), for: self, into: &reply)
     }
 
@@ -153,8 +159,10 @@ struct Client {
         state.pointee.sessionMemory.update(to: session.byteCount, in: connection.server.heldBytes)
     }
 
-    /// Ends transaction and watches: the client leaves, or sends `RESET`.
+    /// Ends transaction, watches, tracking and `MONITOR`: the client leaves, or sends `RESET`.
     func endSession() {
+        TrackingCommands.endTracking(of: self, connection.info, in: connection.server)
+        connection.server.monitors.set(connection.info, isMonitor: false)
         if state.pointee.session != nil { withSession { $0.reset(self) } }
     }
 }
@@ -166,6 +174,7 @@ extension Client: CommandThread {
     var wallMilliseconds: Int64 { thread.state.pointee.wallMilliseconds }
     var isAsking: Bool { options.isAsking }
     var readsCopies: Bool { options.readsCopies }
+    var tracker: Tracker { options.tracker }
 
     func postpone() { connection.postpone() }
 
@@ -178,6 +187,12 @@ extension Client: CommandThread {
         if reply.count == mark, !reply.hasOverflowed {
             reply.error("ERR Command not allowed inside a transaction")
         }
+    }
+
+    func didSkip(_ id: CommandID, _ frame: CommandFrame) {
+        // The reads behind it in the transaction run before it does.
+        guard id == .caching, refusal(ofQueued: id, frame) == nil else { return }
+        try? TrackingCommands.reverseCaching(request(id, frame), self)
     }
 
     func didExecute(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {

@@ -107,6 +107,8 @@ struct ConnectionState: ~Copyable {
     var blocking: BlockingState?
     /// The waiter of ``blocking``. Each call carries it, without counting references.
     var waiter: Unmanaged<Waiter>?
+    /// Whether monitors have seen the present command when it blocked.
+    var isMonitoredEarly = false
     /// The command that answers later, unless it is a blocking one.
     var lateCall: LateCall?
     /// The commands of a transaction that answers later.

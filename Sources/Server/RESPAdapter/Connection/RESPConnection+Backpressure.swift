@@ -32,6 +32,9 @@ extension RESPConnection {
         server.heldBytes.load(ordering: .relaxed) >= server.settings.totalHeldInputLimit
     }
 
+    /// `CLIENT NO-EVICT`: only its own limits close the connection, and not those of all clients.
+    var isProtected: Bool { info.details.withLock { $0.isProtected } }
+
     /// Whether this client's unread replies take room that those of others may soon need.
     private var crowdsOutReplies: Bool {
         state.pointee.unreadOutput.bytes > 0
@@ -49,7 +52,7 @@ extension RESPConnection {
         state.pointee.incompleteInput.update(to: own, in: server.incompleteBytes)
         guard own > 0,
             server.incompleteBytes.load(ordering: .relaxed) - own
-                > server.settings.totalHeldInputLimit
+                > server.settings.totalHeldInputLimit, !isProtected
         else { return }
         thread.state.pointee.reply.error(
             "ERR large requests of other clients use up --client-buffers-mb; try again")
@@ -91,11 +94,13 @@ extension RESPConnection {
         if state.pointee.phase != .closing { finishBatch(context) }
         let isPaused = state.pointee.isReadingPaused
         let current = currentStall(context)
+        let isAtOwnLimit = current.heldBytes >= server.settings.heldInputLimit
         if current.unreadBytes != last.unreadBytes || current.heldBytes != last.heldBytes
             || isPaused != wasPaused
         {
             state.pointee.stall = current
-        } else if isPaused || isTotalUsedUp || crowdsOutReplies, state.pointee.heldReplies == 0,
+        } else if isProtected ? isAtOwnLimit : isPaused || isTotalUsedUp || crowdsOutReplies,
+            state.pointee.heldReplies == 0,
             last.since.duration(to: current.since) >= server.settings.stallLimit
         {
             return cutOff(context, unread: current.unreadBytes)

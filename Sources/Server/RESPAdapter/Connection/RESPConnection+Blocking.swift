@@ -50,6 +50,7 @@ extension RESPConnection {
     @inline(never)
     func executeBlocking(_ id: CommandID, _ frame: CommandFrame) {
         let waiter = state.pointee.blocking?.waiter ?? makeWaiter()
+        let isNew = waiter.request == nil
         let (mark, depended) = (
             thread.state.pointee.reply.count, thread.state.pointee.dependsOnKeys
         )
@@ -63,6 +64,10 @@ extension RESPConnection {
         guard !state.pointee.isPostponed, let request = waiter.request else { return }
         guard thread.state.pointee.reply.count == mark else { return releaseWaiter() }
         thread.state.pointee.dependsOnKeys = depended
+        if isNew, !server.monitors.isEmpty {
+            server.monitors.show(id, frame, from: info.address)
+            state.pointee.isMonitoredEarly = true
+        }
         beginWait(request)
     }
 
@@ -160,6 +165,7 @@ extension RESPConnection {
         if state.pointee.backlog.readableBytes == 0 { state.pointee.backlog = ByteBuffer() }
         countHeldInput(0)
         endAsking()
+        endReversedCaching(after: state.pointee.lastCommand)
         keepOrDropReply(since: 0)
         write(context)
         serveWaiting(context)

@@ -170,7 +170,7 @@ extension RESPConnection {
         let own = state.pointee.unreadOutput.bytes
         let others = server.unreadBytes.load(ordering: .relaxed) - own
         var limit = server.settings.outputByteLimit
-        if isNew, own > 0, others > 0 {
+        if isNew, own > 0, others > 0, !isProtected {
             limit = min(limit, server.settings.totalHeldInputLimit - others)
         }
         guard waiting > limit else { return false }

@@ -72,7 +72,9 @@ extension RESPConnection {
         let isCrowding =
             unread > server.settings.outputPauseBytes
             && server.unreadBytes.load(ordering: .relaxed) > server.settings.totalHeldInputLimit
-        guard limits.admits(unread), !isCrowding else { return cutOffReader(unread: unread) }
+        guard limits.admits(unread), !isCrowding || isProtected else {
+            return cutOffReader(unread: unread)
+        }
         let soft = limits.softBytes.load(ordering: .relaxed)
         guard soft > 0, unread >= soft else { return }
         let now = NodeClock.now()

@@ -48,6 +48,7 @@ extension RESPConnection {
                 commands &+= 1
                 if shared.pointee.reply.hasOverflowed { replaceOverflow(since: mark) }
                 countCall(id, frame, since: mark, connection, shared)
+                if connection.pointee.options.isCachingReversed { endReversedCaching(after: id) }
                 if connection.pointee.options.replyMode != .on { keepOrDropReply(since: mark) }
                 if connection.pointee.phase != .serving {
                     pause = .phaseChanged
@@ -74,6 +75,7 @@ extension RESPConnection {
             }
         }
         if !isLoggedIn, !countUnauthenticatedReplies() { pause = .phaseChanged }
+        server.keyEvents.deliver(in: server)
         shared.pointee.counters.add(commands, to: .commands)
         info.touch(connection.pointee.lastCommand, at: shared.pointee.gate.refreshedAt)
         return (consumed, pause)
@@ -228,6 +230,7 @@ extension RESPConnection {
             id, frame, slot: slot, now: shared.pointee.wallMilliseconds,
             diskByteLimit: diskByteLimit ?? shared.pointee.gate.writeByteLimit)
         call.waiter = state.pointee.waiter
+        call.tracker = state.pointee.options.tracker
         return call
     }
 

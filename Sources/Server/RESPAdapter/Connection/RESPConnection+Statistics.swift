@@ -70,6 +70,7 @@ extension RESPConnection {
         if state.pointee.isInTransaction, ServerCommand.table[id].inTransaction != .immediate {
             countRejection(of: id, reply)
         } else if state.pointee.phase == .waiting, !state.pointee.isBlocked {
+            showToMonitors(id, frame)
             state.pointee.lateCall = LateCall(
                 id: id, startedAt: NodeClock.now().advanced(by: .nanoseconds(-nanoseconds)),
                 arguments: SlowLog.arguments(of: id, frame))
@@ -83,7 +84,13 @@ extension RESPConnection {
         _ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer, nanoseconds: Int64
     ) {
         let code = Self.errorCode(of: reply)
-        if let code, Self.isRejection(code, reply) { return countRejection(of: id, reply) }
+        if let code, Self.isRejection(code, reply) {
+            // Monitors have seen `MULTI`, so they see the end of the transaction too.
+            if id == .exec, code != "NOAUTH" { showToMonitors(id, frame) }
+            state.pointee.isMonitoredEarly = false
+            return countRejection(of: id, reply)
+        }
+        showToMonitors(id, frame)
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: code)
         guard nanoseconds >= thread.state.pointee.slowNanoseconds else { return }
         let isFast = ServerCommand.table[id].flags.contains(.fast)
@@ -91,6 +98,11 @@ extension RESPConnection {
         server.slowLog.add(id, nanoseconds: nanoseconds, from: info) {
             SlowLog.arguments(of: id, frame)
         }
+    }
+
+    private func showToMonitors(_ id: CommandID, _ frame: CommandFrame) {
+        let isShown = exchange(&state.pointee.isMonitoredEarly, with: false) && id.mayBlock
+        if !isShown { server.monitors.show(id, frame, from: info.address) }
     }
 
     private func countExecution(of id: CommandID, nanoseconds: Int64, errorCode: String?) {

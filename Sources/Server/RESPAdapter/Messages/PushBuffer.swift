@@ -51,6 +51,9 @@ final class PushBuffer: Sendable {
     /// The protocol that the client speaks.
     var version: RESPVersion { state.withLock { $0.version } }
 
+    /// Whether pushes can still reach the client.
+    var isOpen: Bool { state.withLock { $0.queue != nil } }
+
     /// Appends whole RESP values as they are. A closed connection drops them.
     func append(_ bytes: UnsafeRawBufferPointer) {
         _ = append(byteCount: bytes.count) { state in

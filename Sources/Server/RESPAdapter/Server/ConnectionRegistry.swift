@@ -15,6 +15,14 @@ final class ClientInfo: Sendable {
         var subscriptions = SubscriptionCounts()
         /// The user that the client's verified certificate names.
         var certificateName: String?
+        /// Nil while `CLIENT TRACKING` is off.
+        var tracking: TrackingOptions?
+        var isMonitor = false
+        /// `CLIENT NO-EVICT`: the client is not disconnected for the memory of other clients.
+        var isProtected = false
+
+        /// The reply to `CLIENT GETREDIR`.
+        var redirect: Int64 { tracking.map { Int64($0.redirect) } ?? -1 }
     }
 
     let id: UInt64
@@ -66,9 +74,14 @@ final class ClientInfo: Sendable {
         let idle = max(0, now.nanoseconds - activeAt.load(ordering: .relaxed)) / 1_000_000_000
         let queued = transactionLength.load(ordering: .relaxed)
         let counts = details.subscriptions
-        var flags = counts == SubscriptionCounts() ? "" : "P"
+        var flags = details.isMonitor ? "O" : ""
+        if counts != SubscriptionCounts() { flags += "P" }
         if queued >= 0 { flags += "x" }
         if isBlocked.load(ordering: .relaxed) { flags += "b" }
+        if details.tracking != nil { flags += "t" }
+        if details.tracking?.isRedirectBroken == true { flags += "R" }
+        if details.tracking?.isBroadcast == true { flags += "B" }
+        if details.isProtected { flags += "e" }
         if flags.isEmpty { flags = "N" }
         let command = ServerCommand.table[CommandID(rawValue: commandCode.load(ordering: .relaxed))]
         return """
@@ -77,8 +90,9 @@ final class ClientInfo: Sendable {
             sub=\(counts.channels) psub=\(counts.patterns) ssub=\(counts.shardChannels) \
             multi=\(queued) qbuf=0 qbuf-free=0 argv-mem=0 \
             multi-mem=0 rbs=0 rbp=0 obl=0 oll=0 omem=0 tot-mem=0 events=r \
-            cmd=\(command.fullName) user=\(details.user) redir=-1 resp=\(details.version) \
-            lib-name=\(details.libraryName) lib-ver=\(details.libraryVersion)
+            cmd=\(command.fullName) user=\(details.user) redir=\(details.redirect) \
+            resp=\(details.version) lib-name=\(details.libraryName) \
+            lib-ver=\(details.libraryVersion)
             """
     }
 

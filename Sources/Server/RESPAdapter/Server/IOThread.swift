@@ -46,7 +46,10 @@ final class IOThread: @unchecked Sendable {
         let counters: ThreadCounters
         var timer = CommandTimer()
         /// A command that takes so many nanoseconds may be an event of `SLOWLOG` or `LATENCY`.
+        /// For `MONITOR` every command is one.
         private(set) var slowNanoseconds: Int64 = 0
+        /// Set while ``IOThread/watchLease(in:)`` has a timer.
+        var isLeaseCheckDue = false
 
         init(_ server: ServerContext) {
             gate = ServingGate(server.serving)
@@ -67,6 +70,7 @@ final class IOThread: @unchecked Sendable {
             wallMilliseconds = NodeClock.wallMilliseconds()
             pause = server.pause.scope(at: gate.refreshedAt)
             slowNanoseconds = min(server.slowLog.threshold, server.latency.threshold)
+            if !server.monitors.isEmpty { slowNanoseconds = .min }
             timer.restart()
             guard progress == 0 else { return }
             replyLease = gate.replyLease

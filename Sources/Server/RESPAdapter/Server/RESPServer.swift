@@ -60,6 +60,7 @@ package final class RESPServer: Sendable {
         service.published.parseParameters(with: ClusterParameters.parse)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)
         let threads = group.makeIterator().map { IOThread(context, on: $0) }
+        context.keyEvents.start(in: context, waking: threads[0].executor)
         for thread in threads {
             thread.followTopology()
             thread.expireKeys()

@@ -23,6 +23,8 @@ final class ServerContext: Sendable {
     let slowLog: SlowLog
     let latency: LatencyMonitor
     let pause = ClientPause()
+    let keyEvents = KeyEventDispatcher()
+    let monitors = Monitors()
     let pushLimits: PushLimits
     let broker: Broker
     let parameters = ClusterParameters()

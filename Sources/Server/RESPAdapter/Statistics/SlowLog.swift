@@ -107,8 +107,7 @@ extension SlowLog {
     }
 
     /// It does not depend on the handlers, so it also hides the secrets of a malformed request.
-    private static func isSecret(at position: Int, of frame: CommandFrame, command: String) -> Bool
-    {
+    static func isSecret(at position: Int, of frame: CommandFrame, command: String) -> Bool {
         func follows(_ option: StaticString, by count: Int, from first: Int) -> Bool {
             (1...count).contains {
                 position - $0 >= first && equalsIgnoringCase(frame[position - $0], option)

@@ -38,6 +38,9 @@ struct StatisticsInfo {
         info.field("pubsub_patterns", server.broker.topicCount(of: .pattern))
         info.field("pubsubshard_channels", server.broker.topicCount(of: .shardChannel))
         for name in Self.absent { info.field(name, 0) }
+        info.field("tracking_total_keys", server.keyEvents.readTable { $0.keyCount })
+        info.field("tracking_total_items", server.keyEvents.readTable { $0.readerCount })
+        info.field("tracking_total_prefixes", server.keyEvents.readTable { $0.prefixCount })
         count("total_error_replies", \.errorReplies)
         count("total_reads_processed", \.reads)
         count("total_writes_processed", \.writes)
@@ -48,8 +51,7 @@ struct StatisticsInfo {
 
     /// Counts of things that a node never has.
     private static let absent: [StaticString] = [
-        "migrate_cached_sockets",
-        "tracking_total_keys", "tracking_total_items", "tracking_total_prefixes",
+        "migrate_cached_sockets"
     ]
 
     func writeCommands(to info: inout InfoText) {

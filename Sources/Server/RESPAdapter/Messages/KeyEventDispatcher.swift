@@ -1,0 +1,207 @@
+// Turns the events of the store into keyspace notifications and invalidations.
+//
+// 1) A partition appends events to one queue, under its lock. So the queue has the reads and the
+//    writes of each key in their order, and no invalidation is lost between two threads.
+// 2) An I/O thread empties the queue after each batch, before its replies leave. So a client that
+//    has the reply to a write knows that the invalidations wait in their connections. Events of
+//    other threads wake an I/O thread for this.
+// 3) A connection writes pushes between its batches, behind held replies. So no invalidation
+//    overtakes the reply that it invalidates.
+
+import DataPath
+import EmberCluster
+import Keyspace
+import Logging
+import RESPCodec
+import Synchronization
+
+/// Owner of each part: its mutex. The order of locks is `reporting`, a partition, `delivery`,
+/// `queue`.
+final class KeyEventDispatcher: KeyEventSink {
+    private struct Queue {
+        var events = KeyEvents()
+        /// Makes an I/O thread deliver. Nil before the server starts.
+        var wake: (@Sendable () -> Void)?
+        var isWakeDue = false
+    }
+
+    private struct Delivery {
+        /// Empty between two deliveries. It trades places with the queue, to reuse memory.
+        var events = KeyEvents()
+        var table = TrackingTable()
+        var classes: NotificationClasses = []
+        var channel: [UInt8] = []
+    }
+
+    private let queue = Mutex(Queue())
+    private let delivery = Mutex(Delivery())
+    /// Set until the events of the queue have been delivered.
+    private let isPending = Atomic<Bool>(false)
+    /// The events that the store has been asked for.
+    private let reporting = Mutex<(classes: NotificationClasses, tracksKeys: Bool)>(([], false))
+    /// Whether this node had its lease at the last check.
+    private let hadLease = Atomic<Bool>(false)
+
+    func start(in server: ServerContext, waking executor: EventLoopExecutor) {
+        let deliver: @Sendable () -> Void = { [weak server] in
+            guard let server else { return }
+            server.keyEvents.queue.withLock { $0.isWakeDue = false }
+            server.keyEvents.deliver(in: server)
+        }
+        queue.withLock { $0.wake = { executor.execute(deliver) } }
+    }
+
+    // MARK: Settings
+
+    /// `notify-keyspace-events`
+    var classes: NotificationClasses { delivery.withLock { $0.classes } }
+
+    func setClasses(_ classes: NotificationClasses, in server: ServerContext) {
+        deliver(in: server)
+        delivery.withLock { $0.classes = classes }
+        updateStore(of: server)
+    }
+
+    func readTable(_ read: (TrackingTable) -> Int) -> Int { delivery.withLock { read($0.table) } }
+
+    /// Changes the clients or the limit of the table. No partition may be held.
+    func changeTable(in server: ServerContext, _ change: (inout TrackingTable) -> Void) {
+        // Earlier events belong to the former state.
+        deliver(in: server)
+        delivery.withLock { delivery in
+            change(&delivery.table)
+            for invalidation in delivery.table.apply(KeyEvents()) { send(invalidation, in: server) }
+        }
+        updateStore(of: server)
+    }
+
+    private func updateStore(of server: ServerContext) {
+        reporting.withLock { reporting in
+            let wanted = delivery.withLock { ($0.classes, $0.table.clientCount > 0) }
+            guard wanted != reporting else { return }
+            reporting = wanted
+            server.keyspace.reportEvents(to: self, notifying: wanted.0, tracksKeys: wanted.1)
+        }
+    }
+
+    // MARK: Events
+
+    func append(_ events: KeyEvents) {
+        queue.withLock { queue in
+            queue.events.append(contentsOf: events)
+            isPending.store(true, ordering: .releasing)
+            guard !queue.isWakeDue else { return }
+            queue.isWakeDue = true
+            queue.wake?()
+        }
+    }
+
+    /// Invalidates all keys once after the lease has ended: another node may be taking writes.
+    func noteLease(isHeld: Bool, in server: ServerContext) {
+        guard hadLease.exchange(isHeld, ordering: .relaxed), !isHeld else { return }
+        var events = KeyEvents()
+        events.append(.allLost)
+        append(events)
+        deliver(in: server)
+    }
+
+    /// Returns when all events so far have reached their connections.
+    @inline(__always)
+    func deliver(in server: ServerContext) {
+        if isPending.load(ordering: .acquiring) { deliverPending(in: server) }
+    }
+
+    @inline(never)
+    private func deliverPending(in server: ServerContext) {
+        delivery.withLock { delivery in
+            var events = delivery.events
+            delivery.events = KeyEvents()
+            queue.withLock { swap(&$0.events, &events) }
+            if !server.broker.isEmpty { Self.publish(events, &delivery, to: server.broker) }
+            for invalidation in delivery.table.apply(events) { send(invalidation, in: server) }
+            if events.droppedCount > 0 {
+                server.logger.warning(
+                    "keyspace notifications dropped and client caches flushed: too many at once",
+                    metadata: ["events": "\(events.droppedCount)"])
+            }
+            events.removeAll()
+            delivery.events = events
+            queue.withLock { isPending.store(!$0.events.isEmpty, ordering: .releasing) }
+        }
+    }
+
+    // MARK: Notifications
+
+    private static func publish(_ events: KeyEvents, _ state: inout Delivery, to broker: Broker) {
+        func publish(
+            _ payload: UnsafeRawBufferPointer, on prefix: StaticString,
+            _ suffix: UnsafeRawBufferPointer
+        ) {
+            state.channel.removeAll(keepingCapacity: state.channel.capacity <= 4 << 10)
+            state.channel += bytes(of: prefix)
+            state.channel += suffix
+            state.channel.withUnsafeBytes { _ = broker.publish(payload, on: $0, to: .node) }
+        }
+        let classes = state.classes
+        events.forEach { event, key in
+            guard case .notification(let name) = event else { return }
+            if classes.contains(.keyspaceChannels) {
+                publish(bytes(of: name), on: "__keyspace@0__:", key)
+            }
+            if classes.contains(.eventChannels) {
+                publish(key, on: "__keyevent@0__:", bytes(of: name))
+            }
+        }
+    }
+
+    private static func bytes(of text: StaticString) -> UnsafeRawBufferPointer {
+        UnsafeRawBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount)
+    }
+
+    // MARK: Invalidations
+
+    private func send(_ invalidation: Invalidation, in server: ServerContext) {
+        server.registry.client(id: invalidation.client)?
+            .invalidate(invalidation.keys, among: server.registry)
+    }
+}
+
+extension ClientInfo {
+    /// Sends an invalidation to this client, or to the one that it has named with `REDIRECT`.
+    ///
+    /// - Parameter keys: Nil for all keys.
+    func invalidate(_ keys: [[UInt8]]?, among registry: ConnectionRegistry) {
+        guard let redirect = details.withLock({ $0.tracking?.redirect }) else { return }
+        guard let target = redirect == 0 ? self : registry.client(id: redirect),
+            target.pushes.isOpen
+        else { return reportBroken(redirect) }
+        var message = ReplyWriter(version: target.pushes.version, capacity: 128)
+        if message.version == .three {
+            message.push(2)
+            message.bulk("invalidate")
+        } else {
+            // In RESP2 only a subscriber expects anything but replies.
+            guard redirect != 0, target.isSubscriber else { return }
+            message.array(3)
+            message.bulk("message")
+            message.bulk("__redis__:invalidate")
+        }
+        if let keys {
+            message.array(keys.count)
+            for key in keys { key.withUnsafeBytes { message.bulk($0) } }
+        } else {
+            message.null()
+        }
+        target.pushes.append(message.bytes)
+    }
+
+    private func reportBroken(_ redirect: UInt64) {
+        details.withLock { $0.tracking?.isRedirectBroken = true }
+        guard pushes.version == .three else { return }
+        var message = ReplyWriter(version: .three, capacity: 64)
+        message.push(2)
+        message.bulk("tracking-redir-broken")
+        message.integer(Int64(redirect))
+        pushes.append(message.bytes)
+    }
+}
