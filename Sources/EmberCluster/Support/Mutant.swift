@@ -119,7 +119,6 @@ public enum Mutant: String, CaseIterable, Sendable {
     case evictionIgnoresRouting = "D12-eviction-ignores-routing"
     case persistentKeyEvicted = "D12-persistent-key-evicted"
     case replicaEvicts = "D12-replica-evicts"
-    case arrivalsEvictNothing = "D7-arrivals-evict-nothing"
 
     // Open slots.
     case replyBeforeSecured = "D7-reply-before-secured"

@@ -20,7 +20,9 @@ extension ServingGate {
         }
         guard mayServe, disk.admitsDeletions else { return nil }
         if Mutant.evictionIgnoresRouting.isPlanted { return EvictionScope(now: now) { _ in true } }
-        return EvictionScope(now: now) { routing.isOwnedHere($0) }
+        return EvictionScope(now: now, hasPausedSlots: routing.hasPausedSlots) {
+            routing.isOwnedHere($0)
+        }
     }
 
     /// Executes an admitted command that needs more memory than its partition's share.

@@ -1,5 +1,6 @@
 import ClusterEngine
 import EmberCluster
+import Keyspace
 
 /// A family of runs: what the cluster is, and what goes wrong, drawn from the seed.
 package struct Scenario: Sendable {
@@ -317,6 +318,11 @@ package struct Scenario: Sendable {
         Scenario(name: "full-memory", summary: "clients and moves meet the memory limits of nodes")
         {
             .fullMemory(&$0)
+        },
+        Scenario(name: "full-caches", summary: "nodes evict for clients and for moves") { random in
+            var plan = Plan.fullMemory(&random)
+            plan.workload.evictionPolicy = random.pick(EvictionPolicy.allCases.filter(\.evicts))
+            return plan
         },
         Scenario(name: "open-slots", summary: "keys move one by one, and clients follow by ASK") {
             .openingSlots(&$0)

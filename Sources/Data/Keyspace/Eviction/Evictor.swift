@@ -11,11 +11,14 @@ package import EmberCluster
 package struct EvictionScope {
     /// In Unix milliseconds.
     let now: Int64
+    /// Whether some slots are left out only for a moment.
+    let hasPausedSlots: Bool
     /// Whether the caller may write the slot.
     let admits: (HashSlot) -> Bool
 
-    package init(now: Int64, admits: @escaping (HashSlot) -> Bool) {
+    package init(now: Int64, hasPausedSlots: Bool = false, admits: @escaping (HashSlot) -> Bool) {
         self.now = now
+        self.hasPausedSlots = hasPausedSlots
         self.admits = admits
     }
 }

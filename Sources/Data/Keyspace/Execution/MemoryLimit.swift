@@ -18,7 +18,7 @@ public import RESPCodec
 /// Whether a store has memory for a write.
 package enum MemoryVerdict: Hashable, Sendable {
     case enough
-    /// The write must wait, because eviction has not caught up with the writes before it.
+    /// The write must wait, because eviction is behind the writes, or its keys are in paused slots.
     case afterEviction
     /// The write is refused.
     case exhausted
@@ -191,7 +191,7 @@ extension EmbeddedKeyspace {
             let hasMore = evict(toward: limit - byteCount - headroom, in: scope)
             usage = self.usage()
             if byteCount <= limit - usage.used { return .enough }
-            guard hasMore else { return .exhausted }
+            guard hasMore else { return scope.hasPausedSlots ? .afterEviction : .exhausted }
         }
         let used = usage.used
         let lowWater = partitions.withPartition(0) {
@@ -217,7 +217,13 @@ extension EmbeddedKeyspace {
     /// - Returns: False if nothing is left to evict.
     private func evict(toward goal: Int, in scope: EvictionScope) -> Bool {
         // Dropped keys go first, because nobody can read them.
-        if freeDropped() > 0 { return true }
+        for _ in 0..<4 {
+            guard freeDropped() > 0 else { return evictLive(toward: goal, in: scope) }
+        }
+        return true
+    }
+
+    private func evictLive(toward goal: Int, in scope: EvictionScope) -> Bool {
         var evictor = partitions.withPartition(0) { $0.memory.evictors.popLast() } ?? Evictor()
         let hasMore = evictor.step(toward: goal, of: self, in: scope)
         partitions.withPartition(0) { [evictor] in $0.memory.evictors.append(evictor) }
@@ -227,7 +233,7 @@ extension EmbeddedKeyspace {
     /// - Returns: The number of freed keys.
     private func freeDropped() -> Int {
         var count = 0
-        forEachPartition { count += $0.contents.freeDropped(32) }
+        forEachPartition { count += $0.contents.freeDropped(16) }
         return count
     }
 
@@ -276,7 +282,6 @@ extension EmbeddedKeyspace {
         guard let limit = arrivalLimit, let room = roomForArrivals() else { return true }
         guard byteCount <= room else { return false }
         while byteCount > limit - bytesUsed(), freeDropped() > 0 {}
-        if Mutant.arrivalsEvictNothing.isPlanted { return byteCount <= limit - bytesUsed() }
         // This also divides the memory, because keys that have arrived are in no share yet.
         var verdict = MemoryVerdict.afterEviction
         for _ in 0..<256 where verdict == .afterEviction {

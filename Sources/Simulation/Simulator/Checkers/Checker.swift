@@ -44,6 +44,8 @@ package protocol Checker: AnyObject {
         in world: World)
     /// The node has refused commands of a client for lack of memory.
     func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World)
+    /// The node has just evicted the key. Its partition is still held.
+    func evicted(_ key: [UInt8], by node: SimNode, in world: World)
     /// The node has answered the `GET` that came with a client's `WATCH`, or the transaction after
     /// it. ``executed(_:_:since:by:in:)`` follows.
     func watched(
@@ -94,6 +96,7 @@ extension Checker {
         in world: World
     ) {}
     package func refusedForMemory(_ commands: [[[UInt8]]], by node: SimNode, in world: World) {}
+    package func evicted(_ key: [UInt8], by node: SimNode, in world: World) {}
     package func watched(
         _ watch: ClientWatch, of client: Int, _ reply: [UInt8], by node: SimNode, in world: World
     ) {}

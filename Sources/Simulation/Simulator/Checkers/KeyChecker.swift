@@ -1,6 +1,7 @@
 import ClusterEngine
 import DataPath
 import EmberCluster
+import Keyspace
 import NodeDriver
 import RaftConsensus
 import ShardReplication
@@ -11,7 +12,8 @@ import SlotMigration
 /// W4: each reply is what one store would answer that has executed exactly the commands of this
 /// history, and those of the former ones up to the fork. F1: nobody serves an older history once
 /// another primary has begun. F3: a handover loses nothing. M1: nobody serves a slot as it was
-/// before a move, once its next shard has served it.
+/// before a move, once its next shard has served it. W9: a volatile policy evicts only keys that
+/// have an expiry time.
 final class KeyChecker: Checker {
     /// One primary's part of a shard's stream.
     private struct Origin: Hashable {
@@ -111,6 +113,22 @@ final class KeyChecker: Checker {
         if !contents.isEmpty || steps.contains(where: { !$0.isRead }) {
             parts[origin]?.end = max(end, place.offset)
         }
+    }
+
+    /// An eviction is a deletion at its place in the stream. No key may vanish without one.
+    func evicted(_ name: [UInt8], by node: SimNode, in world: World) {
+        guard let process = node.process, let place = process.replicator.store.place else { return }
+        let origin = Origin(shard: place.history.shard, since: place.history.since)
+        if parts[origin] == nil { parts[origin] = beginning(of: origin, process, at: world.time) }
+        let generations = process.published.routing.owned.generations
+        let key = Stay(key: name, arrival: stay(of: keySlot(name), by: generations))
+        let content = find(key, in: origin, upTo: place.offset)
+        if world.plan.workload.evictionPolicy.isVolatile, content != .unknown, content != .nothing,
+            content.expiry == nil
+        {
+            world.fail("W9", "n\(node.index) evicts \(Self.text(name)), which does not expire")
+        }
+        parts[origin]?.versions[key, default: []].append((place.offset, .nothing))
     }
 
     /// Compares the replies of one unit, which ends at this offset, with those of a correct store.

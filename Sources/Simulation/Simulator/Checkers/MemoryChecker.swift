@@ -1,10 +1,14 @@
+import ClusterEngine
+import ClusterService
+import DataPath
 import EmberCluster
 import Keyspace
 
 /// Compares each node's memory with its limit.
 ///
 /// W7: a node takes a write that fits, and refuses one that does not. M4: keys from another shard
-/// leave a tenth of the limit free.
+/// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in slots
+/// that it may write, and refuses no write while it could evict.
 final class MemoryChecker: Checker {
     /// A write may need more memory than its request has bytes: for tables, and for a value that
     /// grows. Each partition can be beyond its share by so much.
@@ -33,8 +37,31 @@ final class MemoryChecker: Checker {
         // Each word has a head on the wire, and a record in a transaction.
         let size = commands.joined().reduce(0) { $0 + $1.count + 64 }
         let free = (process.memoryLimit ?? .max) - process.keyspace.bytesUsed()
-        guard size <= free else { return }
+        if size > free { return checkCandidates(for: size, at: node, process, in: world) }
         world.fail("W7", "n\(node.index) refuses \(size) bytes, and has \(free) free")
+    }
+
+    private func checkCandidates(
+        for size: Int, at node: SimNode, _ process: SimProcess, in world: World
+    ) {
+        let (keyspace, policy) = (process.keyspace, world.plan.workload.evictionPolicy)
+        guard policy.evicts, size <= (process.memoryLimit ?? 0) - keyspace.memory().tables else {
+            return
+        }
+        let count = policy.isVolatile ? keyspace.expiringKeyCount() : keyspace.totalKeyCount()
+        guard count > 0 else { return }
+        world.fail("W8", "n\(node.index) refuses \(size) bytes, and could evict \(count) keys")
+    }
+
+    func evicted(_ key: [UInt8], by node: SimNode, in world: World) {
+        guard let process = node.process else { return }
+        let (slot, now) = (keySlot(key), node.clock.now(at: world.time))
+        // The I/O thread may be behind the routing that is published, and the data thread is not.
+        let gates = [process.gate, ServingGate(process.published.serving, at: now)]
+        if gates.contains(where: { $0.holdsLease(at: now) && $0.routing.isOwnedHere(slot) }) {
+            return
+        }
+        world.fail("W8", "n\(node.index) evicts in slot \(slot), which it may not write")
     }
 
     func dataStepped(_ node: SimNode, in world: World) {
@@ -44,7 +71,9 @@ final class MemoryChecker: Checker {
             .reduce(0) { $0 + keyspace.load(of: $1).memoryBytes }
         let before = arriving.updateValue(byteCount, forKey: node.index) ?? 0
         let used = keyspace.bytesUsed()
-        guard byteCount > before, used > limit - limit / 10 else { return }
+        let evicts = world.plan.workload.evictionPolicy.evicts
+        let allowed = evicts ? limit + Self.slack + keyspace.memory().snapshots : limit - limit / 10
+        guard byteCount > before, used > allowed else { return }
         world.fail("M4", "n\(node.index) takes keys of a move with \(used) bytes used of \(limit)")
     }
 }

@@ -33,6 +33,11 @@ final class WatchChecker: Checker {
         }
     }
 
+    func evicted(_ key: [UInt8], by node: SimNode, in world: World) {
+        writeCount += 1
+        lastWrites[key] = writeCount
+    }
+
     func watched(
         _ watch: ClientWatch, of client: Int, _ reply: [UInt8], by node: SimNode, in world: World
     ) {

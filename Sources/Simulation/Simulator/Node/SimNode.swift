@@ -165,6 +165,8 @@ package final class SimProcess {
     var lastWait: UInt64 = 0
     /// `--max-memory`, in bytes.
     var memoryLimit: Int?
+    /// Set by a command that must wait for eviction.
+    var isPostponed = false
     /// The last node that got slots of this one, and how many slots have gone in all.
     var lastTarget: NodeID?
     var movedSlotCount = 0
@@ -217,6 +219,7 @@ package final class SimProcess {
         if let room = plan.workload.memoryByteLimit {
             let limit = (keyspace.bytesUsed() + Int(seed % UInt64(room))) * 10 / 9
             memoryLimit = limit
+            keyspace.setEviction(EvictionSettings(policy: plan.workload.evictionPolicy))
             keyspace.limitMemory(to: limit)
         }
         keyDisk = try keep(keys)

@@ -29,10 +29,11 @@ private struct SimIOThread: CommandThread {
     let gate: ServingGate
     let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     let wallMilliseconds: Int64
+    let process: SimProcess
     var readsCopies: Bool { false }
     var isAsking: Bool { false }
 
-    func postpone() { preconditionFailure("the slots of these clients do not open") }
+    func postpone() { process.isPostponed = true }
 
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         preconditionFailure("\(id) in a transaction of a simulated client")
@@ -137,6 +138,10 @@ extension World {
         let slot = execute(request, at: node, process, into: &writer)
         if let call = request.openSlotCall, call.isPostponed {
             call.isPostponed = false
+            return postpone(request, at: node)
+        }
+        if process.isPostponed {
+            process.isPostponed = false
             return postpone(request, at: node)
         }
         if writer.isEmpty { return block(request, at: node, process) }
@@ -301,7 +306,7 @@ extension World {
     private func thread(of node: SimNode, _ process: SimProcess) -> SimIOThread {
         SimIOThread(
             gate: process.gate, keyspace: process.keyspace,
-            wallMilliseconds: node.clock.wallMilliseconds(at: time))
+            wallMilliseconds: node.clock.wallMilliseconds(at: time), process: process)
     }
 
     /// Executes the `WATCH` of a request, if it has one.
@@ -385,7 +390,10 @@ extension World {
         }
         for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
         let written = process.published.effects.writtenOffset
-        process.keyspace.execute(call, into: &reply)
+        if !process.keyspace.executeWithinShare(call, into: &reply) {
+            process.isPostponed = !process.gate.executeBeyondShare(
+                call, in: process.keyspace, into: &reply)
+        }
         guard reply.bytes.first != UInt8(ascii: "-") else { return slot }
         for checker in checkers { checker.served(slot, by: node, in: self) }
         if isSynchronous, process.published.effects.writtenOffset > written {

@@ -49,6 +49,7 @@ extension World {
             if isSynchronous { attachReplicas(to: process) }
             node.process = process
             observeBacklog(of: node, process)
+            observeEvictions(of: node, process)
             schedule(.thread(.expire), for: node, at: time)
             node.identity = stored.identity
             trace(.started, node, stored.boot.epoch) {

@@ -1,5 +1,5 @@
 // What the threads of a node do beside commands and links: they answer the watchdog's probes,
-// remove expired keys, and sometimes get stuck.
+// remove expired keys, evict, and sometimes get stuck.
 
 import ClusterEngine
 import DataPath
@@ -25,7 +25,10 @@ extension World {
         guard time > end else { return schedule(.thread(task), for: node, at: end + 1_000) }
         switch task {
         case .probe: process.engine.threadAnswered(thread)
-        case .expire: schedule(.thread(task), for: node, at: time + expireKeys(at: node, process))
+        case .expire:
+            evictExcess(at: node, process)
+            guard node.process === process else { return }
+            schedule(.thread(task), for: node, at: time + expireKeys(at: node, process))
         }
     }
 

@@ -3,6 +3,7 @@
 
 import DataPath
 import EmberCluster
+import Keyspace
 
 /// A connection on which a client has sent `WATCH`. Confined to the thread that runs the world.
 package final class ClientWatch {
@@ -114,7 +115,9 @@ extension DataClient {
         if random.chance(workload.largeValueShare) { return drawOnLargeValue(place) }
         if random.chance(workload.expiryShare) { return drawOnExpiry(place, "fleeting") }
         if random.chance(workload.multiKeyShare) { return drawOnSeveralKeys(place) }
-        if workload.memoryByteLimit != nil, random.chance(200) { return drawOnBallast(place) }
+        if workload.memoryByteLimit != nil, random.chance(200) {
+            return drawOnBallast(place, expires: workload.evictionPolicy.isVolatile)
+        }
         let value = nextValue()
         switch random.below(19) {
         case 0..<5: return drawRead(place, of: workload)
@@ -169,10 +172,13 @@ extension DataClient {
     }
 
     /// Values that fill a node's memory, and leave it again.
-    private func drawOnBallast(_ place: Int) -> Command {
+    private func drawOnBallast(_ place: Int, expires: Bool) -> Command {
         let name = "ballast\(random.below(3))"
         guard random.chance(700) else { return words("DEL", place, name) }
-        return words("SET", place, name) + [drawText(byteCount: 5_000 + random.below(45_000))]
+        let value = drawText(byteCount: 5_000 + random.below(45_000))
+        guard expires, random.chance(950) else { return words("SET", place, name) + [value] }
+        let lifetime = ["PX", "\(60_000 + drawLifetime())"].map { Array($0.utf8) }
+        return words("SET", place, name) + [value] + lifetime
     }
 
     /// Large in the stream, and nothing afterwards.

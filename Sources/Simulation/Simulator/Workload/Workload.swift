@@ -22,6 +22,8 @@ package struct Workload: Sendable {
     /// Each node has a memory limit that leaves up to so many bytes for keys from other shards.
     /// Clients write values that use it up. Nil: no limits.
     package var memoryByteLimit: Int?
+    /// What the nodes do at that limit.
+    var evictionPolicy = EvictionPolicy.noEviction
     /// Bytes per second of migrations with several slots. A slow copy meets many writes.
     package var migrationRate: UInt64?
     /// Whether slots with few keys change hands in large batches, as in the product. Otherwise a

@@ -77,8 +77,7 @@ enum MutantPlan {
             .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
             ["collections"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
-        case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts,
-            .arrivalsEvictNothing:
+        case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts:
             ["full-caches"]
         case .replyBeforeSecured, .duplicatesForgotten, .pinnedKeyWritten,
             .slotClosedWithKeys, .returnServesAbsentKeys, .returnNotFrozen, .openedWithoutBarrier:

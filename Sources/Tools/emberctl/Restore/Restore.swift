@@ -72,10 +72,13 @@ struct Restore: ParsableCommand {
         let message =
             "all keys were written, but the slots \(Format.slots(shortage.slots.documents)) lack "
             + "\(Format.count(shortage.keyCount, "key")) now"
-        // A cluster that takes a merge has clients, which may delete keys.
-        guard !merge else { return Terminal.note("\("warning:", .yellow) \(message)") }
+        let settings: ClusterConfigDocument? = try? client.get("/v1/cluster/config")
+        let evicts = (settings?.parameters?["maxmemory-policy"] ?? "noeviction") != "noeviction"
+        // A cluster that takes a merge has clients, which may delete keys. A cache evicts some.
+        guard !merge, !evicts else { return Terminal.note("\("warning:", .yellow) \(message)") }
         throw CommandError(
-            message, hint: "if no client has deleted them, run the command again with --merge")
+            message, hint: "if they were not deleted or evicted, run the command again with --merge"
+        )
     }
 
     private func report(_ operation: OperationDocument) throws {
