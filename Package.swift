@@ -220,7 +220,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "SecretHashing", "KeyBackup",
+            "SecretHashing", "KeyBackup", "Keyspace",
             "AccessControl",
         ]),
     Layer.server.target(
@@ -272,7 +272,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments",
-            "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing", "Keyspace",
+            "HTTPAdapter", "RESPAdapter", "KeyImport", "SecretHashing", "Keyspace", "RESPCodec",
         ]),
     Layer.server.tests(
         "NodeTests",

@@ -71,7 +71,7 @@ enum ImportRules {
         "HTTPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "HostSystem", "HTTPServer", "JSONCoding", "APIDocuments", "CStaticFiles", "KeyImport",
-            "Glibc", "SecretHashing", "KeyBackup",
+            "Glibc", "SecretHashing", "KeyBackup", "Keyspace",
             "Synchronization",
             "AccessControl",
         ],

@@ -3,6 +3,7 @@
 
 package import ClusterEngine
 package import EmberCluster
+package import Keyspace
 import RaftConsensus
 
 /// One function for each use case. It has no state of its own, so any task may call it.
@@ -19,6 +20,8 @@ package struct ClusterService: Sendable {
     package let imports: any KeyImports
     /// Sends the keys for backups. Nil for a node without a store.
     let exports: KeyExports?
+    /// For scans and hot keys. Nil for a node without a store.
+    let store: (any InspectedKeyspace & Sendable)?
     /// For whom the use cases are carried out.
     package private(set) var caller = Caller.node
     /// The audit records that wait for the log. All copies of a service share them.
@@ -29,7 +32,8 @@ package struct ClusterService: Sendable {
     package init(
         control: any ControlPlane, keys: any SlotKeys, replicas: any ShardReplicas = NoReplicas(),
         keyFiles: any KeyFiles = NoKeyFiles(), persistence: (any KeyPersistence)? = nil,
-        imports: any KeyImports = NoImports(), exports: KeyExports? = nil
+        imports: any KeyImports = NoImports(), exports: KeyExports? = nil,
+        store: (any InspectedKeyspace & Sendable)? = nil
     ) {
         self.control = control
         self.keys = keys
@@ -38,6 +42,7 @@ package struct ClusterService: Sendable {
         self.persistence = persistence
         self.imports = imports
         self.exports = exports
+        self.store = store
     }
 
     /// The same service, for a client. An adapter calls this for each request.

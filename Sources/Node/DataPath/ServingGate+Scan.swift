@@ -12,6 +12,7 @@ extension ServingGate {
     package func scan(
         _ scan: inout KeyScan, in keyspace: some InspectedKeyspace, _ body: (ScannedKey) -> Void
     ) -> ScanStop {
+        scan.topologyNumber = routing.owned.number
         while let slot = scan.cursor?.slot {
             let open = openRoute(slot)
             guard open != nil || admits(slot, isWrite: false) else {

@@ -52,7 +52,8 @@ struct Node: Service {
             control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
             replicas: replication, keyFiles: try directory.keyFiles(of: keyspace, log: log),
             persistence: try recoverKeys(for: replication, of: runtime),
-            imports: directory.imports(tls: tls, log: log), exports: KeyExports(keyspace))
+            imports: directory.imports(tls: tls, log: log), exports: KeyExports(keyspace),
+            store: keyspace)
         service.audit.observe { [log] in log.audit($0) }
         let resp = try await ports.wait {
             try await RESPServer.start(

@@ -30,7 +30,6 @@ struct Emberctl: ParsableCommand {
             ProblemsCommand.self,
             WaitCommand.self,
             EventsCommand.self,
-            KeyCommand.self,
             DebugCommand.self,
         ]
     }
@@ -50,10 +49,10 @@ struct Emberctl: ParsableCommand {
         ]
     }
 
-    /// Commands that copy keys in or out.
+    /// Commands that work on keys, or copy them in or out.
     private static var data: [any ParsableCommand.Type] {
         [
-            ImportCommand.self, Backup.self, Restore.self,
+            KeysCommand.self, ImportCommand.self, Backup.self, Restore.self,
         ]
     }
 

@@ -69,7 +69,7 @@ extension RunningAPI {
                 ["/v1/users", "/v1/tokens", "/v1/audit"].contains(where: operation.path.hasPrefix)
                 || [
                     "getSnapshot", "restoreCluster", "startImport", "uploadImportData",
-                    "restoreUsers", "listSlotKeys",
+                    "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
                     "removeSetAside", "listNodeLogs", "getShardRDB",
                 ]
                 .contains(operation.id)

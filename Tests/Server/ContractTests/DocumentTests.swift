@@ -11,6 +11,7 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "ShardReplication": ShardReplicationDocument.self,
     "ShardComparison": ShardComparisonDocument.self,
     "SlotList": SlotListDocument.self, "Slot": SlotDocument.self,
+    "KeyList": KeyListDocument.self, "HotKeys": HotKeysDocument.self,
     "SlotKeyList": SlotKeyListDocument.self, "KeySlot": KeySlotDocument.self,
     "AssignedSlots": AssignedSlotsDocument.self, "Raft": RaftDocument.self,
     "Leader": LeaderDocument.self, "Snapshot": SnapshotDocument.self,

@@ -19,7 +19,10 @@ package struct ScannedKey {
     let now: Int64
 
     package var name: UnsafeRawBufferPointer { entry.key }
+    package var slot: HashSlot { HashSlot(Int(entry.slot))! }
     package var type: ValueType { entry.type }
+    /// In milliseconds; nil if the key does not expire.
+    package var timeToLive: Int64? { expiry.map { $0 &- now } }
     /// The bytes of a string, and the elements of any other value.
     package var length: Int { entry.length(now: now) }
     /// Of key and value.
@@ -71,6 +74,9 @@ package struct KeyScan {
     package private(set) var cursor: ScanCursor?
     /// The rest of the budget.
     package private(set) var budget: Budget
+    /// ``OwnedSlots/number`` of the caller's routing. A store that follows a later topology makes
+    /// the scan wait, because a slot may have been opened and drained since.
+    package var topologyNumber = UInt64.max
     private let lastSlot: Int
     fileprivate let now: Int64
     private var matcher = GlobMatcher()
@@ -94,8 +100,7 @@ package struct KeyScan {
         }
     }
 
-    /// Goes on with the next slot.
-    package mutating func endSlot() {
+    private mutating func endSlot() {
         if let cursor { move(toSlot: cursor.slot.index + 1) }
     }
 
@@ -164,7 +169,7 @@ extension StorePartition {
         let rules = openSlots[cursor.slot]
         // The data thread or the caller is about to hear of another entry.
         guard role.isOfPrimary, keeping.isServed(layout.place(of: cursor.slot)),
-            rules?.opening == opening
+            rules?.opening == opening, keeping.topology?.owned.number ?? 0 <= scan.topologyNumber
         else { return .wait }
         var part = SlotPart.whole
         if let rules {

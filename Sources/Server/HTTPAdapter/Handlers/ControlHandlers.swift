@@ -41,6 +41,7 @@ struct ControlHandlers: Sendable {
         addSetAside(to: &router)
         addBackups(to: &router)
         addStatistics(to: &router)
+        addKeys(to: &router)
         addUsers(to: &router)
         addTokens(to: &router)
         addProbes(to: &router)

@@ -7,6 +7,7 @@ import ClusterService
 import EmberCluster
 import HTTPServer
 import HostSystem
+import JSONCoding
 import Synchronization
 
 /// Both ends of forwarding. The node that the client has called checks the credentials. The other
@@ -79,6 +80,18 @@ final class Forwarder: Sendable {
         case .silent: throw Problem(needing: node, "does not answer at \(bus)")
         case .olderRelease: throw Problem(needingNewer: node)
         }
+    }
+
+    /// Calls what the other node has offered to nodes alone; nil if it does not answer.
+    func ask(
+        _ node: NodeID, _ id: String, _ query: [String: [UInt8]] = [:], within timeout: Duration
+    ) async -> HTTPResponse? {
+        guard let requestID = RequestID(id) else { return nil }
+        let request = HTTPRequest(
+            method: .get, path: "", parameters: [:],
+            queryItems: query.map { HTTPRequest.QueryItem(name: $0.key, value: $0.value) },
+            requestID: requestID)
+        return try? await forward(request, as: id, to: node, within: timeout)
     }
 
     // MARK: Answering
@@ -210,6 +223,13 @@ extension ForwardedReply {
 }
 
 extension HTTPResponse {
+    /// The body of another node's reply; nil unless that has succeeded.
+    func document<Document: Decodable>(_ type: Document.Type) -> Document? {
+        guard status == 200, let body = body?.array else { return nil }
+        return try? JSONReader.read(
+            type, from: body, sizeLimit: body.count, unknownFields: .ignored)
+    }
+
     fileprivate init(_ reply: ForwardedReply) {
         self.init(status: reply.status, body: reply.body.isEmpty ? nil : ByteBlock(reply.body))
         for field in reply.headers.map(\.pair) {

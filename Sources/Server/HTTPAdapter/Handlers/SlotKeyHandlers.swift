@@ -5,7 +5,6 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HTTPServer
-import JSONCoding
 
 extension ControlHandlers {
     func listSlotKeys(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
@@ -81,11 +80,9 @@ extension SlotStatisticsDocument {
 
 extension SlotKeyDocument {
     fileprivate init(_ bytes: [UInt8], _ value: ValueDescription) {
-        // NUL is valid UTF-8, but no string of C and few JSON parsers survive it.
-        let text = bytes.contains(0) ? nil : String(validating: bytes, as: UTF8.self)
+        let name = KeyNameDocument(bytes)
         self.init(
-            key: text ?? Base64.string(bytes),
-            encoding: (text == nil ? Encoding.base64 : .text).rawValue, type: value.type,
-            length: value.length, memory_bytes: value.memoryBytes)
+            key: name.key, encoding: name.encoding, type: value.type, length: value.length,
+            memory_bytes: value.memoryBytes)
     }
 }

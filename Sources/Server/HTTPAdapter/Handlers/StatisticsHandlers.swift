@@ -7,8 +7,6 @@ import ClusterService
 import EmberCluster
 import GossipProtocol
 import HTTPServer
-import HostSystem
-import JSONCoding
 
 /// The numbers of a node that this target cannot read by itself.
 package struct NodeUsage: Sendable {
@@ -94,13 +92,8 @@ extension ControlHandlers {
 
     private func fetchUsage(of node: NodeID, in view: ClusterView) async -> NodeUsageDocument? {
         guard node != view.selfID else { return ownUsage(in: view) }
-        guard view.health(of: node).isPresent, let id = RequestID(Self.usageReport) else {
-            return nil
-        }
-        let response = try? await forwarder.forward(
-            HTTPRequest(method: .get, path: "", parameters: [:], requestID: id),
-            as: Self.usageReport, to: node, within: .seconds(1))
-        guard response?.status == 200, let body = response?.body?.array else { return nil }
-        return try? JSONReader.read(NodeUsageDocument.self, from: body, unknownFields: .ignored)
+        guard view.health(of: node).isPresent else { return nil }
+        return await forwarder.ask(node, Self.usageReport, within: .seconds(1))?
+            .document(NodeUsageDocument.self)
     }
 }

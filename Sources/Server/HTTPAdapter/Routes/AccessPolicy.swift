@@ -18,7 +18,8 @@ enum AccessRequirement: Hashable, Sendable {
     private static let adminOperations: Set = [
         "listUsers", "getUser", "setUser", "updateUser", "deleteUser", "listTokens", "getToken",
         "createToken", "deleteToken", "listAuditRecords", "getSnapshot", "restoreCluster",
-        "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "removeSetAside",
+        "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
+        "removeSetAside",
         "listNodeLogs", "getShardRDB",
     ]
 

@@ -6,7 +6,7 @@ import HTTPServer
 
 /// The place of an item in its list. No two items of a list may have the same.
 struct PageKey: Comparable, Sendable {
-    fileprivate let bytes: [UInt8]
+    let bytes: [UInt8]
 
     init(_ text: String) { bytes = Array(text.utf8) }
 

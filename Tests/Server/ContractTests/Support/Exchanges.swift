@@ -286,6 +286,8 @@ enum Exchanges {
         Exchange("listSlotKeys", 504, .get("/v1/slots/5461/keys")),
         Exchange("listSlotStatistics", 404, .get("/v1/slots/stats?node_id=\(unknown)")),
         Exchange("listSlotKeys", 409, .get("/v1/slots/16383/keys")),
+        Exchange("listKeys", 200, .get("/v1/keys?page_size=2&pattern=*&type=string")),
+        Exchange("getHotKeys", 200, .get("/v1/keys/hot?window=10ms")),
         Exchange("getKeySlot", 200, .get("/v1/keyslot?key=bar")),
         Exchange("getKeySlot", 200, .get("/v1/keyslot?key=%FF%00")),
         Exchange(

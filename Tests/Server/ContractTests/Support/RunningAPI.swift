@@ -30,7 +30,7 @@ struct RunningAPI: Sendable {
         let service = ClusterService(
             control: cluster, keys: StubKeys(), replicas: StubReplicas(),
             persistence: persistence, imports: imports ?? uploads,
-            exports: KeyExports(StubStore()))
+            exports: KeyExports(StubStore()), store: StubInspection())
         var settings = ControlAPI.Settings(about: about)
         (settings.allowedHosts, settings.ownHosts) = (["Ember.example"], ["node-1.internal"])
         settings.hasPublicMetrics = hasPublicMetrics

@@ -1,6 +1,7 @@
 import EmberCluster
 import Keyspace
 import RESPAdapter
+import RESPCodec
 import Synchronization
 
 /// A store without keys. It is made when a backup first needs it, because few tests do.
@@ -24,4 +25,33 @@ final class StubStore: RDBSource, Sendable {
     }
 
     func cancel(_ reader: inout RDBSlotReader) { keyspace.cancel(&reader) }
+}
+
+/// Ten strings in slot 866. All tests share them, so the store follows no topology.
+struct StubInspection: InspectedKeyspace, Sendable {
+    private static let keyspace = {
+        let keyspace = NodeKeyspace(LockedPartitions(seed: HashSeed(low: 1, high: 2)))
+        var reply = ReplyWriter(capacity: 64)
+        for number in 0..<10 {
+            withCommandFrame(["SET", "{hello}\(number)", "v"].map { Array($0.utf8) }) {
+                guard let set = CommandTable.standard.command(named: $0[0]) else { return }
+                keyspace.execute(KeyspaceCall(set, $0, slot: keySlot($0[1]), now: 0), into: &reply)
+            }
+        }
+        return keyspace
+    }()
+
+    func follow(_ owned: OwnedSlots, at now: Instant) {}
+
+    func advance(
+        _ scan: inout KeyScan, opening: Revision?, _ body: (ScannedKey) -> Void
+    ) -> ScanStop? {
+        Self.keyspace.advance(&scan, opening: opening, body)
+    }
+
+    func beginSampling(_ id: UInt64) -> Bool { Self.keyspace.beginSampling(id) }
+
+    func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
+        Self.keyspace.endSampling(id, limit: limit)
+    }
 }

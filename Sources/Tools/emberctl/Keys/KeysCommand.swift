@@ -1,0 +1,38 @@
+import APIDocuments
+import ArgumentParser
+import JSONCoding
+
+struct KeysCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "keys", abstract: "Works on the keys of the whole cluster.",
+        subcommands: [
+            KeysList.self, KeysWhere.self, KeysHot.self,
+        ], aliases: ["key"])
+}
+
+extension Format {
+    /// `3 fields`, `12 bytes`.
+    static func length(_ length: Int, of type: String) -> String {
+        let units = ["string": "byte", "hash": "field", "set": "member", "zset": "member"]
+        return count(length, units[type] ?? "item")
+    }
+
+    /// `12.5%`.
+    static func share(_ part: Double, of whole: Double) -> String {
+        let tenths = whole > 0 ? Int((min(max(part / whole, 0), 1) * 1_000).rounded()) : 0
+        return "\(tenths / 10).\(tenths % 10)%"
+    }
+}
+
+extension KeyNameDocument {
+    /// The name for a terminal. One that is no text has `\xff` for its other bytes.
+    var text: StyledText {
+        let bytes = encoding == SlotKeyDocument.Encoding.base64.rawValue ? Base64.bytes(key) : nil
+        let escaped = bytes?.map { byte in
+            (0x20..<0x7F).contains(byte) && byte != UInt8(ascii: "\\")
+                ? String(Unicode.Scalar(byte))
+                : "\\x" + Format.padded(String(byte, radix: 16), to: 2, with: "0")
+        }
+        return "\(escaped?.joined() ?? key)\(is_truncated ? "…" : "", .dim)"
+    }
+}

@@ -1,0 +1,51 @@
+import APIDocuments
+import ArgumentParser
+
+struct KeysHot: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "hot", abstract: "Measures which keys clients use most.",
+        discussion: """
+            All nodes sample the commands of their clients for a moment. That works under every \
+            eviction policy. It needs the role admin.
+            """)
+
+    @Option(help: ArgumentHelp("How long to measure, up to 60s.", valueName: "duration"))
+    var window = TimeSpan(.seconds(2))
+    @Option(help: ArgumentHelp("The number of keys, up to 100.", valueName: "number")) var top = 20
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let client = try options.client()
+        let query = ["window": "\(window.duration.milliseconds)ms", "top_count": "\(top)"]
+        var request = APIRequest("GET", "/v1/keys/hot", query: query)
+        request.timeout += window.duration
+        let hot: HotKeysDocument = try client.send(request).decode()
+        try options.output.print(hot) { Self.lines(of: hot) }
+        guard !hot.unreported_node_ids.isEmpty else { return }
+        let topology = try client.topology()
+        let names = hot.unreported_node_ids.map { topology.name(ofNode: $0) }
+        Terminal.note("\("warning:", .yellow) not measured: \(names.joined(separator: ", "))")
+    }
+
+    private static func lines(of hot: HotKeysDocument) -> [StyledText] {
+        let window = Format.duration(.milliseconds(hot.window_ms))
+        guard !hot.keys.isEmpty else { return ["No client has used a key in \(window)."] }
+        let numbers = ["READS/S", "WRITES/S", "SHARE", "SLOT"]
+        var table = Table(numbers + ["KEY"], rightAligned: Set(numbers))
+        for key in hot.keys {
+            let (reads, writes) = (key.reads_per_second, key.writes_per_second)
+            table.add([
+                "\(rate(reads))", "\(rate(writes))",
+                "\(Format.share(reads + writes, of: hot.commands_per_second))", "\(key.slot)",
+                key.name.text,
+            ])
+        }
+        let total = rate(hot.commands_per_second)
+        return table.lines + ["", "\(total) commands on keys per second, over \(window)."]
+    }
+
+    private static func rate(_ perSecond: Double) -> String {
+        perSecond > 0 && perSecond < 1
+            ? "<1" : Format.count(Int(exactly: perSecond.rounded()) ?? .max)
+    }
+}

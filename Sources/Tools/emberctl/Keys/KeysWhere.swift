@@ -1,0 +1,87 @@
+import APIDocuments
+import ArgumentParser
+
+struct KeysWhere: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "where",
+        abstract: "Shows the slot of a key, the nodes that have it, and its type and size.",
+        discussion: """
+            The key need not exist. Put -- before one that begins with a dash. Only an admin \
+            sees the type and the size.
+            """)
+
+    @Argument(help: "The key's name.") var key: String
+    @Flag(help: "The name is in hexadecimal, for a key that is not text.") var hex = false
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let query = "?key=" + APIRequest.escape(bytes: try bytes())
+        let client = try options.client()
+        let place: KeySlotDocument = try client.get("/v1/keyslot" + query)
+        // The place is shown also to a viewer, and while the primary is down.
+        var request = APIRequest("GET", "/v1/slots/\(place.slot)/keys" + query)
+        request.isRetried = false
+        let found = (try? client.send(request).decode(SlotKeyListDocument.self))?.keys
+        try options.output.print(Report(place: place, value: found?.first)) {
+            Table.fields(
+                Self.fields(of: place, in: try client.topology())
+                    + (found.map { Self.fields(of: $0.first) } ?? []))
+        }
+    }
+
+    /// The fields of the place, and those of the value if they are known.
+    private struct Report: Encodable {
+        private enum CodingKeys: CodingKey { case type, length, memory_bytes }
+
+        let place: KeySlotDocument
+        let value: SlotKeyDocument?
+
+        func encode(to encoder: any Encoder) throws {
+            try place.encode(to: encoder)
+            var fields = encoder.container(keyedBy: CodingKeys.self)
+            try fields.encodeIfPresent(value?.type, forKey: .type)
+            try fields.encodeIfPresent(value?.length, forKey: .length)
+            try fields.encodeIfPresent(value?.memory_bytes, forKey: .memory_bytes)
+        }
+    }
+
+    private typealias Fields = [(name: String, value: StyledText)]
+
+    private static func fields(of value: SlotKeyDocument?) -> Fields {
+        guard let value else { return [("Type", "none; the key does not exist")] }
+        let length = Format.length(value.length, of: value.type)
+        return [
+            ("Type", "\(value.type)"),
+            ("Size", "\(length), \(Format.bytes(value.memory_bytes)) of memory"),
+        ]
+    }
+
+    private func bytes() throws -> [UInt8] {
+        guard hex else { return Array(key.utf8) }
+        let digits = key.compactMap(\.hexDigitValue)
+        guard digits.count == key.utf8.count, digits.count.isMultiple(of: 2) else {
+            throw CommandError(
+                "--hex needs two hexadecimal digits for each byte", status: .usage)
+        }
+        return stride(from: 0, to: digits.count, by: 2).map {
+            UInt8(digits[$0] * 16 + digits[$0 + 1])
+        }
+    }
+
+    private static func fields(
+        of place: KeySlotDocument, in topology: TopologyDocument
+    ) -> Fields {
+        func node(_ id: String) -> StyledText {
+            let health = topology.node(withID: id)?.health ?? "gone"
+            let remark = health == "alive" ? "" : " (\(health))"
+            return "\(topology.name(ofNode: id))\(remark, .red)"
+        }
+        var fields: Fields = [("Slot", "\(place.slot)")]
+        guard let shard = place.shard_id.flatMap({ topology.shard(withID: $0) }) else {
+            return fields + [("Shard", "\("none has this slot", .red)")]
+        }
+        fields += [("Shard", "\(Format.id(shard.id))"), ("Primary", node(shard.primary_id))]
+        for id in shard.replica_ids { fields.append(("Replica", node(id))) }
+        return fields
+    }
+}
