@@ -47,6 +47,16 @@ import TransportSecurity
         return try Tool(["redis-cli"] + server + shown + ["PING"]).finish().text
     }
 
+    @Test func `a subscriber gets its messages`() async throws {
+        let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
+        try await withTLSNode(settings) { node, _ in
+            let (subscriber, publisher) = (try await connect(node), try await node.client())
+            try await subscriber.run("SUBSCRIBE a")
+            try await publisher.expectInline("PUBLISH a x", is: ":1\r\n")
+            try await subscriber.expectReply(is: subscriber.request(["message", "a", "x"]))
+        }
+    }
+
     @Test func `a blocked client is served, and is not popped for when it has gone`() async throws {
         let settings = TLSSettings(showing: try authority.issue("node"), trusting: authority.file)
         try await withTLSNode(settings) { node, _ in

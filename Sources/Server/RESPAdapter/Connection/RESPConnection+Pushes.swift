@@ -21,7 +21,8 @@ extension RESPConnection {
         guard let context = state.pointee.context else { return }
         writePushes(context)
         endTurn()
-        if state.pointee.context != nil { limitUnreadPushes(context) }
+        guard state.pointee.context != nil, state.pointee.phase != .closing else { return }
+        limitUnreadPushes(context)
     }
 
     /// Hands the pushes to NIO, or holds them behind held replies.

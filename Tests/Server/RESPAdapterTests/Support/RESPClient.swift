@@ -133,6 +133,9 @@ final class RESPClient: Sendable {
         return String(decoding: bytes, as: UTF8.self)
     }
 
+    /// Bytes that have arrived, and that no call has returned yet.
+    var unreadByteCount: Int { inbox.count }
+
     /// Returns when the condition holds, which is checked between round trips.
     func wait(until isSo: () -> Bool) async throws {
         let deadline = ContinuousClock.now.advanced(by: .seconds(60))
@@ -176,6 +179,8 @@ private final class Inbox: Sendable {
                 + (state.isClosed ? " (closed)" : "")
         }
     }
+
+    var count: Int { state.withLock { $0.bytes.count - $0.start } }
 
     func append(_ bytes: ByteBufferView) {
         wake { $0.bytes += bytes }

@@ -1,0 +1,229 @@
+import ClusterService
+import DataPath
+import EmberCluster
+import RESPAdapter
+import Testing
+
+/// Pub/Sub on one node. The replies are those of Redis 7.0.15.
+@Suite struct PubSubTests {
+    /// An array or a push. Numbers are integers, and `nil` is the null of RESP2.
+    private func frame(_ line: String, as marker: String = "*") -> String {
+        let words = line.split(separator: " ").map { word in
+            word == "nil"
+                ? "$-1\r\n" : Int(word) != nil ? ":\(word)\r\n" : "$\(word.count)\r\n\(word)\r\n"
+        }
+        return "\(marker)\(words.count)\r\n" + words.joined()
+    }
+
+    private func expect(
+        _ client: RESPClient, as marker: String = "*", _ lines: String...,
+        sourceLocation: SourceLocation = #_sourceLocation
+    ) async throws {
+        for line in lines {
+            try await client.expectReply(
+                is: frame(line, as: marker), sourceLocation: sourceLocation)
+        }
+    }
+
+    // MARK: Commands
+
+    @Test func `channels and patterns get their messages, also on other threads`() async throws {
+        try await withNode(configure: { $0.threads = 2 }) { node, client in
+            let subscriber = try await node.client()
+            try await subscriber.send("SUBSCRIBE a b a\r\nPSUBSCRIBE a*\r\n")
+            try await expect(
+                subscriber, "subscribe a 1", "subscribe b 2", "subscribe a 2", "psubscribe a* 3")
+            try await client.expectInline("PUBLISH a x", is: ":2\r\n")
+            try await client.expectInline("PUBLISH c y", is: ":0\r\n")
+            try await client.expectInline("SPUBLISH a z", is: ":0\r\n")
+            try await client.expectInline("PUBSUB NUMSUB a c", is: frame("a 1 c 0"))
+            try await client.expectInline("PUBSUB CHANNELS b*", is: frame("b"))
+            try await client.expectInline("PUBSUB NUMPAT", is: ":1\r\n")
+            try await client.expectInline("INFO stats", shows: "pubsub_channels:2\r\n")
+            try await client.expectInline(
+                "CLIENT LIST TYPE pubsub", shows: "flags=P db=0 sub=2 psub=1 ssub=0")
+            try await subscriber.send("UNSUBSCRIBE\r\nUNSUBSCRIBE\r\nPUNSUBSCRIBE x a*\r\n")
+            try await expect(
+                subscriber, "message a x", "pmessage a* a x", "unsubscribe a 2", "unsubscribe b 1",
+                "unsubscribe nil 1", "punsubscribe x 1", "punsubscribe a* 0")
+            try await subscriber.expectInline("GET k", is: "$-1\r\n")
+            try await client.expectInline("PUBSUB CHANNELS", is: "*0\r\n")
+        }
+    }
+
+    @Test func `a subscriber of RESP2 may send few commands, until RESET`() async throws {
+        try await withNode { node, client in
+            try await client.expectInline("SSUBSCRIBE a", is: frame("ssubscribe a 1"))
+            try await client.expectInline("GET k", begins: "-ERR Can't execute 'get': only (P|S)")
+            try await client.expectInline("PING", is: "*2\r\n$4\r\npong\r\n$0\r\n\r\n")
+            try await client.expectInline("PING x", is: frame("pong x"))
+            try await client.expectInline("RESET", is: "+RESET\r\n")
+            try await client.expectInline("SPUBLISH a x", is: ":0\r\n")
+            #expect(node.server.subscribers == 0)
+        }
+    }
+
+    @Test func `RESP3 mixes pushes with replies, and CLIENT REPLY drops no push`() async throws {
+        try await withNode { _, client in
+            let large = String(repeating: "x", count: 2_000)
+            try await client.run("HELLO 3")
+            try await client.send("CLIENT REPLY OFF\r\nSUBSCRIBE a\r\nPUBLISH a x\r\n")
+            try await client.send("PUBLISH a \(large)\r\nPUBLISH a y\r\nUNSUBSCRIBE a\r\n")
+            try await expect(
+                client, as: ">", "subscribe a 1", "message a x", "message a \(large)",
+                "message a y", "unsubscribe a 0")
+            try await client.expectInline("CLIENT REPLY ON", is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a message never lies inside the reply of a transaction`() async throws {
+        try await withNode { _, client in
+            try await client.run("MULTI", "SUBSCRIBE a", "PUBLISH a x", "SSUBSCRIBE a")
+            try await client.expectInline(
+                "EXEC",
+                is: "*3\r\n" + frame("subscribe a 1")
+                    + ":1\r\n-ERR SSUBSCRIBE isn't allowed for a DENY BLOCKING client\r\n")
+            try await expect(client, "message a x")
+        }
+    }
+
+    @Test func `a subscriber can be killed by its type, and leaves nothing`() async throws {
+        try await withNode { node, client in
+            let subscriber = try await node.client()
+            try await subscriber.run("PSUBSCRIBE *")
+            try await client.expectInline("CLIENT KILL TYPE normal", is: ":0\r\n")
+            try await client.expectInline("CLIENT KILL TYPE pubsub", is: ":1\r\n")
+            try await client.wait { node.server.subscribers == 0 }
+            try await client.expectInline("PUBLISH a x", is: ":0\r\n")
+        }
+    }
+
+    @Test func `a pause of writes holds PUBLISH back`() async throws {
+        try await withNode { node, client in
+            let publisher = try await node.client()
+            try await client.run("CLIENT PAUSE 600000 WRITE")
+            try await publisher.send("PUBLISH a x\r\n")
+            try await client.wait { node.server.blockedConnections == 1 }
+            try await client.run("CLIENT UNPAUSE")
+            try await publisher.expectReply(is: ":0\r\n")
+        }
+    }
+
+    // MARK: Slots
+
+    @Test func `sharded channels follow their slot`() async throws {
+        var fixture = ClusterFixture()
+        (fixture.selfID, fixture.selfAddress) = (ClusterFixture.replica, ClusterFixture.address(3))
+        try await withNode(fixture) { node, client in
+            // The slots of `bar`, `b` and `c` are 5061, 3300 and 7365.
+            try await client.expectInline("SSUBSCRIBE c", is: "-MOVED 7365 127.0.0.1:7002\r\n")
+            try await client.expectInline("SPUBLISH c x", is: "-MOVED 7365 127.0.0.1:7002\r\n")
+            try await client.expectInline("SSUBSCRIBE b bar", begins: "-CROSSSLOT")
+            try await client.run("SSUBSCRIBE bar", "SSUBSCRIBE b")
+            let publisher = try await node.client()
+            try await publisher.expectInline("SPUBLISH bar x", is: ":1\r\n")
+            fixture.slots[0] = (ClusterFixture.first, 0, 5_000)
+            fixture.slots[1] = (ClusterFixture.second, 5_001, 10_922)
+            fixture.revision += 1
+            node.publish(fixture)
+            try await expect(client, "smessage bar x", "sunsubscribe bar 1")
+            try await publisher.expectInline("PUBSUB SHARDCHANNELS", is: frame("b"))
+        }
+    }
+
+    // MARK: Waits
+
+    @Test func `a confirmation waits for the other nodes, and messages behind it`() async throws {
+        try await withNode { node, client in
+            let relay = node.control.published.serving.messages
+            relay.follow([MessagePeer(ClusterFixture.second)])
+            let subscriber = try await node.client()
+            try await subscriber.send("SUBSCRIBE a\r\nPING x\r\n")
+            try await client.wait { node.server.subscribers == 1 }
+            try await client.expectInline("PUBLISH a y", is: ":1\r\n")
+            try await client.run("PING")
+            #expect(subscriber.unreadByteCount == 0)
+            _ = relay.poll(at: .distantFuture) { _ in false }
+            try await expect(subscriber, "subscribe a 1", "pong x", "message a y")
+        }
+    }
+
+    @Test func `a message stays behind a reply that waits for replicas`() async throws {
+        try await withNode { node, client in
+            let (subscriber, effects) = (try await node.client(), node.control.published.effects)
+            try await subscriber.run("HELLO 3", "SUBSCRIBE a")
+            effects.release(through: 0)
+            effects.write(through: 1)
+            try await subscriber.send("SET k v\r\n")
+            try await client.wait { node.server.heldBytes == 5 }
+            try await client.expectInline("PUBLISH a x", is: ":1\r\n")
+            try await client.wait { node.server.heldBytes > 5 }
+            effects.release(through: 1)
+            try await subscriber.expectReply(is: "+OK\r\n")
+            try await expect(subscriber, as: ">", "message a x")
+        }
+    }
+
+    // MARK: Limits
+
+    @Test func `a subscriber that does not read is cut off, and others are not`() async throws {
+        try await withNode { node, client in
+            let name = "client-output-buffer-limit"
+            try await client.expect("CONFIG", "SET", name, "pubsub 1mb 0 0", is: "+OK\r\n")
+            try await client.expect("CONFIG", "GET", name, shows: " pubsub 1048576 0 0")
+            let (slow, fast) = (try await node.client(reads: false), try await node.client())
+            try await slow.send("SUBSCRIBE a\r\n")
+            try await fast.run("SUBSCRIBE a")
+            try await client.wait { node.server.subscribers == 2 }
+            let payload = String(repeating: "x", count: 400_000)
+            for _ in 0..<200 where node.server.subscribers == 2 {
+                try await client.expect("PUBLISH", "a", payload, begins: ":")
+                #expect(try await fast.reply().utf8.count > 400_000)
+            }
+            #expect(node.server.slowSubscribers == 1)
+            try await fast.expectInline("PING x", is: frame("pong x"))
+        }
+    }
+
+    @Test func `messages of one transaction cannot pile up beyond the limit`() async throws {
+        try await withNode { node, client in
+            try await client.run("CONFIG SET client-output-buffer-limit \"pubsub 20kb 0 0\"")
+            let subscriber = try await node.client()
+            try await subscriber.run("SUBSCRIBE a")
+            try await client.run("MULTI")
+            for _ in 0..<50 {
+                try await client.run("PUBLISH a " + String(repeating: "x", count: 900))
+            }
+            try await client.run("EXEC")
+            try await subscriber.waitForClose()
+            #expect(subscriber.unreadByteCount == 0)
+        }
+    }
+
+    @Test func `a name that is too long refuses the whole request`() async throws {
+        try await withNode { _, client in
+            let long = String(repeating: "x", count: 65_537)
+            try await client.expect("SUBSCRIBE", "a", long, begins: "-ERR a channel or pattern")
+            try await client.expect("PUBLISH", long, "x", is: ":0\r\n")
+            try await client.expectInline("PUBLISH a x", is: ":0\r\n")
+        }
+    }
+
+    @Test func `rules limit channels, and a subscriber that loses one is closed`() async throws {
+        try await SecuredCluster.run { cluster, admin in
+            try await admin.setUser("app", "+@pubsub &a* &b")
+            let (first, second) = (
+                try await cluster.client(of: "app"), try await cluster.client(of: "app")
+            )
+            for line in ["SUBSCRIBE b c", "PSUBSCRIBE ab*", "SSUBSCRIBE c", "PUBLISH c x"] {
+                try await first.expectInline(line, begins: "-NOPERM")
+            }
+            try await first.run("SSUBSCRIBE b")
+            try await second.run("PSUBSCRIBE a*")
+            try await admin.expectInline("ACL SETUSER app resetchannels &a*", is: "+OK\r\n")
+            try await first.waitForClose()
+            try await admin.expectInline("PUBLISH ab x", is: ":1\r\n")
+            try await expect(second, "pmessage a* ab x")
+        }
+    }
+}
