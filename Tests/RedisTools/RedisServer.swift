@@ -48,6 +48,8 @@ package final class RedisServer {
         if isCluster {
             process.arguments! += ["--cluster-enabled", "yes", "--cluster-port", "\(busPort)"]
         }
+        // The allocator's thread spins when the clock stands still.
+        if clock != nil { process.arguments! += ["--jemalloc-bg-thread", "no"] }
         process.arguments! += options
         process.standardOutput = output
         process.standardError = output

@@ -1,10 +1,10 @@
-/// How two replies may differ although both servers are right. Errors never may.
+/// How two replies may differ although both servers are right.
 struct AllowedDifference: Sendable {
     /// Names of commands; a subcommand is `object|encoding`.
     let commands: String
     let agree: @Sendable (Request, Reply, Reply) -> Bool
 
-    /// With ``isLeftOut(_:)`` this is the whole list. Each row says why.
+    /// With the three functions below, this is the whole list. Each row says why.
     private static let all: [AllowedDifference] = [
         // The order is that of a hash table.
         .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
@@ -29,7 +29,7 @@ struct AllowedDifference: Sendable {
             let stride = hasPairs ? 2 : 1
             let found = [one, other].map { $0.elements[1].sorted(stride: stride) }
             return request.name == "zscan"
-                ? found[0].withoutNegativeZeros == found[1].withoutNegativeZeros
+                ? found[0].withPlainScores == found[1].withPlainScores
                 : found[0] == found[1]
         },
         // They count expired keys until the server removes them in the background.
@@ -50,16 +50,44 @@ struct AllowedDifference: Sendable {
         },
     ]
 
-    /// Requests that are not compared, because a node refuses them and Redis does not.
+    /// Requests that are not compared, because Redis answers them by accident.
     static func isLeftOut(_ request: Request) -> Bool {
         switch request.name {
         // Redis lets the expiry time overflow, and answers OK without a key.
         case "restore", "restore-asking": Int64(request.word(2)) ?? 0 > .max - 1 << 44
-        // Redis takes a negative cursor as a huge one.
-        case "scan": request.word(1).hasPrefix("-")
-        case "sscan", "hscan", "zscan": request.word(2).hasPrefix("-")
+        // Redis 7.0 takes a cursor that is empty or has a sign.
+        // With `TYPE none` it finds keys that have expired.
+        case "scan": "+-".contains(request.word(1).first ?? "+") || request.has("none")
+        case "sscan", "hscan", "zscan": "+-".contains(request.word(2).first ?? "+")
+        // Redis 7.0 cannot negate this rank, and later versions refuse it.
+        case "lpos": request.has("\(Int64.min)")
         default: false
         }
+    }
+
+    /// Whether Redis does not define the reply for the data that earlier requests have left. The
+    /// servers may have different data afterwards.
+    static func isUndefined(_ request: Request, _ replies: [Reply], after history: [Request])
+        -> Bool
+    {
+        let keys = Set(request.filter { $0.first == UInt8(ascii: "{") })
+        let writes = history.filter { $0.dropFirst().contains(where: keys.contains) }
+        // The servers notice damage in a HyperLogLog at different moments.
+        if request.name.hasPrefix("pf") {
+            return writes.contains {
+                ["setrange", "setbit", "append", "bitfield", "bitop"].contains($0.name)
+            }
+        }
+        guard !replies.contains(where: \.isError) else { return false }
+        // Ranges of names need equal scores.
+        if request.name.contains("lex") || request.has("bylex") {
+            let source = request.name == "zrangestore" ? 2 : 1
+            return !request.word(source).contains("lex")
+                || writes.contains { $0[1] == request[source] && $0.mayStoreOtherScores }
+        }
+        // Equal distances have no order. Scores that are no points give many of them.
+        return request.name.hasPrefix("geo") && request.has("count")
+            && writes.contains { ["zadd", "rename", "renamenx", "copy"].contains($0.name) }
     }
 
     private static let byCommand = Dictionary(
@@ -70,6 +98,13 @@ struct AllowedDifference: Sendable {
     /// Whether the replies are equal, or differ only as the list allows.
     static func permits(_ one: Reply, _ other: Reply, to request: Request) -> Bool {
         if one == other { return true }
+        if one.isError, other.isError {
+            // Redis 7.0 calls an entry too large when `ms-*` has no sequence number left.
+            if request.name == "xadd" { return other.text.hasPrefix("ERR Elements are too large") }
+            // In a damaged request, the servers may take different words for keys.
+            return [one, other].contains { $0.text.hasPrefix("CROSSSLOT") }
+                && request.namesKeysByOptions
+        }
         let row = byCommand[request.name] ?? byCommand["\(request.name)|\(request.word(1))"]
         guard let row, !one.isError, !other.isError else { return false }
         return row.agree(request, one, other)
@@ -85,6 +120,18 @@ extension AllowedDifference {
 
 extension [[UInt8]] {
     fileprivate func has(_ option: String) -> Bool { indices.contains { word($0) == option } }
+
+    /// Whether an option or a count says which words are keys.
+    fileprivate var namesKeysByOptions: Bool {
+        ["sort", "georadius", "zunion", "zinter", "zdiff", "sintercard", "xread"]
+            .contains { name.hasPrefix($0) } || name.hasSuffix("mpop")
+    }
+
+    /// Whether the request may give a member a score other than 0.
+    fileprivate var mayStoreOtherScores: Bool {
+        name == "zrangestore"
+            || name == "zadd" && stride(from: 2, to: count, by: 2).contains { word($0) != "0" }
+    }
 }
 
 extension Reply {
@@ -100,6 +147,13 @@ extension Reply {
         Reply(
             marker: marker, bytes: text == "-0" ? [0x30] : bytes,
             elements: elements.map(\.withoutNegativeZeros))
+    }
+
+    /// Redis writes all digits of a whole score that a small sorted set holds, and no exponent.
+    fileprivate var withPlainScores: [String] {
+        elements.enumerated().map { index, element in
+            index % 2 == 0 ? element.description : "\((Double(element.text) ?? .nan) + 0)"
+        }
     }
 
     /// Keeps types, nulls and the numbers of elements.

@@ -109,6 +109,9 @@ package struct Comparison {
                 difference = Difference(steps[index][4], count, replies[4])
             }
             if let difference {
+                if AllowedDifference.isUndefined(request, [our, their], after: history) {
+                    return false
+                }
                 differences.append(difference.after(history))
                 isDrawn[request.name] = false
                 return false
