@@ -9,6 +9,17 @@ import WireCodec
 
 @testable import ShardReplication
 
+/// Key files that flush when the test says so.
+private final class ManualDisk: KeyDiskPort {
+    var flushed: UInt64 = 0
+    private(set) var requested: UInt64 = 0
+    let mayRewrite = false
+
+    func commit() -> Bool { true }
+    func requestFlush(through byteCount: UInt64) { requested = byteCount }
+    func requestRewriteStep() {}
+}
+
 /// A driver whose ports remember what they are asked for. It has at most one link.
 private final class DrivenNode: DataPorts {
     let node: TestNode
@@ -39,7 +50,7 @@ private final class DrivenNode: DataPorts {
     func send(_ bytes: [UInt8], on link: DataLink) { output += bytes }
     func setReading(_ isReading: Bool, on link: DataLink) {}
     func close(_ link: DataLink, farewell: [UInt8]) { self.link = nil }
-    var disk: (any KeyDiskPort)? { nil }
+    var disk: (any KeyDiskPort)?
     func setTimer(to deadline: Instant) { deadlines.append(deadline) }
     var wallMilliseconds: Int64 { 0 }
     func refreshedGate() -> ServingGate? { nil }
@@ -99,6 +110,52 @@ private final class DrivenNode: DataPorts {
         }
         #expect(answers == Array(repeating: 1, count: 100))
         #expect(primary.deadlines.count == timerCount)
+    }
+
+    @Test func `a wait for flushes counts devices, and not acknowledgements`() {
+        let (primary, replica) = linked()
+        let (own, other) = (ManualDisk(), ManualDisk())
+        for (node, disk) in [(primary, own), (replica, other)] {
+            node.disk = disk
+            node.driver.store.log.withBacklog { $0.journal = StoreJournal() }
+        }
+        func flush(_ disk: ManualDisk, of node: DrivenNode) {
+            disk.flushed = disk.requested
+            node.driver.handle(.disk(.changed), at: now)
+            exchange(primary, replica)
+        }
+        var answers: [String] = []
+        for (id, here, count): (UInt64, Bool, Int) in [(1, true, 0), (2, false, 1), (3, true, 1)] {
+            // The last write comes after the first requests for a flush.
+            if id != 2 { primary.node.send("SET", "a", "\(id)") }
+            primary.driver.waitForFlush(
+                id, here: here, on: count, through: primary.driver.store.offset,
+                until: now.advanced(by: .seconds(5)), at: now
+            ) { answers.append("\(id): \($0) \($1)") }
+            exchange(primary, replica)
+        }
+        #expect(answers == [])
+        flush(own, of: primary)
+        #expect(answers == ["1: true 0"])
+        flush(other, of: replica)
+        flush(own, of: primary)
+        #expect(answers.dropFirst() == ["2: true 1"])
+        flush(other, of: replica)
+        #expect(answers.dropFirst(2) == ["3: true 1"])
+    }
+
+    @Test func `nodes without a disk never count as flushed`() {
+        let (primary, replica) = linked()
+        primary.node.send("SET", "a", "1")
+        let deadline = now.advanced(by: .milliseconds(10))
+        var answers: [String] = []
+        primary.driver.waitForFlush(
+            1, here: false, on: 1, through: primary.driver.store.offset, until: deadline, at: now
+        ) { answers.append("\($0) \($1)") }
+        exchange(primary, replica)
+        #expect(answers == [])
+        primary.driver.timerFired(at: deadline)
+        #expect(answers == ["false 0"])
     }
 
     @Test func `a wait ends with its time, or when its client is gone`() {

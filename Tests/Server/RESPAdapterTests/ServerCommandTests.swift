@@ -105,11 +105,11 @@ import Testing
         async throws
     {
         try await withNode { _, client in
-            let unknown = "-ERR unknown subcommand 'GETREDIR'. Try CLIENT HELP.\r\n"
-            try await client.expectInline("CLIENT GETREDIR", is: ":-1\r\n")
-            try await client.expectInline("CLIENT GETREDIR 1", is: unknown)
-            try await client.expectInline("COMMAND INFO client|getredir", is: "*1\r\n$-1\r\n")
-            for (request, error) in [("CLIENT GETREDIR", unknown), ("AUTH x", "-ERR AUTH is no")] {
+            let unknown = "-ERR unknown subcommand 'REWRITE'. Try CONFIG HELP.\r\n"
+            try await client.expectInline("CONFIG REWRITE", begins: "-ERR The server is running")
+            try await client.expectInline("CONFIG REWRITE 1", is: unknown)
+            try await client.expectInline("COMMAND INFO config|rewrite", is: "*1\r\n$-1\r\n")
+            for (request, error) in [("CONFIG REWRITE", unknown), ("AUTH x", "-ERR AUTH is no")] {
                 try await client.expectInline("MULTI", is: "+OK\r\n")
                 try await client.expectInline(request, begins: error)
                 try await client.expectInline("EXEC", begins: "-EXECABORT")

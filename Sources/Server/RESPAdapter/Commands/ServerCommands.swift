@@ -90,7 +90,8 @@ extension ServerCommand {
             "waitaof", 4, .noScript, .slowConnection, tips: [.requestAllShards, .responseLeast],
             .client(ReplicationCommands.waitForFlush)),
         Row(
-            "monitor", 1, [.admin, .noScript, .always], .slowAdmin, .client(ClientCommands.monitor)),
+            "monitor", 1, [.admin, .noScript, .always], .slowAdmin,
+            .client(ClientCommands.monitor)),
         Row(
             "save", 1, [.admin, .noScript, .noAsyncLoading, .noMulti], .slowAdmin,
             .later(FileCommands.save)),

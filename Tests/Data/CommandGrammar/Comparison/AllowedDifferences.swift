@@ -1,5 +1,5 @@
 /// How two replies may differ although both servers are right.
-struct AllowedDifference: Sendable {
+package struct AllowedDifference: Sendable {
     /// Names of commands; a subcommand is `object|encoding`.
     let commands: String
     let agree: @Sendable (Request, Reply, Reply) -> Bool
@@ -51,7 +51,7 @@ struct AllowedDifference: Sendable {
     ]
 
     /// Requests that are not compared, because Redis answers them by accident.
-    static func isLeftOut(_ request: Request) -> Bool {
+    package static func isLeftOut(_ request: Request) -> Bool {
         switch request.name {
         // Redis lets the expiry time overflow, and answers OK without a key.
         case "restore", "restore-asking": Int64(request.word(2)) ?? 0 > .max - 1 << 44

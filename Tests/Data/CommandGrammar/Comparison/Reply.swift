@@ -51,7 +51,7 @@ package struct ReplyReader {
         var reply = Reply(marker: Unicode.Scalar(input[position]), bytes: nil)
         position += 1
         reply.bytes = try take(length - 1)
-        guard "$=*~%".unicodeScalars.contains(reply.marker) else { return reply }
+        guard "$=*~%>".unicodeScalars.contains(reply.marker) else { return reply }
         guard let count = Int(reply.text) else {
             throw ComparisonFailure(description: "a reply begins with \(reply.marker)\(reply.text)")
         }

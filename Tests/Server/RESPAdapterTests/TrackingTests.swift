@@ -1,0 +1,171 @@
+import ClusterService
+import DataPath
+import EmberCluster
+import Keyspace
+import RESPAdapter
+import RESPCodec
+import Testing
+
+/// Client-side caching and keyspace notifications over connections.
+@Suite struct TrackingTests {
+    private let ok = "+OK\r\n"
+    private let flush = ">2\r\n$10\r\ninvalidate\r\n_\r\n"
+
+    private func invalidation(_ key: String) -> String {
+        ">2\r\n$10\r\ninvalidate\r\n*1\r\n$\(key.count)\r\n\(key)\r\n"
+    }
+
+    /// The reader speaks RESP3 and tracks. The writer is on another I/O thread.
+    private func withReader(
+        _ options: String = "",
+        _ body: (TestNode, _ reader: RESPClient, _ writer: RESPClient) async throws -> Void
+    ) async throws {
+        try await withNode(configure: { $0.threads = 2 }) { node, reader in
+            let writer = try await node.client()
+            _ = try await reader.ask("HELLO", "3")
+            try await reader.expectInline("CLIENT TRACKING ON \(options)", is: ok)
+            try await body(node, reader, writer)
+        }
+    }
+
+    /// Sends the requests at once, and skips their replies.
+    private func run(_ lines: String..., on client: RESPClient) async throws {
+        try await client.send(lines.map { $0 + "\r\n" }.joined())
+        for _ in lines { _ = try await client.reply() }
+    }
+
+    /// The pushes that come before the reply to a `PING`.
+    private func pushes(of client: RESPClient) async throws -> [String] {
+        var pushes = [try await client.ask("PING")]
+        while pushes.last != "+PONG\r\n" { pushes.append(try await client.reply()) }
+        return pushes.dropLast()
+    }
+
+    @Test func `a cache is never old after a write is acknowledged, however threads race`()
+        async throws
+    {
+        try await withReader { _, reader, writer in
+            for round in 1...200 {
+                try await reader.send("GET k\r\n")
+                try await writer.expect("INCR", "k", is: ":\(round)\r\n")
+                var cached: String?
+                // The invalidation of the round before may lie before the reply.
+                for message in try await pushes(of: reader) {
+                    cached = message == invalidation("k") ? nil : message
+                }
+                #expect(cached == nil || cached == "$\("\(round)".count)\r\n\(round)\r\n")
+            }
+        }
+    }
+
+    @Test func `an invalidation waits behind the held reply that it invalidates`() async throws {
+        try await withReader { node, reader, writer in
+            let effects = node.control.published.effects
+            effects.release(through: 0)
+            effects.write(through: 1)
+            let other = try await node.client()
+            try await reader.send("GET k\r\n")
+            try await other.wait { effects.hasWaiting }
+            try await writer.send("SET k 1\r\n")
+            try await other.wait { node.keyspace.totalKeyCount() == 1 }
+            try await other.expectInline("INFO stats", shows: "tracking_total_keys:0")
+            effects.release(through: 1)
+            try await reader.expectReply(is: "_\r\n")
+            try await reader.expectReply(is: invalidation("k"))
+        }
+    }
+
+    @Test func `OPTIN tracks the next command or transaction`() async throws {
+        try await withReader("OPTIN") { _, reader, writer in
+            try await run("GET {t}a", "CLIENT CACHING YES", "GET {t}b", "GET {t}c", on: reader)
+            try await run("CLIENT CACHING YES", "MULTI", "TTL {t}d", "GET {t}e", "EXEC", on: reader)
+            try await run("MULTI", "GET {t}f", "CLIENT CACHING YES", "GET {t}g", "EXEC", on: reader)
+            try await run("GET {t}h", on: reader)
+            let pairs = "abcdefgh".map { "{t}\($0) 1" }.joined(separator: " ")
+            try await run("MSET \(pairs)", on: writer)
+            #expect(try await pushes(of: reader) == "bdeg".map { invalidation("{t}\($0)") })
+        }
+    }
+
+    @Test func `OPTOUT skips one command, even one that is refused`() async throws {
+        try await withReader("OPTOUT") { _, reader, writer in
+            try await run("CLIENT CACHING NO", "GET {t}a", "GET {t}b", on: reader)
+            try await run("CLIENT CACHING NO", "NONSENSE", "GET {t}c", on: reader)
+            try await run("MSET {t}a 1 {t}b 1 {t}c 1", on: writer)
+            #expect(try await pushes(of: reader) == "bc".map { invalidation("{t}\($0)") })
+        }
+    }
+
+    @Test func `tracking that begins in a transaction invalidates its reads`() async throws {
+        try await withReader { _, reader, _ in
+            try await run("CLIENT TRACKING OFF", on: reader)
+            try await run("MULTI", "CLIENT TRACKING ON", "GET k", "EXEC", on: reader)
+            try await reader.expectReply(is: flush)
+        }
+    }
+
+    @Test func `a slot that leaves is invalidated, also for a read that comes late`() async throws {
+        try await withReader { node, reader, _ in
+            try await run("GET bar", "GET foo", on: reader)
+            let id = try await reader.ask("CLIENT", "ID").dropFirst().dropLast()
+            var fixture = ClusterFixture.alone(slots: [(0, 5_060), (5_062, 16_383)])
+            fixture.revision += 1
+            node.publish(fixture)
+            try await reader.expectReply(is: invalidation("bar"))
+            // A thread with the former routing executes this read.
+            var reply = ReplyWriter()
+            withCommandFrame([Array("GET".utf8), Array("{bar}2".utf8)]) { frame in
+                let command = CommandTable.standard.command(named: frame[0])!
+                var call = KeyspaceCall(command, frame, slot: HashSlot(5_061)!, now: 1)
+                call.tracker = Tracker(client: UInt64(id)!, cachesReads: true)
+                node.keyspace.execute(call, into: &reply)
+            }
+            try await reader.expectReply(is: invalidation("{bar}2"))
+            try await reader.expectInline("INFO stats", shows: "tracking_total_keys:1")
+        }
+    }
+
+    @Test func `a primary that loses its lease invalidates everything`() async throws {
+        try await withReader { node, reader, _ in
+            try await run("GET k", on: reader)
+            node.control.published.publishLease(until: .zero)
+            try await reader.expectReply(is: flush)
+            #expect(try await pushes(of: reader) == [])
+        }
+    }
+
+    @Test func `a subscriber of RESP2 gets redirected invalidations until it quits`() async throws {
+        try await withReader { node, reader, writer in
+            let target = try await node.client()
+            let id = try await target.ask("CLIENT", "ID").dropFirst().dropLast()
+            try await run("SUBSCRIBE __redis__:invalidate", on: target)
+            try await run("CLIENT TRACKING ON REDIRECT \(id)", "MGET {t}a {t}b", on: reader)
+            try await run("SET {t}a 1", on: writer)
+            try await target.expectReply(
+                is: "*3\r\n$7\r\nmessage\r\n$20\r\n__redis__:invalidate\r\n*1\r\n$4\r\n{t}a\r\n")
+            try await run("QUIT", on: target)
+            try await run("SET {t}b 1", on: writer)
+            try await reader.expectReply(is: ">2\r\n$21\r\ntracking-redir-broken\r\n:\(id)\r\n")
+            try await reader.expectInline("CLIENT INFO", shows: "flags=tR ")
+            try await run("RESET", on: reader)
+            try await writer.expectInline("INFO clients", shows: "tracking_clients:0")
+        }
+    }
+
+    @Test func `notifications go to both kinds of channel, before later messages`() async throws {
+        try await withNode { node, client in
+            let subscriber = try await node.client()
+            try await run("PSUBSCRIBE *", on: subscriber)
+            try await client.expectInline(
+                "CONFIG SET notify-keyspace-events q", shows: "Invalid event class character")
+            try await run("CONFIG SET notify-keyspace-events KE$x", on: client)
+            try await run("LPUSH l a", "SET k v PX 60000", "PUBLISH c m", on: client)
+            for end in ["__keyspace@0__:k\r\n$3\r\nset", "__keyevent@0__:set\r\n$1\r\nk", "m"] {
+                #expect(try await subscriber.reply().hasSuffix(end + "\r\n"))
+            }
+            // No command finds this key.
+            try await run("PEXPIRE k 1", on: client)
+            #expect(try await subscriber.reply().hasSuffix("expired\r\n"))
+        }
+    }
+}
