@@ -88,6 +88,8 @@ let platform: [Target] = [
     Layer.platform.cTarget("CCycles"),
     // Floating-point numbers as the C library reads, writes and computes them.
     Layer.platform.cTarget("CNumbers"),
+    // The sandbox around Debian's Lua 5.1 (liblua5.1-0-dev), whose errors Swift must never see.
+    Layer.platform.cTarget("CLua"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
     Layer.platform.target("BusSecurity", ["EmberCluster", "CSodium"]),
     Layer.platform.target("SecretHashing", ["EmberCluster", "CSodium"]),
@@ -143,6 +145,7 @@ let data: [Target] = [
     Layer.data.target("RESPCodec", ["CNumbers"]),
     Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal", "CNumbers"]),
     Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
+    Layer.data.target("LuaSandbox", ["EmberCluster", "RESPCodec", "CLua"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),
     Layer.data.target(
         "SlotMigration", ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"]),

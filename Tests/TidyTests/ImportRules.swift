@@ -5,7 +5,7 @@ enum ImportRules {
     static let pureRing: Set<String> = [
         "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
         "RESPCodec", "Keyspace", "KeyImport", "WireCodec", "DurableLog", "KeyStorage",
-        "ClusterEngine", "AccessControl", "KeyBackup",
+        "ClusterEngine", "AccessControl", "KeyBackup", "LuaSandbox",
     ]
 
     /// The rules for calls hold here, too. Only `DataPath/Shared` has locks.
@@ -21,6 +21,7 @@ enum ImportRules {
         "RESPCodec": ["EmberCluster", "CNumbers"],
         "Keyspace": ["EmberCluster", "RESPCodec", "CIsal", "CNumbers"],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
+        "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
         "KeyBackup": ["EmberCluster", "Keyspace", "KeyImport"],
         "WireCodec": [
@@ -115,6 +116,7 @@ enum ImportRules {
         "CStaticFiles": [],
         "CCycles": [],
         "CNumbers": [],
+        "CLua": [],
         "CWitness": ["CSodium", "CIsal"],
     ]
 
