@@ -195,7 +195,7 @@ let node: [Target] = [
         "ClusterService",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "KeyImport", "ClusterEngine",
-            "DataPath", "SecretHashing", "KeyBackup",
+            "DataPath", "SecretHashing", "KeyBackup", "LuaSandbox",
         ]),
     Layer.node.target(
         "NodeDriver",
@@ -209,7 +209,7 @@ let node: [Target] = [
         "ClusterServiceTests",
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
-            "ClusterService", "DataPath", "SecretHashing",
+            "ClusterService", "DataPath", "SecretHashing", "KeyImport",
         ]),
 ]
 

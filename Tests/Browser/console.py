@@ -143,6 +143,7 @@ def check_pages(page, cluster):
             ("node", f"/nodes/{shard['primary_id']}", "leader known"),
             ("shard", f"/shards/{shard['id']}", "takes over"),
             ("operations", "/operations", "Bootstrap"), ("events", "/events", "has joined"),
+            ("functions", "/functions", "No libraries"),
             ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
         page.open(path, text)
         page.portraits(name)

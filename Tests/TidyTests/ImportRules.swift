@@ -45,7 +45,7 @@ enum ImportRules {
         "ClusterService": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",
             "Keyspace", "KeyImport", "ClusterEngine", "Synchronization", "DataPath",
-            "SecretHashing", "KeyBackup",
+            "SecretHashing", "KeyBackup", "LuaSandbox",
         ],
         // What an I/O thread decides, without the thread.
         "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization"],

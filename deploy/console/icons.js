@@ -8,6 +8,7 @@ const PATHS = {
   nodes: "M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.75h.1M4.5 11.25h.1",
   shards: "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3",
   operations: "M2 5h11l-2.5-2.5M14 11H3l2.5 2.5",
+  functions: "M12 2.5c-3-1-3.5 1-4 5.5s-1 6.5-4 5.5M5 6.5h6",
   events: "M1.5 8h3l2-5 3 10 2-5h3",
   audit: "M3.5 1.75h9v12.5h-9zM6 5h4M6 8h4M6 11h2",
   api: "M5 4L1.5 8 5 12M11 4l3.5 4-3.5 4",

@@ -3,6 +3,7 @@
 import { el, patch } from "./dom.js";
 import { auditPage, eventsPage } from "./events.js";
 import { capitalized, clock, count, shortID } from "./format.js";
+import { functionsPage } from "./functions.js";
 import { icon } from "./icons.js";
 import { onShortcut, openHelp, openSearch } from "./keyboard.js";
 import { live, readSummary, redraw, start } from "./live.js";
@@ -23,6 +24,7 @@ const SECTIONS = [
   { name: "nodes", letter: "n", page: nodesPage, item: nodePage },
   { name: "shards", letter: "s", page: shardsPage, item: shardPage },
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
+  { name: "functions", letter: "f", page: functionsPage },
   { name: "events", letter: "e", page: eventsPage },
   { name: "audit", letter: "a", page: auditPage, role: "admin" },
   { name: "slots", item: slotPage },

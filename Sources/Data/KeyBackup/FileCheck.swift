@@ -34,7 +34,7 @@ package struct FileCheck {
                 keyCount += 1
                 visit(key)
             case .end: hasEnded = true
-            case .keyCount: break
+            case .keyCount, .library: break
             case .leftOut: throw Fault(description: "has a value that this release does not know")
             }
         }

@@ -117,7 +117,8 @@ package struct LeftOut: Hashable, Sendable {
         case command(String)
         /// Clusters have database 0 only.
         case database(Int)
-        case functions
+        /// The cluster refuses a function library for this reason.
+        case functions(String)
         /// Data of a module that belongs to no key.
         case moduleData
         /// So many bytes follow the end of an RDB file, as the commands of an append-only file do.
@@ -144,7 +145,7 @@ extension LeftOut: CustomStringConvertible {
             case .otherType(let name): "keys of type \(name)"
             case .command(let name): "changes by the unknown command \(name)"
             case .database(let number): "keys in database \(number)"
-            case .functions: "functions"
+            case .functions(let reason): "functions that this cluster refuses (\(reason))"
             case .moduleData: "data of modules"
             case .appendedBytes(let count):
                 "\(count) bytes behind its RDB data, such as the commands of an append-only file"

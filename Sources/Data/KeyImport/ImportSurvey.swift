@@ -25,6 +25,8 @@ package struct ImportSurvey: Hashable, Sendable {
     /// The primaries of the source, or the file.
     package var sources: [String]
     package var leftOut: [LeftOut] = []
+    /// The code of the function libraries of one source.
+    package var libraries: [[UInt8]] = []
     /// What would stop the import; empty if nothing is known to.
     package var blockers: [ImportError] = []
     /// Whether some keys were not examined.
@@ -87,6 +89,26 @@ package struct ImportSurvey: Hashable, Sendable {
         }
     }
 
+    /// Takes the reply to `FUNCTION DUMP`.
+    package mutating func noteFunctions(_ payload: [UInt8]) {
+        checkVersion(of: payload)
+        do throws(FunctionPayload.Fault) {
+            libraries = try payload.withUnsafeBufferPointer { bytes throws(FunctionPayload.Fault) in
+                try FunctionPayload.sources(in: UnsafeRawBufferPointer(bytes))
+            }
+        } catch {
+            if error != .versionOrChecksum { leftOut.note(LeftOut(.functions(error.rawValue))) }
+        }
+    }
+
+    /// Takes a library of a file. It keeps only enough to show that they exceed the limits.
+    package mutating func note(_ command: LibraryCommand) {
+        guard case .load(let codes, _) = command, libraries.count <= FunctionTable.libraryLimit,
+            libraries.reduce(0, { $0 + $1.count }) <= FunctionTable.byteLimit
+        else { return }
+        libraries += codes
+    }
+
     /// Checks the RDB version of a source, by any payload that it has written.
     package mutating func checkVersion(of payload: [UInt8]) {
         guard let version = ValuePayload.version(of: payload),
@@ -117,6 +139,7 @@ package struct ImportSurvey: Hashable, Sendable {
         sources += other.sources
         for thing in other.leftOut { leftOut.note(thing) }
         blockers += other.blockers.filter { !blockers.contains($0) }
+        if other.libraries.count > libraries.count { libraries = other.libraries }
         isIncomplete = isIncomplete || other.isIncomplete
         hasModules = hasModules || other.hasModules
         byteCounts = zip(byteCounts, other.byteCounts).map(+)

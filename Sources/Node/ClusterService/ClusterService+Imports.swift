@@ -81,7 +81,11 @@ extension ClusterService {
             try await check(upload, of: request, in: view, into: &plan)
             return plan
         }
-        let survey = await imports.survey(order, request.credentials, importRoutes(view.state))
+        var survey = await imports.survey(order, request.credentials, importRoutes(view.state))
+        if let refused = await refusal(ofLibraries: survey.libraries) {
+            survey.leftOut.note(refused)
+            if !order.isPartial { survey.blockers.append(.leavesOut(refused)) }
+        }
         plan.steps = survey.sources.map { .importKeys(from: $0) }
         plan.importBlockers = survey.blockers.map { .init(source: order.source, reason: $0) }
         plan.warnings = survey.leftOut.map { .leavesOut($0, isPartial: order.isPartial) }

@@ -26,6 +26,7 @@ package struct ClusterService: Sendable {
     package private(set) var caller = Caller.node
     /// The audit records that wait for the log. All copies of a service share them.
     package let audit = AuditBuffer()
+    let compiler = LibraryCompiler()
     /// The terms of the client's request; see ``change(on:_:)``.
     private(set) var context: ChangeContext?
 
@@ -56,6 +57,13 @@ package struct ClusterService: Sendable {
     var pinningCaller: ClusterService {
         var service = self
         service.caller.login = nil
+        return service
+    }
+
+    /// The same service for a command that needs no role, because ACL rules decide about it.
+    var withoutRoleCheck: ClusterService {
+        var service = pinningCaller
+        service.caller.principal = Principal(name: caller.principal.name, role: .admin)
         return service
     }
 

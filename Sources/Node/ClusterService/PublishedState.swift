@@ -47,6 +47,8 @@ package final class PublishedState: Sendable {
     package let content = ChangeSignal()
     /// Since when this node sees each finding.
     let findings = FindingHistory()
+    /// The changes of functions that clients have sent to this node.
+    let answeredChanges = AnsweredChanges()
     /// The changes from view to view.
     package let events = EventJournal()
     /// Who may log in.

@@ -209,6 +209,8 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case addToken = "add_token"
         case removeToken = "remove_token"
         case restoreUsers = "restore_users"
+        case loadLibrary = "load_library"
+        case deleteLibrary = "delete_library"
     }
 
     /// An ``Action``.

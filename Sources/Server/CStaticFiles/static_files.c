@@ -65,6 +65,9 @@ static const struct ember_static_file files[] = {
     {"console/format.js", (text){
 #embed "../../../deploy/console/format.js" suffix(, 0)
     }},
+    {"console/functions.js", (text){
+#embed "../../../deploy/console/functions.js" suffix(, 0)
+    }},
     {"console/icon.svg", (text){
 #embed "../../../deploy/console/icon.svg" suffix(, 0)
     }},

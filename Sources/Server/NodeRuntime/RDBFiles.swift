@@ -3,6 +3,7 @@
 //   dump.rdb          the last SAVE or BGSAVE
 //   .ember-sync-N     for one client of SYNC, while it reads
 
+import ClusterEngine
 package import ClusterService
 package import DurableLog
 import EmberCluster
@@ -15,9 +16,10 @@ import Synchronization
 extension DataDirectory {
     /// The writer of RDB files for `SAVE`, `BGSAVE` and `SYNC`.
     package func keyFiles(
-        of keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>, log: Logger
+        of keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>,
+        following published: PublishedState, log: Logger
     ) throws(DiskError) -> any KeyFiles {
-        try RDBFiles(keyspace, on: root, log: log)
+        try RDBFiles(keyspace, on: root, log: log) { published.view.functions }
     }
 }
 
@@ -37,16 +39,19 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     private let keyspace: EmbeddedKeyspace<Partitions>
     private let disk: Storage
     private let log: Logger
+    private let functions: @Sendable () -> FunctionTable
     private let saved = Mutex(SaveStatus(lastSuccess: NodeClock.wallMilliseconds() / 1_000))
     private let copies = CopyCount()
 
     /// Removes copies that an earlier process has left.
     init(
-        _ keyspace: EmbeddedKeyspace<Partitions>, on disk: Storage, log: Logger
+        _ keyspace: EmbeddedKeyspace<Partitions>, on disk: Storage, log: Logger,
+        functions: @escaping @Sendable () -> FunctionTable = { FunctionTable() }
     ) throws(DiskError) {
         self.keyspace = keyspace
         self.disk = disk
         self.log = log
+        self.functions = functions
         for name in try disk.list() where Self.isCopy(name) { try disk.remove(name) }
     }
 
@@ -105,7 +110,9 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         if let obstacle { throw obstacle }
         do throws(KeyFilesError) {
             try onDisk { () throws(DiskError) in try disk.create(name) }
-            var file = RDBFile(now: NodeClock.wallMilliseconds() / 1_000)
+            var file = RDBFile(
+                now: NodeClock.wallMilliseconds() / 1_000,
+                libraries: functions().libraries.map(\.code))
             var size = 0
             for slot in (0..<HashSlot.count).lazy.compactMap({ HashSlot($0) }) {
                 let isWhole = try keyspace.copyKeys(of: slot, to: &file) {

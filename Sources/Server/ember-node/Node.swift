@@ -50,7 +50,8 @@ struct Node: Service {
         let httpPort = try await ports.wait { try api.start() }
         let service = ClusterService(
             control: runtime, keys: KeyspaceSlotKeys(keyspace, following: runtime.published),
-            replicas: replication, keyFiles: try directory.keyFiles(of: keyspace, log: log),
+            replicas: replication,
+            keyFiles: try directory.keyFiles(of: keyspace, following: runtime.published, log: log),
             persistence: try recoverKeys(for: replication, of: runtime),
             imports: directory.imports(tls: tls, log: log), exports: KeyExports(keyspace),
             store: keyspace)

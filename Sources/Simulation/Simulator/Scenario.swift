@@ -209,6 +209,9 @@ package struct Scenario: Sendable {
             plan.addFaults([.crash, .partition, .network], count: 5, &random)
             return plan
         },
+        Scenario(name: "functions", summary: "libraries change while nodes join and fail") {
+            .changingFunctions(&$0)
+        },
         Scenario(name: "meetings", summary: "lone nodes meet, all at once, while others fail") {
             random in
             var plan = Plan(nodeCount: 2 + random.below(4))
@@ -363,6 +366,19 @@ extension Plan {
         if random.chance(500) { plan.addHandovers(&random) }
         plan.hasWitness = random.chance(700)
         plan.workload = Workload(drawnBy: &random)
+        return plan
+    }
+
+    /// Snapshots are frequent, so nodes that join or come back install one.
+    fileprivate static func changingFunctions(_ random: inout SplitMix64) -> Plan {
+        var plan = Plan(nodeCount: 1 + random.below(4))
+        plan.spareCount = 3
+        plan.vary(&random)
+        plan.settings.snapshotByteThreshold = random.pick([1_000, 4_000])
+        plan.diskLatencyMean = Int64(1 + random.below(20)) * 1_000_000
+        (plan.functionClients, plan.topologyClients, plan.dataClients) = (4, 1, 0)
+        plan.addJoins(&random)
+        plan.addFaults([.crash, .pause, .partition, .network], count: 8, &random)
         return plan
     }
 

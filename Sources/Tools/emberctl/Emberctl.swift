@@ -49,10 +49,10 @@ struct Emberctl: ParsableCommand {
         ]
     }
 
-    /// Commands that work on keys, or copy them in or out.
+    /// Commands that work on keys and functions, or copy them in or out.
     private static var data: [any ParsableCommand.Type] {
         [
-            KeysCommand.self, ImportCommand.self, Backup.self, Restore.self,
+            KeysCommand.self, FunctionCommand.self, ImportCommand.self, Backup.self, Restore.self,
         ]
     }
 

@@ -92,7 +92,7 @@ import Testing
         redis.add(0xF5, redis.string("library"))
         redis.addKey("k", redis.string("1"))
         let items = try items(in: redis.file, pieces: [])
-        #expect(items.compactMap(\.leftOut?.kind) == [.functions])
+        #expect(items.contains(.library(Array("library".utf8))))
         #expect(items.compactMap(\.key?.payload?.first) == [24, 25, 0])
 
         var valkey = RDBSample("VALKEY080")

@@ -35,8 +35,17 @@ import Testing
         #expect(command("TRIMSLOTS RANGES 1 9 99999") == .trims(.all))
         #expect(command("CLUSTER SYNCSLOTS CONF ASM-TASK x") == .nothing)
         #expect(command("CLUSTER SETSLOT 5 NODE id") == .nothing)
-        #expect(command("FUNCTION RESTORE 0123456789 REPLACE") == .nothing)
-        #expect(command("FUNCTION RESTORE a-real-library") == .leavesOut(LeftOut(.functions)))
+    }
+
+    @Test func `FUNCTION changes libraries`() {
+        let code = Array("code".utf8)
+        for load in ["FUNCTION LOAD code", "function load replace code"] {
+            #expect(command(load) == .changesLibraries(.load([code], deletingOthers: false)))
+        }
+        #expect(command("FUNCTION DELETE Queue") == .changesLibraries(.delete("Queue")))
+        #expect(command("FUNCTION FLUSH") == .changesLibraries(.load([], deletingOthers: true)))
+        let damaged = LeftOut(.functions("DUMP payload version or checksum are wrong"))
+        #expect(command("FUNCTION RESTORE 0123456789") == .leavesOut(damaged))
     }
 
     @Test func `a source that asks for the offset gets it at once`() throws {

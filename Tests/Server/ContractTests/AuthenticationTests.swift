@@ -70,6 +70,7 @@ extension RunningAPI {
                 || [
                     "getSnapshot", "restoreCluster", "startImport", "uploadImportData",
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
+                    "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "removeSetAside", "listNodeLogs", "getShardRDB",
                 ]
                 .contains(operation.id)

@@ -59,13 +59,4 @@ import Testing
             try await client.expectInline("SET a 4", is: ok)
         }
     }
-
-    @Test func `FUNCTION FLUSH has nothing to do`() async throws {
-        try await withNode { _, client in
-            try await client.expectInline("FUNCTION FLUSH", is: ok)
-            try await client.expectInline("FUNCTION FLUSH async", is: ok)
-            try await client.expectInline("FUNCTION FLUSH now", shows: "only supports SYNC|ASYNC")
-            try await client.expectInline("FUNCTION FLUSH sync now", shows: "wrong number")
-        }
-    }
 }

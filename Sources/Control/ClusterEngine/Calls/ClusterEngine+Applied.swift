@@ -1,4 +1,4 @@
-// A change of users or tokens must hold on every node when its caller gets the answer. So the
+// A change of users or functions must hold on every node when its caller gets the answer. So the
 // caller's node asks each member to catch up, and names those that do not confirm it in time.
 
 import EmberCluster

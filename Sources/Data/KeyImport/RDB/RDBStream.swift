@@ -19,6 +19,8 @@ package struct RDBStream: Sendable {
         /// A key of database 0.
         case key(ImportedKey)
         case leftOut(LeftOut)
+        /// The source of a function library.
+        case library([UInt8])
         /// The number of keys in database 0, which comes before them.
         case keyCount(Int)
         case end
@@ -155,7 +157,7 @@ package struct RDBStream: Sendable {
         case 0xF9: result = skip([.bytes(1)])
         case 0xF8: result = skip([.length])
         case 0xF7: result = skip([.length, .moduleParts], leavingOut: LeftOut(.moduleData))
-        case 0xF5: result = skip([.string], leavingOut: LeftOut(.functions))
+        case FunctionPayload.opcode: result = try takeLibrary(&cursor)
         case 0xF4: result = skip([.length, .length, .length])
         case 0xF3 where version >= RDBType.firstValkeyVersion:
             result = skip([.string, .each([.length, .length])])
@@ -185,6 +187,16 @@ package struct RDBStream: Sendable {
         // The count is only a hint, so servers load a file with a wrong one.
         return database == 0 && count <= Self.keyCountLimit
             ? .item(.keyCount(Int(count))) : .nothing
+    }
+
+    private func takeLibrary(_ cursor: inout RDBCursor) throws(ImportError) -> Result? {
+        guard let place = try cursor.string() else { return nil }
+        do throws(FunctionPayload.Fault) {
+            return .item(.library(try FunctionPayload.source(in: cursor[place])))
+        } catch {
+            guard error == .tooLarge else { throw cursor.damage }
+            return .item(.leftOut(LeftOut(.functions(error.rawValue))))
+        }
     }
 
     // MARK: Keys

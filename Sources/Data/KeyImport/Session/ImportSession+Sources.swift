@@ -7,6 +7,8 @@ extension ImportSession {
     private static let snapshotTimeout = Duration.seconds(120)
     /// A source without a connection may be restarting or failing over.
     private static let reconnectTimeout = Duration.seconds(600)
+    /// The owner takes the libraries several times a second. This is enough for 64 full sources.
+    private static let libraryByteLimit = 64 * FunctionTable.byteLimit
 
     // MARK: Connections
 
@@ -127,6 +129,7 @@ extension ImportSession {
             }
             write(key)
         case .leftOut(let thing): try leaveOut(thing)
+        case .libraries(let command): try keep(command, of: number)
         case .keyCount(let count):
             guard upload == nil else { return }
             progress.totalKeyCount = min(
@@ -181,9 +184,25 @@ extension ImportSession {
         return ImportedKey(key.name, payload: nil)
     }
 
-    private func leaveOut(_ thing: LeftOut) throws(ImportError) {
+    /// - Throws: Unless the import may leave things out.
+    package func leaveOut(_ thing: LeftOut) throws(ImportError) {
         guard isPartial else { throw .leavesOut(thing) }
         progress.leftOut.note(thing)
+    }
+
+    private func keep(_ command: LibraryCommand, of source: Int) throws(ImportError) {
+        libraryCommands.append((command, source))
+        libraryByteCount += command.byteCount
+        guard libraryByteCount <= Self.libraryByteLimit else {
+            throw .interrupted("the source changes its functions faster than the log takes them")
+        }
+    }
+
+    /// Returns the changes of function libraries since the last call, in their order. The owner
+    /// commits them, also after ``ImportEnd/finished``.
+    package func takeLibraryCommands() -> [(command: LibraryCommand, source: Int)] {
+        defer { (libraryCommands, libraryByteCount) = ([], 0) }
+        return libraryCommands
     }
 
     /// Reads the key from the owner of its slot.

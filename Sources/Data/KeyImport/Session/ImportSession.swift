@@ -72,6 +72,9 @@ package final class ImportSession {
     /// Keys that the source did not serve. They are read again within a second.
     var postponed: [[UInt8]] = []
     var largeKeys = LargeKeys()
+    /// The changes of function libraries that the owner has not taken yet.
+    var libraryCommands: [(command: LibraryCommand, source: Int)] = []
+    var libraryByteCount = 0
 
     var targets: [Target] = []
     /// Position in ``targets`` for each slot.

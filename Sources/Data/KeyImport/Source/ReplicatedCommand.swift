@@ -19,6 +19,7 @@ enum ReplicatedCommand: Hashable, Sendable {
     /// The source removes all keys of these slots.
     case empties(SlotSet)
     case leavesOut(LeftOut)
+    case changesLibraries(LibraryCommand)
     /// A command of a module or of a later server, with its first argument if it has one.
     case unknown(String, [[UInt8]])
     /// A script in place of its effects. It may change keys that it does not name.
@@ -64,9 +65,6 @@ enum ReplicatedCommand: Hashable, Sendable {
         return keys
     }()
 
-    /// The payload of no functions is only a version and a checksum.
-    private static let emptyPayloadByteCount = 10
-
     init(_ frame: CommandFrame) {
         let name = Self.word(0, in: frame)
         if let keys = Self.keys[name] {
@@ -83,14 +81,9 @@ enum ReplicatedCommand: Hashable, Sendable {
         switch (name, word(1, in: frame)) {
         case ("replconf", "getack"): return .asksForOffset
         case ("ping", _), ("replconf", _), ("multi", _), ("exec", _), ("publish", _),
-            ("spublish", _), ("script", _), ("cluster", "syncslots"), ("cluster", "setslot"),
-            ("function", "flush"), ("function", "delete"):
+            ("spublish", _), ("script", _), ("cluster", "syncslots"), ("cluster", "setslot"):
             return .nothing
-        case ("function", "restore") where frame.count > 2:
-            // Redis sends its functions with every slot that it moves, also if it has none.
-            return frame[2].count <= emptyPayloadByteCount
-                ? .nothing : .leavesOut(LeftOut(.functions))
-        case ("function", _): return .leavesOut(LeftOut(.functions))
+        case ("function", let subcommand): return function(subcommand, frame)
         case ("eval", _), ("evalsha", _), ("fcall", _): return .script
         case ("select", _): return number(1, in: frame).map { .selects($0) }
         case ("flushall", _), ("swapdb", _): return .changesAll
@@ -109,6 +102,25 @@ enum ReplicatedCommand: Hashable, Sendable {
             let option = (0..<frame.count).dropFirst(3).last { word($0, in: frame) == "db" }
             guard let option else { return .changes(keys) }
             return number(option + 1, in: frame).map { .movesBetweenDatabases(keys, to: $0) }
+        default: return nil
+        }
+    }
+
+    private static func function(_ subcommand: String, _ frame: CommandFrame) -> Self? {
+        if subcommand == "flush" { return .changesLibraries(.load([], deletingOthers: true)) }
+        guard frame.count > 2 else { return nil }
+        switch subcommand {
+        case "load":
+            return .changesLibraries(.load([Array(frame[frame.count - 1])], deletingOthers: false))
+        case "delete": return .changesLibraries(.delete(String(decoding: frame[2], as: UTF8.self)))
+        case "restore":
+            do throws(FunctionPayload.Fault) {
+                let codes = try FunctionPayload.sources(in: frame[2])
+                let isFlush = word(3, in: frame) == "flush"
+                return .changesLibraries(.load(codes, deletingOthers: isFlush))
+            } catch {
+                return .leavesOut(LeftOut(.functions(error.rawValue)))
+            }
         default: return nil
         }
     }

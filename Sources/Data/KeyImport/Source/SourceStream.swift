@@ -16,6 +16,7 @@ package final class SourceStream {
         case ask([UInt8])
         case key(ImportedKey)
         case leftOut(LeftOut)
+        case libraries(LibraryCommand)
         case keyCount(Int)
         /// Every key of the snapshot was read.
         case copied
@@ -164,6 +165,7 @@ package final class SourceStream {
                 switch item {
                 case .key(let key): return .key(key)
                 case .leftOut(let thing): return .leftOut(thing)
+                case .library(let code): return .libraries(.load([code], deletingOthers: false))
                 case .keyCount(let count): return .keyCount(count)
                 case .end: endSnapshot(before: mark)
                 }
@@ -299,6 +301,7 @@ package final class SourceStream {
         case .trims(let slots): return .trimmed(slots)
         case .empties(let slots): return .emptied(slots)
         case .leavesOut(let thing): return .leftOut(thing)
+        case .changesLibraries(let command): return .libraries(command)
         case .unknown(let name, let keys):
             pending = change(of: keys, in: database)
             return .leftOut(LeftOut(.command(name), example: keys.first))

@@ -4,6 +4,7 @@
 //     "REDIS0010"
 //     FA name value            a fact about the writer; there may be any number of them
 //     FE 00                    the keys of database 0 follow
+//     F5 source                once for each function library
 //     [FC time] type key value once for each key; the time is its expiry in Unix milliseconds
 //     FF checksum              CRC-64 of everything before it
 //
@@ -19,8 +20,12 @@ package struct RDBFile: Sendable {
 
     /// Begins the file.
     ///
-    /// - Parameter now: Unix seconds.
-    package init(now: Int64) { bytes = Self.header(now: now) }
+    /// - Parameters:
+    ///   - now: Unix seconds.
+    ///   - libraries: The sources of the function libraries.
+    package init(now: Int64, libraries: [[UInt8]] = []) {
+        bytes = Self.header(now: now) + FunctionPayload.records(of: libraries)
+    }
 
     /// Size of the piece that ``take()`` would return now.
     package var pendingByteCount: Int { bytes.count }

@@ -24,7 +24,7 @@ package enum ValuePayload {
     package static let readableVersions: [ClosedRange<UInt16>] = [1...14, 80...80]
     /// Compression makes a string at most so many times shorter.
     package static let compressionLimit = LZF.ratioLimit
-    fileprivate static let trailerByteCount = 10
+    static let trailerByteCount = 10
 
     /// The payload of a string.
     package static func dump(_ string: UnsafeRawBufferPointer) -> [UInt8] {
@@ -64,7 +64,7 @@ package enum ValuePayload {
         return bytes
     }
 
-    private static func seal(_ bytes: inout [UInt8], _ version: UInt16) {
+    static func seal(_ bytes: inout [UInt8], _ version: UInt16) {
         withUnsafeBytes(of: version.littleEndian) { bytes += $0 }
         let checksum = bytes.withUnsafeBytes { CRC64(of: $0).value }
         withUnsafeBytes(of: checksum.littleEndian) { bytes += $0 }
@@ -92,10 +92,10 @@ package enum ValuePayload {
         return value
     }
 
-    /// Checks version and checksum, and that this store keeps the type.
-    static func validatedType(
+    /// Checks version and checksum.
+    static func validatedVersion(
         of payload: UnsafeRawBufferPointer
-    ) throws(ValuePayloadError) -> RDBType {
+    ) throws(ValuePayloadError) -> UInt16 {
         let body = payload.count - trailerByteCount
         guard body >= 0 else { throw .versionOrChecksum }
         let version = UInt16(
@@ -105,7 +105,16 @@ package enum ValuePayload {
         guard readableVersions.contains(where: { $0.contains(version) }),
             checksum == CRC64(of: UnsafeRawBufferPointer(rebasing: payload[..<(body + 2)])).value
         else { throw .versionOrChecksum }
-        guard body > 0, let type = RDBType(payload[0], version: version) else { throw .badFormat }
+        return version
+    }
+
+    /// Checks version and checksum, and that this store keeps the type.
+    static func validatedType(
+        of payload: UnsafeRawBufferPointer
+    ) throws(ValuePayloadError) -> RDBType {
+        let version = try validatedVersion(of: payload)
+        guard payload.count > trailerByteCount, let type = RDBType(payload[0], version: version)
+        else { throw .badFormat }
         guard !type.valueType.isStored else { return type }
         if let name = moduleTypeName(in: payload) { throw .moduleType(name) }
         throw .unsupportedType(type.valueType)

@@ -90,7 +90,7 @@ extension ClusterCommand {
     /// The role of a client that may ask for this entry.
     var requiredRole: AccessRole {
         switch action {
-        case .changeAccess, .steerImport: return .admin
+        case .changeAccess, .changeFunctions, .steerImport: return .admin
         case .createJob(let job):
             if case .keyImport = job.kind { return .admin }
             return .operator

@@ -2,8 +2,8 @@ import ClusterEngine
 package import EmberCluster
 
 extension ClusterService {
-    /// Takes over the users and tokens of a backup, and then forms the cluster. Once that job is
-    /// there, a repeated request changes no user: one that was deleted since must not come back.
+    /// Takes over the functions, users and tokens of a backup, and then forms the cluster. Once
+    /// that job is there, a repeated request changes none: a deleted one must not come back.
     ///
     /// - Parameter timeout: How long to wait for the job's end.
     /// - Throws: ``ClusterError/blocked(_:)`` if the backup has credentials, and this node has no
@@ -17,12 +17,12 @@ extension ClusterService {
         // The users of the backup may lock the caller out, and the job must still begin.
         let service = pinningCaller
         let key = context?.key?.text
-        let takeover = ClusterCommand.changeAccess(
-            .restore(backup.users.elements, backup.tokens.elements))
-        if !backup.users.isEmpty, receipt == nil {
+        let takeovers = try await takeovers(of: backup)
+        if !takeovers.isEmpty, receipt == nil {
             if let view = dryRunView {
                 var whole = try await self.plan(JobRequest.bootstrap(manifest), key, in: view)
-                if !view.state.jobs.contains(where: \.formsCluster) {
+                let isFormed = view.state.jobs.contains(where: \.formsCluster)
+                for takeover in takeovers.reversed() where !isFormed {
                     let step = ChangePlan.Step.change(ChangeSummary(takeover, in: view.state.id))
                     let first = try Self.plan(takeover, as: step, in: view)
                     whole.steps = first.steps + whole.steps
@@ -33,10 +33,23 @@ extension ClusterService {
             let view = try await planningView()
             let plan = try Self.planBootstrap(manifest, idempotencyKey: key, in: view)
             if plan.blockers.isEmpty, !view.state.jobs.contains(where: \.formsCluster) {
-                try await service.unconditional.commit(takeover)
+                for takeover in takeovers { try await service.unconditional.commit(takeover) }
             }
         }
         return try await service.submit(.bootstrap(manifest), createdBy: author, waiting: timeout)
+    }
+
+    private func takeovers(of backup: ClusterState) async throws(ClusterError) -> [ClusterCommand] {
+        var commands: [ClusterCommand] = []
+        let sources = backup.functions.libraries.map(\.code)
+        if !sources.isEmpty {
+            let libraries = try await compile(sources, .replace, for: currentFunctions())
+            commands.append(.changeFunctions(.load(libraries, .replace)))
+        }
+        if !backup.users.isEmpty {
+            commands.append(.changeAccess(.restore(backup.users.elements, backup.tokens.elements)))
+        }
+        return commands
     }
 
     /// Takes over the users and tokens of a backup in a cluster that is formed. They replace those

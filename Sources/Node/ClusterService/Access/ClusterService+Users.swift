@@ -3,9 +3,9 @@
 import ClusterEngine
 package import EmberCluster
 
-/// The result of a change of users or tokens.
+/// The result of a change of users, tokens or function libraries.
 package struct AccessOutcome: Hashable, Sendable {
-    /// Users or tokens that were made or deleted.
+    /// How many of them were made or deleted.
     package let count: Int
     /// The members that have not confirmed the change. They apply it when they hear of it.
     package let pending: [NodeID]
@@ -147,15 +147,16 @@ extension ClusterService {
 
     /// Waits for the other members. A repeated request does so too, and shows who still lags.
     func outcome(count: Int) async -> AccessOutcome {
+        AccessOutcome(count: count, pending: await pendingNodes(of: view.state.accessRevision))
+    }
+
+    /// Waits until the other members have applied the entry, and returns those that have not.
+    func pendingNodes(of revision: Revision) async -> [NodeID] {
         let view = view
-        let revision = view.state.accessRevision
-        guard revision > 0, context?.dryRun == nil else {
-            return AccessOutcome(count: count, pending: [])
-        }
+        guard revision > 0, context?.dryRun == nil else { return [] }
         guard case .lagging(let nodes)? = try? await control.call(.awaitApplied(revision)) else {
-            let others = view.state.nodes.map(\.id).filter { $0 != view.selfID }
-            return AccessOutcome(count: count, pending: others)
+            return view.state.nodes.map(\.id).filter { $0 != view.selfID }
         }
-        return AccessOutcome(count: count, pending: nodes)
+        return nodes
     }
 }

@@ -105,6 +105,7 @@ extension ControlHandlers {
             return .job(try jobID(in: request))
         case ("users", let name?): return .user(name)
         case ("tokens", let name?): return .token(name)
+        case ("functions", let name?): return .library(name)
         case ("failovers", nil):
             let shard = try request.json(FailoverRequestDocument.self).shard_id
             return .shard(try shardID(shard, at: "/shard_id"))

@@ -21,8 +21,9 @@ struct ControlHandlers: Sendable {
     /// Long polls end before the connection's deadline, and before common proxies time out.
     static let waitLimit = Duration.seconds(60)
     static let waitDeadline = Duration.seconds(75)
-    /// Ten thousand nodes are a megabyte or two of state; base64 takes a third more.
-    private static let snapshotLimit = 8 << 20
+    /// Ten thousand nodes are a megabyte or two of state, and functions take up to five more.
+    /// Base64 takes a third more.
+    static let snapshotLimit = 16 << 20
     /// Enough for 16,384 ranges of one slot each, as JSON objects with much white space.
     private static let rangesLimit = 2 << 20
     /// A request with a few short fields.
@@ -43,6 +44,7 @@ struct ControlHandlers: Sendable {
         addStatistics(to: &router)
         addKeys(to: &router)
         addUsers(to: &router)
+        addFunctions(to: &router)
         addTokens(to: &router)
         addProbes(to: &router)
         addMonitoring(to: &router)

@@ -19,7 +19,7 @@ enum AccessRequirement: Hashable, Sendable {
         "listUsers", "getUser", "setUser", "updateUser", "deleteUser", "listTokens", "getToken",
         "createToken", "deleteToken", "listAuditRecords", "getSnapshot", "restoreCluster",
         "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
-        "removeSetAside",
+        "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions", "removeSetAside",
         "listNodeLogs", "getShardRDB",
     ]
 

@@ -22,6 +22,7 @@ struct ImportAttempt {
     private var heldSince: Instant?
     /// The nodes of the source that may hold them back.
     private var held: [ImportAddress] = []
+    private var libraries = ImportedLibraries()
 
     /// The number of keys is written to the log at this interval. Each report is an entry.
     private static let countInterval = Duration.seconds(5)
@@ -171,10 +172,13 @@ struct ImportAttempt {
             }
             state = latest
             let (progress, end) = (run.window.value.progress, run.window.value.end)
+            // The copy may have ended, so its last libraries are read after its end.
+            try await writeLibraries()
             switch end {
             case .anew(let reason): return reason
             case .failed(let error): throw error
-            case .finished: return await recordSuccess(progress, state)
+            case .finished where libraries.isWritten: return await recordSuccess(progress, state)
+            case .finished: continue
             case nil: break
             }
             if countedAt.duration(to: NodeClock.now()) >= Self.countInterval,
@@ -191,6 +195,16 @@ struct ImportAttempt {
             }
         }
         return nil
+    }
+
+    private mutating func writeLibraries() async throws(ImportError) {
+        for (command, source) in await onLoop({ $0.takeLibraryCommands() }) {
+            libraries.note(command, of: source)
+        }
+        let service = run.service
+        for thing in await libraries.write(with: service) {
+            if let error = await onLoop({ $0.leaveOut(thing) }) { throw error }
+        }
     }
 
     // MARK: Cutting over

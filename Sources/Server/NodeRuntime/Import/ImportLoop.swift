@@ -84,6 +84,17 @@ final class ImportLoop {
     var sourceAddresses: [ImportAddress] { session.sourceAddresses }
     var cutOverObstacle: String? { session.cutOverObstacle }
 
+    func takeLibraryCommands() -> [(command: LibraryCommand, source: Int)] {
+        session.takeLibraryCommands()
+    }
+
+    /// - Returns: The error that ends the import, unless it may leave things out.
+    func leaveOut(_ thing: LeftOut) -> ImportError? {
+        do { try session.leaveOut(thing) } catch { return error }
+        window.show(session.progress)
+        return nil
+    }
+
     func observe(_ reports: [SourceReport], since start: Instant) {
         if !isHalted { carryOut(session.observe(reports, since: start, at: .now)) }
     }

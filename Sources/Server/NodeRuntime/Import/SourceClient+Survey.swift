@@ -40,13 +40,10 @@ extension SourceClient {
         _ conversation: Conversation, _ survey: inout ImportSurvey
     ) async throws(ImportError) {
         let replies = try await conversation.replies(to: [
-            request("FUNCTION", "LIST"), request("FUNCTION", "DUMP"), request("MODULE", "LIST"),
+            request("FUNCTION", "DUMP"), request("MODULE", "LIST"),
         ])
-        if case .list(let functions) = replies[0], !functions.isEmpty {
-            survey.leftOut.note(LeftOut(.functions))
-        }
-        if case .bulk(let payload?) = replies[1] { survey.checkVersion(of: payload) }
-        survey.noteModules(replies[2])
+        if case .bulk(let payload?) = replies[0] { survey.noteFunctions(payload) }
+        survey.noteModules(replies[1])
     }
 
     /// - Returns: The number of keys that it has seen, if these were not all.

@@ -84,6 +84,7 @@ final class SourceFile: PieceSource {
             while let event = try stream.next() {
                 if case .leftOut(let thing) = event { survey.leftOut.note(thing) }
                 if case .key(let key) = event { survey.count(key, at: now) }
+                if case .libraries(let command) = event { survey.note(command) }
             }
         }
         if !stream.hasCopied { survey.extrapolate(from: stream.byteCount, to: byteCount) }

@@ -205,10 +205,25 @@ extension ServerCommand {
             .client(ConfigCommands.set)),
     ]
 
-    private static let function: [Row] = [
+    /// The answer comes when the log has the change, so a transaction cannot have it.
+    private static func changeOfFunctions(
+        _ name: StaticString, _ arity: Int, _ flags: CommandFlags, _ handler: Handler
+    ) -> Row {
         Row(
-            "flush", -2, [.write, .noScript], [.write, .slow, .scripting],
-            tips: [.requestAllShards, .responseAllSucceeded], .now(FunctionCommands.flush)),
+            name, arity, flags.union([.write, .noScript]), [.write, .slow, .scripting],
+            tips: [.requestAllShards, .responseAllSucceeded], inTransaction: .refused,
+            carriesData: flags.contains(.denyOOM), handler)
+    }
+
+    private static let function: [Row] = [
+        changeOfFunctions("delete", 3, [], .later(FunctionCommands.delete)),
+        Row("dump", 2, .noScript, [.slow, .scripting], .now(FunctionCommands.dump)),
+        changeOfFunctions("flush", -2, [], .later(FunctionCommands.flush)),
+        Row(
+            "list", -2, .noScript, [.slow, .scripting], tips: [.nondeterministicOrder],
+            .now(FunctionCommands.list)),
+        changeOfFunctions("load", -3, .denyOOM, .later(FunctionCommands.load)),
+        changeOfFunctions("restore", -3, .denyOOM, .later(FunctionCommands.restore)),
         Row("help", 2, .always, [.slow, .scripting], .now(FunctionCommands.help)),
     ]
 

@@ -18,6 +18,7 @@ enum LateReply: Sendable {
     case integer(Int)
     /// A simple string.
     case text(String)
+    case bulk(String)
     /// An array: the replies of a transaction.
     case several([Result<LateReply, ClusterError>])
     /// An error, as a line without its leading `-`.
@@ -160,6 +161,7 @@ extension RESPConnection {
             thread.state.pointee.reply.ok()
         case .success(.integer(let value)): thread.state.pointee.reply.integer(value)
         case .success(.text(let text)): thread.state.pointee.reply.simple(text: text)
+        case .success(.bulk(let text)): thread.state.pointee.reply.bulk(text: text)
         case .success(.several(let results)):
             thread.state.pointee.reply.array(results.count)
             for result in results { compose(result) }

@@ -114,7 +114,7 @@ extension Checker {
 /// Every checker that a run has.
 package func standardCheckers() -> [any Checker] {
     [
-        EngineChecker(), LeaderChecker(), ApplyChecker(), PromiseChecker(),
+        EngineChecker(), LeaderChecker(), ApplyChecker(), PromiseChecker(), FunctionChecker(),
         DurableCommitChecker(), LeaseChecker(), TopologyChecker(), RaftRuleChecker(),
         LogMatchingChecker(), DurabilityChecker(), GossipRuleChecker(), MembershipChecker(),
         ExactlyOnceChecker(), HistoryChecker(), FailoverChecker(), VersionChecker(),

@@ -29,6 +29,8 @@ package struct Plan: Sendable {
     package var driftMax: Int64 = 100
     /// Clients that change and read the topology.
     package var topologyClients = 2
+    /// Clients that load and delete function libraries.
+    package var functionClients = 0
     /// Clients that read and write keys.
     package var dataClients = 2
     /// Clients that follow `ASK`. With them, scripts open and close slots.

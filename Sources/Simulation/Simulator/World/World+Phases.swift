@@ -92,6 +92,7 @@ extension World {
         enter("faults")
         for node in nodes { node.backUp() }
         startTopologyClients()
+        startFunctionClients()
         startDataClients()
         startOpenSlotWorkload()
         for (number, fault) in plan.schedule.faults.enumerated() {

@@ -35,6 +35,9 @@ enum MutantPlan {
         case .silentFounderIgnored, .promiseNotAwaited, .survivorsIgnored, .removedNodeReturns,
             .predecessorForgotten, .layoutIgnoresZones:
             ["founders"]
+        case .loadReplacesLibrary, .functionNamedTwice, .snapshotLacksFunctions,
+            .functionsFollowTopology:
+            ["functions"]
         case .silenceTakenForUpgrade: ["versions"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
         case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,

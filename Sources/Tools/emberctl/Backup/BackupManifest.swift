@@ -50,8 +50,8 @@ struct BackupManifest: Codable, Hashable, Sendable {
     /// Whether clients without credentials were refused. A bootstrap token does that without a user
     /// in `snapshot`.
     var was_closed: Bool
-    /// As `GET /v1/raft/snapshot` has returned it: the layout, and the users and tokens with their
-    /// hashes.
+    /// As `GET /v1/raft/snapshot` has returned it: the layout, the function libraries, and the
+    /// users and tokens with their hashes.
     var snapshot: SnapshotDocument
     /// The CRC-64 of `manifest.json`, with these 16 digits as zeros.
     var manifest_crc64 = BackupManifest.blankChecksum

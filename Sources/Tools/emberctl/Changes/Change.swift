@@ -87,10 +87,10 @@ struct Change {
             hint: "wait for what runs; 'emberctl operation list' shows it")
     }
 
-    /// Applies the deletion of a user or a token, and prints its result.
+    /// Applies the deletion of a user, a token or a library, and prints its result.
     func revoke(
-        saying done: StyledText, with client: APIClient, _ options: ChangeOptions,
-        output: OutputFormat
+        saying done: StyledText, pendingNote: String? = nil, with client: APIClient,
+        _ options: ChangeOptions, output: OutputFormat
     ) throws {
         var result = RevocationDocument(pending_node_ids: [])
         do {
@@ -100,7 +100,7 @@ struct Change {
             // An attempt whose reply was lost has deleted it.
         }
         try output.print(result) { [done] }
-        warnOfPendingNodes(result.pending_node_ids)
+        warnOfPendingNodes(result.pending_node_ids, pendingNote)
     }
 
     func dryRun(with client: APIClient) throws -> PlanDocument {

@@ -204,12 +204,15 @@ struct UserOptions: ParsableArguments {
 }
 
 /// A node that is cut off goes by the users and tokens that it knew before.
-func warnOfPendingNodes(_ ids: [String]) {
+///
+/// - Parameter note: The consequence, for other changes than those of credentials.
+func warnOfPendingNodes(_ ids: [String], _ note: String? = nil) {
     guard !ids.isEmpty else { return }
     let names = ids.map(Format.id).joined(separator: ", ")
     Terminal.note(
         "\("warning:", .yellow) \(Format.count(ids.count, "node")) did not confirm this: \(names)")
-    Terminal.note("  A node accepts the former credentials until it reaches the cluster again.")
+    let usual = "A node accepts the former credentials until it reaches the cluster again."
+    Terminal.note("  \(note ?? usual)")
 }
 
 extension UserDocument {

@@ -7,9 +7,9 @@ struct Restore: ParsableCommand {
     static let configuration = CommandConfiguration(
         abstract: "Loads a backup into an empty cluster of any shape.",
         discussion: """
-            It verifies the files, takes over the users, tokens and settings of the backup, and \
-            then sends the keys. If it is interrupted, run the same command again. It never \
-            removes a key.
+            It verifies the files, takes over the users, tokens, settings and functions of the \
+            backup, and then sends the keys. If it is interrupted, run the same command again. \
+            It never removes a key.
             """)
 
     @Argument(help: "What 'emberctl backup' has written.", completion: .directory)
@@ -17,7 +17,7 @@ struct Restore: ParsableCommand {
 
     @Option(
         help: ArgumentHelp(
-            "Restores only the keys of these slots, as in 0-99,200, and no users or settings.",
+            "Restores only the keys of these slots, as in 0-99,200, and nothing else.",
             valueName: "ranges"), transform: SlotSet.parse)
     var slots: SlotSet?
 
@@ -30,6 +30,9 @@ struct Restore: ParsableCommand {
     @Flag(help: "Leaves the settings of the backup out.")
     var skipSettings = false
 
+    @Flag(help: "Leaves the function libraries of the backup out.")
+    var skipFunctions = false
+
     @OptionGroup var change: ChangeOptions
     @OptionGroup var options: GlobalOptions
 
@@ -41,6 +44,7 @@ struct Restore: ParsableCommand {
         let upload = try BackupUpload(verifying: backup, slots: slots ?? .all)
         var plan = try RestorePlan(upload, merges: merge, client: client)
         if slots == nil {
+            if !skipFunctions { try plan.addFunctions(of: backup.manifest) }
             if !skipSettings { try plan.addSettings(of: backup.manifest) }
             try plan.addUsers(of: backup.manifest, areSkipped: skipUsers)
         }

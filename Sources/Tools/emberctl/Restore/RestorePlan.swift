@@ -68,6 +68,17 @@ struct RestorePlan {
                 override: "skip_settings"))
     }
 
+    mutating func addFunctions(of manifest: BackupManifest) throws {
+        let body = FunctionRestoreRequestDocument(snapshot: manifest.snapshot)
+        do {
+            try add(
+                APIRequest("POST", "/v1/cluster/restore_functions", json: body),
+                "load the function libraries", override: "skip_functions")
+        } catch let error as CommandError where error.problem?.status == 404 {
+            plan.warnings.append("the node is older than 0.6.0, and takes no functions")
+        }
+    }
+
     mutating func addUsers(of manifest: BackupManifest, areSkipped: Bool) throws {
         guard !areSkipped else {
             let user: UserDocument = try client.get("/v1/users/default")

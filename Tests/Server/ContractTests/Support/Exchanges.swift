@@ -59,7 +59,8 @@ enum Exchanges {
     }
 
     static let all =
-        [reads, slots, nodes, operations, probes, steering, filters, access].flatMap(\.self)
+        [reads, slots, nodes, operations, probes, steering, filters, access, functions].flatMap(
+            \.self)
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + starts("restoreCluster", "/v1/cluster/restore", restore)

@@ -6,8 +6,8 @@ import RESPAdapter
 import Synchronization
 import Testing
 
-/// RESP servers whose changes of users go into one state, which all of them publish. Each serves
-/// all slots from a store of its own. Other changes succeed, and do nothing.
+/// RESP servers whose changes of users and functions go into one state, which all of them publish.
+/// Each serves all slots from a store of its own. Other changes succeed, and do nothing.
 final class SecuredCluster: Sendable {
     private struct Log {
         var state: ClusterState
@@ -17,24 +17,31 @@ final class SecuredCluster: Sendable {
 
     static let password = "s3cret-word"
 
-    private static var fixture: ClusterFixture {
+    static var lone: ClusterFixture {
         var fixture = ClusterFixture.alone()
         fixture.level = .fourth
         return fixture
     }
 
-    private let log = Mutex(Log(state: fixture.state))
+    private let fixture: ClusterFixture
+    private let log: Mutex<Log>
+
+    private init(_ fixture: ClusterFixture) {
+        self.fixture = fixture
+        log = Mutex(Log(state: fixture.state))
+    }
 
     var nodes: [TestNode] { log.withLock { $0.nodes } }
-    /// The number of changes of users so far, and 100.
+    /// The number of changes so far, and 100.
     var index: Revision { log.withLock { $0.index } }
 
     /// Runs the body with the cluster, and with a client that came while `default` was open.
     static func run(
-        nodes count: Int = 1, configure: (inout RESPServerSettings) -> Void = { _ in },
+        nodes count: Int = 1, in fixture: ClusterFixture = lone,
+        configure: (inout RESPServerSettings) -> Void = { _ in },
         _ body: (SecuredCluster, RESPClient) async throws -> Void
     ) async throws {
-        let cluster = SecuredCluster()
+        let cluster = SecuredCluster(fixture)
         var failure: (any Error)?
         do {
             for _ in 0..<count {
@@ -64,10 +71,11 @@ final class SecuredCluster: Sendable {
     }
 
     private func answer(_ call: EngineCall) async throws(ClusterError) -> EngineAnswer {
-        guard case .propose(let command) = call, case .changeAccess = command.action else {
-            return try await ScriptedControlPlane.agreeing(call)
+        if case .propose(let command) = call {
+            if case .changeAccess = command.action { return apply(command) }
+            if case .changeFunctions = command.action { return apply(command) }
         }
-        return apply(command)
+        return try await ScriptedControlPlane.agreeing(call)
     }
 
     /// Changes users or tokens without a client.
@@ -76,7 +84,7 @@ final class SecuredCluster: Sendable {
         log.withLock { log in
             log.index += 1
             let outcome = log.state.apply(command, at: log.index)
-            var fixture = Self.fixture
+            var fixture = self.fixture
             fixture.applied = log.index
             for node in log.nodes {
                 node.control.published.publish(fixture.view(of: log.state), at: NodeClock.now())

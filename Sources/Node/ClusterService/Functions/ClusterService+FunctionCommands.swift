@@ -1,0 +1,87 @@
+// The subcommands of `FUNCTION` that change libraries.
+//
+// Each primary of Redis has libraries of its own, so clients send a change to all of them. Here the
+// first node makes the change for the cluster. Each other node answers it with success once. A
+// second `FUNCTION LOAD` or `FUNCTION DELETE` at the same node fails, as it does in Redis.
+
+import ClusterEngine
+package import EmberCluster
+import RaftConsensus
+import Synchronization
+
+/// The changes of libraries for which this node has answered `FUNCTION` with success. A restart
+/// forgets them, which lets one more repeat succeed. Owner: the mutex.
+final class AnsweredChanges: Sendable {
+    /// For each library, the revision of its load or its deletion.
+    private let revisions = Mutex<[String: Revision]>([:])
+
+    /// Whether this node has answered the latest change of the library.
+    func includes(_ name: String, in table: FunctionTable) -> Bool {
+        revisions.withLock { $0[name] } == table.revision(of: name)
+    }
+
+    func add(_ names: [String], in table: FunctionTable) {
+        revisions.withLock { revisions in
+            revisions = revisions.filter { table.revision(of: $0.key) != nil }
+            for name in names { revisions[name] = table.revision(of: name) }
+        }
+    }
+}
+
+extension FunctionTable {
+    fileprivate func revision(of name: String) -> Revision? {
+        libraries[name]?.revision ?? deletions[name]?.revision
+    }
+}
+
+extension ClusterService {
+    /// `FUNCTION LOAD` and `FUNCTION RESTORE`.
+    ///
+    /// - Returns: The names of the libraries.
+    package func loadFunctions(
+        _ sources: [[UInt8]], _ policy: FunctionChange.Policy
+    ) async throws(ClusterError) -> [String] {
+        let service = withoutRoleCheck
+        let table = try await service.currentFunctions()
+        let libraries = try await compile(sources, policy, for: table)
+        let names = libraries.map(\.name)
+        for name in names where policy == .append && table.libraries[name] != nil {
+            guard isFirstRepeat(of: name, in: table) else { throw .libraryExists(name) }
+        }
+        try await service.make(.load(libraries, policy), of: table)
+        // Another client may have changed a library again.
+        let latest = view.state.functions
+        let loaded = libraries.filter { latest.libraries[$0.name]?.code == $0.code }
+        published.answeredChanges.add(loaded.map(\.name), in: latest)
+        return names
+    }
+
+    /// `FUNCTION DELETE`.
+    package func deleteFunctions(ofLibrary name: String) async throws(ClusterError) {
+        let service = withoutRoleCheck
+        let table = try await service.stableState().functions
+        guard table.libraries[name] != nil || isFirstRepeat(of: name, in: table) else {
+            throw .unknownLibrary(name)
+        }
+        try await service.make(.delete(name), of: table)
+        let latest = view.state.functions
+        if latest.libraries[name] == nil { published.answeredChanges.add([name], in: latest) }
+    }
+
+    /// `FUNCTION FLUSH`. Tools send it to reset a server. So a node without libraries needs no
+    /// leader for it, and asks the leader only to rule out that it lags.
+    package func flushFunctions() async throws(ClusterError) {
+        let (service, view) = (withoutRoleCheck, view)
+        var table = view.functions
+        let mayLag = view.state.nodes.count > 1 && view.raft.leader != nil
+        if !table.libraries.isEmpty || mayLag { table = try await service.stableState().functions }
+        if !table.libraries.isEmpty { try await service.make(.flush, of: table) }
+        published.answeredChanges.add(table.deletions.map(\.id), in: table)
+    }
+
+    /// Whether another node has made the library's latest change, and no client has sent it here.
+    private func isFirstRepeat(of name: String, in table: FunctionTable) -> Bool {
+        view.state.nodes.count > 1 && table.revision(of: name) != nil
+            && !published.answeredChanges.includes(name, in: table)
+    }
+}

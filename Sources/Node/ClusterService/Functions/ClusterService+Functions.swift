@@ -1,0 +1,93 @@
+// Changes of function libraries (DESIGN D21). Each returns when all members have applied it, or
+// names the others. So a client can call a function at any node as soon as it has loaded it.
+
+import ClusterEngine
+package import EmberCluster
+
+extension ClusterService {
+    /// Loads one library, or replaces the one with its name.
+    ///
+    /// - Returns: A count of 1 if the library is new.
+    /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` unless the source compiles and
+    ///   has this name; ``ClusterError/functionExists(_:)``.
+    package func setLibrary(
+        named name: String, to source: [UInt8]
+    ) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        let own = try LibraryCompiler.name(of: source)
+        guard own == name else {
+            throw .invalidLibrary("its first line names the library '\(own)', and not '\(name)'")
+        }
+        let table = try await currentFunctions()
+        let libraries = try await compile([source], .replace, for: table)
+        let pending = try await make(.load(libraries, .replace), of: table)
+        return AccessOutcome(count: table.libraries[name] == nil ? 1 : 0, pending: pending)
+    }
+
+    /// - Throws: ``ClusterError/unknownLibrary(_:)``.
+    package func deleteLibrary(named name: String) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        let table = try await stableState().functions
+        guard table.libraries[name] != nil else { throw .unknownLibrary(name) }
+        return AccessOutcome(count: 1, pending: try await make(.delete(name), of: table))
+    }
+
+    /// Takes over the libraries of a backup. They replace those of the same name.
+    package func restoreFunctions(
+        of backup: ClusterState
+    ) async throws(ClusterError) -> AccessOutcome {
+        try authorize(.admin)
+        let sources = backup.functions.libraries.map(\.code)
+        return AccessOutcome(count: sources.count, pending: try await replaceLibraries(sources))
+    }
+
+    // MARK: Steps
+
+    /// - Returns: The members that have not confirmed the change.
+    @discardableResult
+    func replaceLibraries(_ sources: [[UInt8]]) async throws(ClusterError) -> [NodeID] {
+        guard !sources.isEmpty else { return [] }
+        let table = try await currentFunctions()
+        let libraries = try await compile(sources, .replace, for: table)
+        return try await make(.load(libraries, .replace), of: table)
+    }
+
+    /// The table with every change that was committed before the call.
+    func currentFunctions() async throws(ClusterError) -> FunctionTable {
+        let state = try await stableState()
+        guard state.featureLevel >= .sixth else { throw .needs(.sixth) }
+        return state.functions
+    }
+
+    /// A source that the table has already is not compiled again.
+    func compile(
+        _ sources: [[UInt8]], _ policy: FunctionChange.Policy, for table: FunctionTable
+    ) async throws(ClusterError) -> [FunctionLibrary] {
+        var libraries: [FunctionLibrary] = []
+        for source in sources {
+            let known = table.libraries[try LibraryCompiler.name(of: source)]
+            if let known, known.code == source {
+                libraries.append(known)
+            } else if let known, policy == .append {
+                throw .libraryExists(known.name)
+            } else {
+                libraries.append(try await compiler.compile(source, by: control))
+            }
+        }
+        return libraries
+    }
+
+    /// Commits the change, unless the table refuses it or has it already.
+    ///
+    /// - Returns: The members that have not confirmed the change.
+    @discardableResult
+    func make(
+        _ change: FunctionChange, of table: FunctionTable
+    ) async throws(ClusterError) -> [NodeID] {
+        // A dry run ends in `commit`, and shows a refusal as a blocker.
+        var isNeeded = dryRunView != nil
+        if !isNeeded { isNeeded = try table.applying(change, at: table.revision + 1) != table }
+        if isNeeded { try await commit(.changeFunctions(change)) }
+        return await pendingNodes(of: view.state.functions.revision)
+    }
+}

@@ -1,0 +1,100 @@
+import EmberCluster
+package import KeyImport
+
+/// The function libraries of the sources of one import, on their way into the log.
+///
+/// Each primary of the source has libraries of its own. The cluster gets the version that has
+/// arrived last. It loses a library when all primaries that had it have deleted it.
+package struct ImportedLibraries: Sendable {
+    /// The sources that have each library.
+    private var holders: [String: Set<Int>] = [:]
+    /// The libraries that the log lacks.
+    private var loads: [String: [UInt8]] = [:]
+    private var deletions: Set<String> = []
+    private var refusals: [ClusterError] = []
+
+    package init() {}
+
+    /// Whether the log has all changes.
+    package var isWritten: Bool { loads.isEmpty && deletions.isEmpty }
+
+    package mutating func note(_ command: LibraryCommand, of source: Int) {
+        switch command {
+        case .load(let codes, let deletesOthers):
+            if deletesOthers { for name in holders.keys { remove(name, of: source) } }
+            for code in codes {
+                do throws(ClusterError) { try add(code, of: source) } catch {
+                    refusals.append(error)
+                }
+            }
+        case .delete(let name): remove(name, of: source)
+        }
+    }
+
+    /// Commits the changes. Those that fail for a passing reason stay for the next call.
+    ///
+    /// - Returns: The libraries that the cluster does not take.
+    package mutating func write(with service: ClusterService) async -> [LeftOut] {
+        try? await writeAll(with: service)
+        defer { refusals = [] }
+        return refusals.map(\.leftOut)
+    }
+
+    private mutating func writeAll(with service: ClusterService) async throws(ClusterError) {
+        for name in deletions.sorted() {
+            try await service.make(.delete(name), of: service.stableState().functions)
+            deletions.remove(name)
+        }
+        // Together they can exchange functions. One by one, a bad library spoils no other.
+        let sorted = loads.sorted { $0.key < $1.key }
+        if (try? await service.replaceLibraries(sorted.map(\.value))) != nil { loads = [:] }
+        for (name, code) in sorted where loads[name] != nil {
+            do throws(ClusterError) { try await service.replaceLibraries([code]) } catch {
+                guard !error.isRetryable else { throw error }
+                refusals.append(error)
+            }
+            loads[name] = nil
+        }
+    }
+
+    private mutating func add(_ code: [UInt8], of source: Int) throws(ClusterError) {
+        let name = try LibraryCompiler.name(of: code)
+        guard holders[name] != nil || holders.count < FunctionTable.libraryLimit else {
+            throw .invalidLibrary("the source has over \(FunctionTable.libraryLimit) libraries")
+        }
+        holders[name, default: []].insert(source)
+        deletions.remove(name)
+        loads[name] = code
+    }
+
+    private mutating func remove(_ name: String, of source: Int) {
+        holders[name]?.remove(source)
+        guard holders[name]?.isEmpty == true else { return }
+        (holders[name], loads[name]) = (nil, nil)
+        deletions.insert(name)
+    }
+}
+
+extension ClusterService {
+    /// Why an import could not bring these libraries; nil if it can. It changes nothing.
+    func refusal(ofLibraries sources: [[UInt8]]) async -> LeftOut? {
+        guard !sources.isEmpty else { return nil }
+        do throws(ClusterError) {
+            let table = try await currentFunctions()
+            let libraries = try await compile(sources, .replace, for: table)
+            _ = try table.applying(.load(libraries, .replace), at: table.revision + 1)
+            return nil
+        } catch {
+            return error.isRetryable ? nil : error.leftOut
+        }
+    }
+}
+
+extension ClusterError {
+    /// An error of Lua may be long, and the log keeps this text if the import fails.
+    fileprivate var leftOut: LeftOut {
+        var reason = description
+        if case .invalidArgument(_, let message) = self { reason = message }
+        return LeftOut(.functions(String(decoding: reason.utf8.prefix(256), as: UTF8.self)))
+    }
+}

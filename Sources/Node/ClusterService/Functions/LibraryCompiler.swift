@@ -1,0 +1,62 @@
+import EmberCluster
+import LuaSandbox
+
+/// Runs the source of a library in a Lua state of its own, to find its functions.
+///
+/// It is an actor, so clients that send slow libraries occupy one thread at most.
+actor LibraryCompiler {
+    /// Ends the load of a library after the same time as Redis.
+    private final class Timeout: ScriptSupervisor {
+        private let control: any ControlPlane
+        private let deadline: Instant
+
+        init(by control: any ControlPlane) {
+            self.control = control
+            deadline = control.now().advanced(by: .milliseconds(500))
+        }
+
+        func poll() -> ScriptVerdict {
+            control.now() < deadline ? .proceed : .fail("ERR FUNCTION LOAD timeout")
+        }
+
+        /// The I/O threads log the same messages when they load the library.
+        func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {}
+    }
+
+    /// Each I/O thread that calls a library holds what its load has allocated.
+    private static let memoryLimit = 64 << 20
+
+    /// Reads the name from the first line.
+    static func name(of source: [UInt8]) throws(ClusterError) -> String {
+        guard source.count <= FunctionLibrary.codeByteLimit else { throw .libraryTooLarge }
+        return try withSource(source) { bytes throws(ScriptError) in
+            try LibraryHeader(of: bytes).name
+        }
+    }
+
+    /// - Parameter control: Has the clock.
+    func compile(
+        _ source: [UInt8], by control: any ControlPlane
+    ) throws(ClusterError) -> FunctionLibrary {
+        let lua = LuaState(memoryLimit: Self.memoryLimit)
+        let library = try Self.withSource(source) { bytes throws(ScriptError) in
+            try lua.loadLibrary(bytes, supervisor: Timeout(by: control))
+        }
+        let functions = library.functions.map {
+            FunctionLibrary.Function(name: $0.name, description: $0.description, flags: $0.flags)
+        }
+        return FunctionLibrary(name: library.name, code: source, functions: functions)
+    }
+
+    private static func withSource<Value>(
+        _ source: [UInt8], _ body: (UnsafeRawBufferPointer) throws(ScriptError) -> Value
+    ) throws(ClusterError) -> Value {
+        do throws(ScriptError) {
+            return try source.withUnsafeBufferPointer { bytes throws(ScriptError) in
+                try body(UnsafeRawBufferPointer(bytes))
+            }
+        } catch {
+            throw .invalidLibrary(String(error.text.trimmingPrefix("ERR ")))
+        }
+    }
+}

@@ -1,0 +1,91 @@
+// `/v1/functions`: the libraries that `FUNCTION LOAD` also manages.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+
+extension ControlHandlers {
+    /// JSON escapes each line end, tab and quote of the code.
+    private static let libraryBody = HTTPEndpoint.Body.json(
+        limit: 2 * FunctionLibrary.codeByteLimit + 1_024)
+
+    func addFunctions(to router: inout Router) {
+        let path = "/v1/functions/{name}"
+        router.on(.get, "/v1/functions", "listLibraries", choosing: reading(listLibraries))
+        router.on(.get, path, "getLibrary", choosing: reading(getLibrary))
+        router.on(.put, path, "setLibrary", body: Self.libraryBody, deferred: setLibrary)
+        router.on(.delete, path, "deleteLibrary", deferred: deleteLibrary)
+        router.on(
+            .post, "/v1/cluster/restore_functions", "restoreFunctions",
+            body: .json(limit: Self.snapshotLimit), deferred: restoreFunctions)
+    }
+
+    func listLibraries(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        _ = try request.listQuery("consistency")
+        let libraries = reading.view.state.functions.libraries.elements
+        let page = try request.page(of: libraries) { PageKey($0.name) }
+        let document = LibraryListDocument(
+            libraries: page.items.map { LibraryDocument($0) }, next_page_token: page.nextToken)
+        return try reply(document, from: reading)
+    }
+
+    func getLibrary(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+        _ = try request.query("consistency")
+        let library = try library(named: request.parameter("name"), in: reading)
+        var document = LibraryDocument(library)
+        document.code = String(decoding: library.code, as: UTF8.self)
+        return try reply(document, from: reading, taggedBy: library.revision)
+    }
+
+    func setLibrary(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let name = request.parameter("name")
+        let code = Array(try request.json(LibraryRequestDocument.self).code.utf8)
+        let outcome = try await result(of: await service.setLibrary(named: name, to: code))
+        let reading = localReading
+        let library = try library(named: name, in: reading)
+        let document = LibraryResultDocument(
+            library: LibraryDocument(library), pending_node_ids: outcome.pendingIDs)
+        return try reply(
+            document, status: outcome.count > 0 ? 201 : 200, from: reading,
+            taggedBy: library.revision)
+    }
+
+    func deleteLibrary(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let name = request.parameter("name")
+        let outcome = try await result(of: await service.deleteLibrary(named: name))
+        return try reply(
+            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+    }
+
+    func restoreFunctions(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let backup = try request.json(FunctionRestoreRequestDocument.self).snapshot.restoredState
+        let outcome = try await result(of: await service.restoreFunctions(of: backup))
+        return try reply(
+            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+    }
+
+    private func library(
+        named name: String, in reading: Reading
+    ) throws(Problem) -> FunctionLibrary {
+        guard let library = reading.view.state.functions.libraries[name] else {
+            throw problem(.unknownLibrary(name))
+        }
+        return library
+    }
+}
+
+extension LibraryDocument {
+    fileprivate init(_ library: FunctionLibrary) {
+        let functions = library.functions.map {
+            FunctionDocument(name: $0.name, description: $0.description, flags: $0.flags.names)
+        }
+        self.init(
+            name: library.name, functions: functions, byte_count: library.code.count,
+            revision: library.revision)
+    }
+}

@@ -1,0 +1,65 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+
+extension World {
+    func startFunctionClients() {
+        for number in 0..<plan.functionClients {
+            let client = FunctionClient(
+                world: self, random: streams.stream("function client \(number)"))
+            spawn { await client.run() }
+        }
+    }
+}
+
+/// Loads and deletes function libraries through any node. The clients use few names, so their
+/// requests collide.
+///
+/// Confined to the thread that runs the world.
+final class FunctionClient: @unchecked Sendable {
+    private unowned let world: World
+    private var random: SplitMix64
+
+    init(world: World, random: SplitMix64) {
+        self.world = world
+        self.random = random
+    }
+
+    func run() async {
+        while !world.isWorkloadOver {
+            await world.sleep(random.exponential(mean: 2 * world.plan.thinkTime))
+            let nodes = world.nodes.filter(\.isUp)
+            guard !world.isWorkloadOver, !nodes.isEmpty else { continue }
+            let node = random.pick(nodes)
+            guard let service = world.api(of: node)?.service,
+                service.view.state.id == world.cluster
+            else { continue }
+            do throws(ClusterError) { try await send(to: service) } catch {
+                world.trace(.client, node, 0) { "a change of functions has failed: \(error)" }
+            }
+        }
+    }
+
+    private func send(to service: ClusterService) async throws(ClusterError) {
+        switch random.below(20) {
+        case 0: try await service.flushFunctions()
+        case 1..<9: try await service.deleteFunctions(ofLibrary: drawName())
+        case 9..<16: _ = try await service.loadFunctions([drawLibrary()], .append)
+        case 16..<19: _ = try await service.loadFunctions([drawLibrary()], .replace)
+        default:
+            let policy = random.pick(FunctionChange.Policy.allCases)
+            _ = try await service.loadFunctions([drawLibrary(), drawLibrary()], policy)
+        }
+    }
+
+    private func drawName() -> String { random.pick(["a", "b", "c"]) }
+
+    private func drawLibrary() -> [UInt8] {
+        let function = random.pick(["f", "F", "g", "h", "i", "j"])
+        let code = """
+            #!lua name=\(drawName())
+            redis.register_function('\(function)', function() return \(random.below(3)) end)
+            """
+        return Array(code.utf8)
+    }
+}

@@ -1,0 +1,122 @@
+import APIDocuments
+import ArgumentParser
+import Glibc
+
+struct FunctionCommand: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "functions", abstract: "Loads, shows and deletes function libraries.",
+        subcommands: [List.self, Show.self, Load.self, Delete.self],
+        defaultSubcommand: List.self, aliases: ["function"])
+
+    private static func path(of name: String) -> String {
+        "/v1/functions/" + APIRequest.escape(name)
+    }
+
+    private static let pendingNote = "A node has the former libraries until it hears of this."
+
+    struct List: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Lists the libraries and their functions.")
+
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let libraries = try options.client().list(
+                "/v1/functions", \LibraryListDocument.libraries)
+            try options.output.print(libraries) {
+                var table = Table(["LIBRARY", "FUNCTION", "FLAGS", "DESCRIPTION"])
+                for library in libraries {
+                    for function in library.functions {
+                        table.add([
+                            "\(library.name)", "\(function.name)",
+                            "\(function.flags.joined(separator: ","))",
+                            "\(function.description ?? "")",
+                        ])
+                    }
+                }
+                return libraries.isEmpty ? ["There are no libraries."] : table.lines
+            }
+        }
+    }
+
+    struct Show: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Prints the code of a library.")
+
+        @Argument(help: "The library's name.") var name: String
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let library: LibraryDocument = try options.client().get(FunctionCommand.path(of: name))
+            let code = library.code ?? ""
+            // A file gets the code as it is. A terminal gets no control characters.
+            if options.output == .table, !Terminal.isInteractive(STDOUT_FILENO) {
+                return Terminal.write(code)
+            }
+            try options.output.print(library) {
+                code.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+                    .map { "\(String($0).replacing("\t", with: "    "))" }
+            }
+        }
+    }
+
+    struct Load: ParsableCommand {
+        static let configuration = CommandConfiguration(
+            abstract: "Loads a library on all nodes, or replaces the one with its name.")
+
+        @Argument(
+            help: "The Lua file, or - for standard input. It begins with '#!lua name=NAME'.",
+            completion: .file(extensions: ["lua"]))
+        var file: String
+
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            let code = try TextFile.read(file)
+            let name = try name(in: code)
+            var load = Change(
+                try APIRequest(
+                    "PUT", FunctionCommand.path(of: name), json: LibraryRequestDocument(code: code)
+                ))
+            load.describe = { plan, _ in
+                ["\(plan.based_on_revision == 0 ? "load" : "replace") the library \(name)"]
+            }
+            load.whenEmpty = "The library \(name) has this code already."
+            guard let reply = try load.apply(with: options.client(), change, output: options.output)
+            else { return }
+            let result: LibraryResultDocument = try reply.decode()
+            let count = Format.count(result.library.functions.count, "function")
+            try options.output.print(result) { ["Loaded the library \(name), with \(count)."] }
+            warnOfPendingNodes(result.pending_node_ids, FunctionCommand.pendingNote)
+        }
+
+        /// The node checks the rest of the first line.
+        private func name(in code: String) throws -> String {
+            let words = code.prefix { !$0.isNewline }.split(whereSeparator: \.isWhitespace)
+            let option = words.first { $0.lowercased().hasPrefix("name=") }
+            let name = option.map { String($0.dropFirst(5).filter { $0 != "\"" && $0 != "'" }) }
+            guard code.hasPrefix("#!"), let name, !name.isEmpty else {
+                throw CommandError(
+                    "\(file) names no library", hint: "begin it with the line '#!lua name=NAME'",
+                    status: .usage)
+            }
+            return name
+        }
+    }
+
+    struct Delete: ParsableCommand {
+        static let configuration = CommandConfiguration(abstract: "Deletes a library on all nodes.")
+
+        @Argument(help: "The library's name.") var name: String
+        @OptionGroup var change: ChangeOptions
+        @OptionGroup var options: GlobalOptions
+
+        func run() throws {
+            var deletion = Change(APIRequest("DELETE", FunctionCommand.path(of: name)))
+            deletion.describe = { _, _ in ["delete the library \(name)"] }
+            try deletion.revoke(
+                saying: "Deleted the library \(name).", pendingNote: FunctionCommand.pendingNote,
+                with: options.client(), change, output: options.output)
+        }
+    }
+}
