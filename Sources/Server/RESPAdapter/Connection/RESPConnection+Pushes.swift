@@ -19,9 +19,10 @@ extension RESPConnection {
     /// Writes and flushes the pushes. Call it only between two batches.
     func flushPushes() {
         guard let context = state.pointee.context else { return }
+        // The client may have read everything since the last push.
+        if state.pointee.unreadPushes.softSince != nil { limitUnreadPushes(context) }
         writePushes(context)
         endTurn()
-        guard state.pointee.context != nil, state.pointee.phase != .closing else { return }
         limitUnreadPushes(context)
     }
 
@@ -61,12 +62,12 @@ extension RESPConnection {
     }
 
     private func limitUnreadPushes(_ context: ChannelHandlerContext) {
+        guard state.pointee.context != nil, state.pointee.phase != .closing else { return }
         let queued =
             socket.isQueueing
             ? (try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)) ?? 0 : 0
-        let unread = min(
-            state.pointee.unreadPushes.byteCount, queued + state.pointee.heldReplyBytes)
-        let since = state.pointee.unreadPushes.softSince
+        let before = state.pointee.unreadPushes
+        let unread = min(before.byteCount, queued + state.pointee.heldReplyBytes)
         state.pointee.unreadPushes = UnreadPushes(byteCount: unread)
         guard unread > 0 else { return }
         let limits = server.pushLimits
@@ -79,8 +80,9 @@ extension RESPConnection {
         let soft = limits.softBytes.load(ordering: .relaxed)
         guard soft > 0, unread >= soft else { return }
         let now = NodeClock.now()
-        state.pointee.unreadPushes.softSince = since ?? now
-        let seconds = (since ?? now).duration(to: now).components.seconds
+        let since = before.softSince ?? now
+        state.pointee.unreadPushes.softSince = since
+        let seconds = since.duration(to: now).components.seconds
         if seconds > limits.softSeconds.load(ordering: .relaxed) { cutOffReader(unread: unread) }
     }
 

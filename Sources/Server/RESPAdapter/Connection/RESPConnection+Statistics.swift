@@ -165,7 +165,7 @@ extension RESPConnection {
     ]
 
     private static func isRejection(_ code: String, _ reply: UnsafeRawBufferPointer) -> Bool {
-        rejectionCodes.contains(code)
+        rejectionCodes.contains(code) || reply.starts(with: "-ERR Can't execute '".utf8)
             || reply.starts(with: "-EXECABORT Transaction discarded because of: ".utf8)
     }
 

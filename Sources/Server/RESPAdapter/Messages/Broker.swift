@@ -19,7 +19,7 @@ final class Broker: Sendable {
     struct Receipt {
         /// Subscriptions on this node that have got the message.
         var receiverCount = 0
-        /// Whether an I/O thread or a link is behind, so that the publisher should slow down.
+        /// Whether messages pile up, so that the publisher should slow down.
         var isCongested = false
     }
 
@@ -38,10 +38,11 @@ final class Broker: Sendable {
     let relay: MessageRelay
     /// Connections with subscriptions.
     let clientCount = Atomic<Int>(0)
+    private let limits: PushLimits
     private let state = Mutex(State())
 
-    init(_ relay: MessageRelay) {
-        self.relay = relay
+    init(_ relay: MessageRelay, limits: PushLimits) {
+        (self.relay, self.limits) = (relay, limits)
         relay.deliver { [weak self] batch in
             var isCongested = false
             batch.forEach { if self?.deliver($0).isCongested == true { isCongested = true } }
@@ -92,6 +93,7 @@ final class Broker: Sendable {
                 receipt.receiverCount += entry.value.count
             }
         }
+        if receipt.receiverCount > 0, limits.isCongested { receipt.isCongested = true }
         return receipt
     }
 

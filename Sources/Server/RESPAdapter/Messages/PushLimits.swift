@@ -1,3 +1,5 @@
+import EmberCluster
+import HostSystem
 import Synchronization
 
 /// The limits of pushes that clients have not read. A client above one is disconnected.
@@ -11,12 +13,28 @@ final class PushLimits: Sendable {
     let bufferedBytes = Atomic<Int>(0)
     /// Clients that were disconnected at a limit since the start.
     let disconnections = Atomic<Int>(0)
+    /// Nanoseconds on the lease clock; 0 without a congestion.
+    private let congestionEnd = Atomic<Int64>(0)
     private let ownLimit: Int
     private let totalLimit: Int
 
     init(_ settings: RESPServerSettings) {
         ownLimit = settings.outputByteLimit
         totalLimit = settings.totalHeldInputLimit
+    }
+
+    /// Clients read their messages, but so slowly that all of them together near their limit.
+    func noteCongestion() {
+        let end = NodeClock.now().advanced(by: .milliseconds(20))
+        congestionEnd.store(end.nanoseconds, ordering: .relaxed)
+    }
+
+    var isCongested: Bool {
+        let end = congestionEnd.load(ordering: .relaxed)
+        guard end != 0 else { return false }
+        if NodeClock.now().nanoseconds < end { return true }
+        congestionEnd.store(0, ordering: .relaxed)
+        return false
     }
 
     /// The limit of all output holds also when ``hardBytes`` is off.

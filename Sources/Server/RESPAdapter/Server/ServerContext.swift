@@ -64,7 +64,7 @@ final class ServerContext: Sendable {
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         pushLimits = PushLimits(settings)
-        broker = Broker(service.published.serving.messages)
+        broker = Broker(service.published.serving.messages, limits: pushLimits)
         access = ServerAccess(service.published.access)
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }
