@@ -5,11 +5,13 @@
 // - `request(values)`: `{method, path, body}`.
 // - `command(values)`: the arguments of `emberctl` for the same step.
 // - `pin(plan)`: changes to the request, so that the node does what was shown or refuses.
+// - `describe(plan)`: elements that show the plan, in place of its steps.
+// - `role`: the role that it needs, if that is not operator.
 // - `startsOperation`, `needsReason`, `isDangerous(values)`.
 
 import { field, openChange, select } from "./change-dialog.js";
 import { el } from "./dom.js";
-import { plural, shortID, shortOperationID } from "./format.js";
+import { plural, shortID, shortOperationID, words } from "./format.js";
 import { live } from "./live.js";
 import { cluster, isDown } from "./model.js";
 import { hasRole } from "./session.js";
@@ -18,7 +20,7 @@ import { nodeName } from "./widgets.js";
 /** Nothing for a viewer, or without an action. */
 export const actionButton = (action) =>
   action &&
-  hasRole("operator") &&
+  hasRole(action.role ?? "operator") &&
   el(
     "button",
     { key: action.label, disabled: live.lostAt !== null, onclick: () => openChange(action) },
@@ -198,11 +200,12 @@ export const resumeFailover = () => ({
 });
 
 /** What can be done to an operation that runs. */
-export function steering({ id, kind, migration, import: keyImport, is_cancellable }) {
+export function steering(operation) {
+  const { id, kind, migration, import: keyImport, key_operation, is_cancellable } = operation;
   const action = (verb, label, about) => ({
     label,
     about,
-    title: `${label.replace(" operation", "")} ${kind} ${shortOperationID(id)}`,
+    title: `${label.replace(" operation", "")} ${words(kind)} ${shortOperationID(id)}`,
     request: () => post(`/v1/operations/${id}/${verb}`),
     command: () => ["operation", verb, id],
     isDangerous: () => verb === "cancel",
@@ -214,6 +217,10 @@ export function steering({ id, kind, migration, import: keyImport, is_cancellabl
       (migration.is_paused
         ? action("resume", "Resume", "The slots that are left go on moving.")
         : action("pause", "Pause", "No more slots move until you resume it.")),
+    key_operation &&
+      (key_operation.is_paused
+        ? { ...action("resume", "Resume", "The keys that are left are visited."), role: "admin" }
+        : action("pause", "Pause", "No more keys are visited until an admin resumes it.")),
     is_cancellable &&
       action(
         "cancel",

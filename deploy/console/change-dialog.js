@@ -123,7 +123,7 @@ class ChangeDialog {
       el(
         "div.plan",
         { ariaLive: "polite" },
-        attempt ? planView(attempt, action.title) : muted("Fill in the form to see the plan."),
+        attempt ? planView(attempt, action) : muted("Fill in the form to see the plan."),
       ),
       attempt && commands(action, attempt),
       el(
@@ -153,17 +153,18 @@ async function sendWithRetries(change) {
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-function planView({ plan, error, remark }, title) {
+function planView({ plan, error, remark }, { title, describe }) {
   const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
   return [
     remark && notice("info", remark),
     !plan && !error && muted("Asking the cluster…"),
     plan?.plan.length === 0 && blockers.length === 0 && muted("There is nothing to do."),
     plan?.plan.length > 0 &&
-      el(
-        "ol.steps",
-        plan.plan.map((one) => step(one, title)),
-      ),
+      (describe?.(plan) ??
+        el(
+          "ol.steps",
+          plan.plan.map((one) => step(one, title)),
+        )),
     plan?.warnings.map((warning) => notice("warn", `${capitalized(warning)}.`)),
     blockers.map(({ subject, message }) => notice("bad", subjectLink(subject), `: ${message}`)),
     error && blockers.length === 0 && notice("bad", error.message),

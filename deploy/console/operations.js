@@ -18,6 +18,7 @@ import {
   slotRanges,
   words,
 } from "./format.js";
+import { keyOperationCard } from "./key-operations.js";
 import { read } from "./live.js";
 import { cluster } from "./model.js";
 import { route } from "./route.js";
@@ -46,6 +47,7 @@ const KINDS = {
   migration: "Migrations",
   rebalance: "Rebalances",
   drain: "Drains",
+  key_operation: "Keys",
 };
 const RUNNING_LIMIT = 5;
 const MOVES_LIMIT = 50;
@@ -53,7 +55,7 @@ const MOVES_LIMIT = 50;
 const isRunning = (operation) => operation.state === "running";
 
 const stateBadge = (operation) =>
-  badge(isRunning(operation) && operation.migration?.is_paused ? "paused" : operation.state);
+  badge(isRunning(operation) && workOf(operation)?.is_paused ? "paused" : operation.state);
 
 /** Operations that copy something have an object with `percent`, named like what they do. */
 const workOf = (operation) => Object.values(operation).find((value) => value?.percent != null);
@@ -64,10 +66,11 @@ const elapsed = ({ created_at, ended_at }) =>
 
 /** A bar, and a line with the amount, the rate and the time that is left. */
 function progress(operation) {
-  const { migration, phase } = operation;
+  const { migration, key_operation: keys, phase } = operation;
   const work = workOf(operation);
   if (!work) return muted(words(phase));
-  const isActive = isRunning(operation) && !migration?.is_paused;
+  const isActive = isRunning(operation) && !work.is_paused;
+  const rate = compact(work.keys_per_second);
   return el(
     "div.work",
     progressBar(work.percent, isActive ? "info" : "plain"),
@@ -75,7 +78,8 @@ function progress(operation) {
       [
         `${Math.floor(work.percent)}%`,
         migration && `${count(migration.slots_moved)} of ${plural(migration.slots_total, "slot")}`,
-        isActive && work.keys_per_second != null && `${compact(work.keys_per_second)} keys/s`,
+        keys && `${plural(keys.keys_matched, "key")} matched`,
+        isActive && work.keys_per_second > 0 && `${keys ? "at most " : ""}${rate} keys/s`,
         isActive && work.eta_ms != null && `${duration(work.eta_ms)} left`,
       ]
         .filter(Boolean)
@@ -89,6 +93,10 @@ function outcome(operation) {
   if (isRunning(operation) || operation.state === "cancelled") return progress(operation);
   if (error) return muted(error.detail);
   if (operation.migration) return muted(`${plural(operation.migration.slots_moved, "slot")} moved`);
+  if (operation.key_operation) {
+    const { action, pattern } = operation.request.key_operation;
+    return muted(`${action} ${pattern}: ${plural(operation.key_operation.keys_matched, "key")}`);
+  }
   return (
     failover &&
     muted(
@@ -173,6 +181,7 @@ export function operationPage(id) {
       ),
     ),
     failover && failoverCards(failover),
+    operation.key_operation && keyOperationCard(operation),
     migration && isRunning(operation) && [slotMap(), movesCard(migration)],
     eventsCard([id]),
   ];

@@ -107,6 +107,7 @@ extension BusRequest: WireCodable {
             writer.varint(index)
         case .forward(let request): writer.kind(22, request)
         case .query(.statistics): writer.uint8(23)
+        case .query(.preview(let order)): writer.kind(40, order)
         case .report: writer.uint8(30)
         case .formation(let status, let cluster):
             writer.kind(38, status)
@@ -145,6 +146,7 @@ extension BusRequest: WireCodable {
         case 21: self = .findImport(try reader.value())
         case 22: self = .forward(try reader.value())
         case 23: self = .query(.statistics)
+        case 40: self = .query(.preview(try reader.value()))
         case 28: self = .catchUp(try reader.counter("index"))
         case let kind: throw reader.error("request kind", .unknownKind(UInt64(kind)))
         }
@@ -189,6 +191,7 @@ extension BusReply: WireCodable {
             writer.uint8(15)
             writer.records(rooms)
         case .queried(.drain(let report)): writer.kind(16, report)
+        case .queried(.preview(let preview)): writer.kind(40, preview)
         case .caughtUp: writer.uint8(28)
         case .forwarded(let reply): writer.kind(22, reply)
         case .queried(.statistics(let slots)):
@@ -222,6 +225,7 @@ extension BusReply: WireCodable {
         case 22: self = .forwarded(try reader.value())
         case 23: self = .queried(.statistics(try reader.records("slots", limit: HashSlot.count)))
         case 28: self = .caughtUp
+        case 40: self = .queried(.preview(try reader.value()))
         case let kind: throw reader.error("reply kind", .unknownKind(UInt64(kind)))
         }
     }

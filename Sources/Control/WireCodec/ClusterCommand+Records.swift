@@ -25,6 +25,7 @@ import EmberCluster
 //   59 create job    job record, with a purpose
 //   61 announce TLS  node, optional TLS ports
 //   68 formation     formation step
+//   70 steer key job job id, step
 //   80 and 81        function libraries: `FunctionCodecs.swift`
 
 extension ClusterCommand {
@@ -92,7 +93,8 @@ extension ClusterCommand {
             writer.uint8(68)
             writer.record { $0.value(step) }
         case .requested, .audit: encodeAuditRecord(into: &writer)
-        case .createJob, .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport:
+        case .createJob, .steerMigration, .countKeys, .openSlot, .closeSlot, .steerImport,
+            .steerKeyJob:
             encodeJobRecord(into: &writer)
         default: preconditionFailure("\(name) has no record")
         }
@@ -144,6 +146,12 @@ extension ClusterCommand {
                 writer.value(job)
                 writer.value(runner)
                 writer.varint(boot.rawValue)
+                writer.value(step)
+            }
+        case .steerKeyJob(let job, let step):
+            writer.uint8(70)
+            writer.record { writer in
+                writer.value(job)
                 writer.value(step)
             }
         default: preconditionFailure("\(name) concerns no job")
@@ -205,6 +213,8 @@ extension ClusterCommand {
             self = .createJob(job)
         case 68 where reader.level >= FeatureLevel.fourth.number:
             self = .formation(try reader.value())
+        case 70 where reader.level >= FeatureLevel.sixth.number:
+            self = .steerKeyJob(try reader.value(), try reader.value())
         case 57 where reader.level >= FeatureLevel.fourth.number:
             self = .audit(try reader.records("audit", limit: AuditRecord.batchLimit))
         default: throw reader.error("command kind", .unknownKind(UInt64(kind)))

@@ -62,7 +62,7 @@ extension ClusterCommand: WireCodable {
         case .formation: encodeRecord(into: &writer)
         case .found, .raiseLevel, .replicate, .setInSync, .failOver, .configure, .describeNode,
             .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration, .countKeys,
-            .openSlot, .closeSlot, .steerImport:
+            .openSlot, .closeSlot, .steerImport, .steerKeyJob:
             encodeRecord(into: &writer)
         case .changeAccess(let change): change.encode(into: &writer)
         case .requested, .audit: encodeRecord(into: &writer)
@@ -380,6 +380,9 @@ extension Job.Kind: WireCodable {
         case .keyImport(let order):
             writer.uint8(5)
             writer.record { $0.value(order) }
+        case .keyJob(let order):
+            writer.uint8(11)
+            writer.record { $0.value(order) }
         }
     }
 
@@ -409,6 +412,9 @@ extension Job.Kind: WireCodable {
             var order: FailoverOrder = try reader.value()
             order.expectedPrimary = try reader.value(as: NodeID.self)
             self = .failover(order)
+        case 11 where reader.level >= FeatureLevel.sixth.number:
+            self = .keyJob(
+                try reader.record("key job") { (reader) throws(WireError) in try reader.value() })
         case 63:
             let nodes: [JoinTarget] = try reader.list("nodes", limit: BootstrapManifest.nodeLimit)
             let replicas = try reader.number("replicas", limit: Shard.replicaLimit)

@@ -28,6 +28,7 @@
 //   18 receipts   list; missing when there are none
 //   19 functions  function table; missing before the first library
 //   24 formation  missing unless nodes have formed or joined the cluster by themselves
+//   26 key jobs   list; missing when there are none
 
 private enum Section {
     static let topology: UInt8 = 1
@@ -50,6 +51,7 @@ private enum Section {
     static let receipts: UInt8 = 18
     static let functions: UInt8 = 19
     static let formation: UInt8 = 24
+    static let keyJobs: UInt8 = 26
 }
 
 extension ClusterState {
@@ -80,7 +82,7 @@ extension ClusterState {
         let count = [
             hasSettings, hasAutomation, hasMigration, !outages.isEmpty, hasEstimates,
             !openSlots.isEmpty, accessRevision > 0, hasAudit, !receipts.isEmpty,
-            hasFunctions, formation != Formation(),
+            hasFunctions, formation != Formation(), !keyJobs.isEmpty,
         ].count { $0 }
         writer.varint(UInt64(unknownSections.count + count))
         if hasSettings { writer.section(Section.settings) { $0.value(settings) } }
@@ -118,7 +120,9 @@ extension ClusterState {
         let isEarly = { (section: UnknownSection) in section.tag < Section.formation }
         writer.sections(unknownSections.filter(isEarly))
         if formation != Formation() { writer.section(Section.formation) { $0.value(formation) } }
-        writer.sections(unknownSections.filter { !isEarly($0) })
+        writer.sections(unknownSections.filter { !isEarly($0) && $0.tag < Section.keyJobs })
+        if !keyJobs.isEmpty { writer.section(Section.keyJobs) { $0.records(keyJobs) } }
+        writer.sections(unknownSections.filter { $0.tag > Section.keyJobs })
     }
 
     /// The part that has a hash.
@@ -297,6 +301,9 @@ extension WireReader {
                 state.formation = try record("formation") { (reader) throws(WireError) in
                     try reader.value(as: Formation.self)
                 }
+            case Section.keyJobs:
+                state.keyJobs = try tableSection(
+                    "key jobs", limit: ClusterState.endedJobLimit + ClusterState.runningJobLimit)
             default:
                 let bytes = try record("section") { (reader) throws(WireError) in
                     try reader.raw("section", count: reader.remaining)

@@ -15,8 +15,8 @@ extension SlotMover {
                         for: $0, sender, end: store.offset, weigh: store.keyspace.memory)
                 } ?? [])
         case .room: .rooms(assignment.map { [MemoryRoom(of: $0.shard, byteCount: room)] } ?? [])
-        // A ``KeyMover`` answers that, and may take time for it.
-        case .drain: .drain(.unknown)
+        // Other machines answer these, and may take time for it.
+        case .drain, .preview: PrimaryAnswer(to: question)
         }
     }
 

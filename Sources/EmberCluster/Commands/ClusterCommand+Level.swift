@@ -12,6 +12,7 @@ extension ClusterCommand {
             .moveSlots, .resumeSlots, .steerMigration, .countKeys:
             .second
         case .openSlot, .closeSlot, .steerImport: .third
+        case .steerKeyJob: .sixth
         case .changeAccess: .fourth
         case .createJob(let job): job.purpose == nil ? job.kind.level : .fourth
         case .announceTLS, .formation: .fourth
@@ -36,6 +37,7 @@ extension Job.Kind {
         case .failover(let order) where order.expectedPrimary != nil: .fourth
         case .migration(let plan) where !plan.drained.isEmpty: .third
         case .keyImport(let order): order.level
+        case .keyJob: .sixth
         case .failover, .migration: .second
         }
     }

@@ -94,6 +94,8 @@ public enum ClusterCommand: Hashable, Sendable {
     case steerImport(JobID, runner: NodeID, Boot, ImportStep)
     /// Loads or deletes function libraries.
     case changeFunctions(FunctionChange)
+    /// Records progress of a key job, or changes its pace.
+    case steerKeyJob(JobID, KeyJobStep)
     /// Opens both ends of a slot for single keys. The job is a migration of that slot alone.
     /// ``endJob(_:_:at:)`` with ``Job/Status/cancelled`` makes its keys return.
     case openSlot(Job)

@@ -82,6 +82,7 @@ extension ClusterState {
         case .steerImport(let id, let runner, let boot, let step):
             return steerImport(id, runner: runner, boot, step, index)
         case .changeFunctions(let change): return changeFunctions(change, index)
+        case .steerKeyJob(let id, let step): return steerKeyJob(id, step, index)
         case .openSlot(let job): return openSlot(by: job, index)
         case .closeSlot(let closing): return closeSlot(closing, index)
         case .changeAccess(let change): return changeAccess(change, index)
@@ -299,6 +300,9 @@ extension ClusterState {
         var job = job
         job.revision = index
         jobs[job.id] = job
+        if let order = job.kind.keyJobOrder {
+            keyJobs[job.id] = KeyJobRecord(of: job.id, rateLimit: order.rateLimit)
+        }
         forgetOldJobs()
         return .job(job.id)
     }
@@ -308,6 +312,7 @@ extension ClusterState {
         for job in ended.prefix(max(0, ended.count - Self.endedJobLimit)) {
             jobs[job.id] = nil
             migrations[job.id] = nil
+            keyJobs[job.id] = nil
         }
     }
 
@@ -317,6 +322,7 @@ extension ClusterState {
         case .failover(let order): refusal(of: order)
         case .migration(let plan): refusal(of: plan)
         case .keyImport(let order): refusal(of: order)
+        case .keyJob: refusalOfKeyJob
         }
     }
 
@@ -350,6 +356,8 @@ extension ClusterState {
         if let open = openSlot(of: id) {
             return status == .cancelled ? beginReturn(of: open, index) : .refused(open.conflict)
         }
+        // A failover may have come between the leader's check and its entry.
+        if status == .succeeded, !remainingSlots(ofKeyJob: id).isEmpty { return .unchanged }
         job.status = status
         job.obstacles = []
         // A failed job keeps the phase that it failed in.
@@ -357,6 +365,7 @@ extension ClusterState {
         job.endedAt = time
         job.revision = index
         jobs[id] = job
+        if keyJobs[id] != nil { forgetOldKeyNames() }
         return .changed
     }
 }
@@ -375,6 +384,8 @@ extension Job {
             status == .running && !left.slots.intersection(right.slots).isEmpty
         case (.keyImport, .keyImport): status == .running
         case (.bootstrap, _), (.join, _), (.failover, _), (.migration, _), (.keyImport, _): false
+        // An equal key job may have passed keys that were written before this request.
+        case (.keyJob, _): false
         }
     }
 }
@@ -394,7 +405,7 @@ extension ClusterCommand {
             .describeNode, .automate, .pauseSlots, .moveSlots, .resumeSlots, .steerMigration,
             .countKeys, .openSlot, .closeSlot, .steerImport, .changeAccess:
             false
-        case .audit, .changeFunctions: false
+        case .audit, .changeFunctions, .steerKeyJob: false
         case .once, .guarded, .requested: action.isAllowedWhileSealed
         }
     }

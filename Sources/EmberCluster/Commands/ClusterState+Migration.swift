@@ -123,6 +123,9 @@ extension ClusterState {
         let move = pause.move
         slots.assign(move.slots, to: move.target)
         generations.bring(move.slots, by: move.target, at: id)
+        if Mutant.movedSlotsSkipped.isPlanted {
+            keyJobs.updateAll { $0.pending = $0.pending.subtracting(move.slots) }
+        }
         updateRecord(of: pause.job) { $0.movedKeyCount += pause.keyCount }
         revision = index
         return .changed

@@ -133,6 +133,8 @@ extension ClusterState {
             shard.beginEpoch(at: index)
         }
         processes[successor.id] = successor
+        // Only members that were in sync certainly have all changes that key jobs have reported.
+        if !failover.inSync.allSatisfy(shard.inSync.contains) { repeatKeyJobs(in: shard.id) }
         for id in Set([former, successor.id]) { nodes.update(id) { $0.revision = index } }
         failovers[index] = FailoverRecord(
             id: index, shard: shard.id, formerPrimary: former, primary: successor.id,

@@ -51,6 +51,7 @@ extension ClusterCommand {
         case .changeFunctions(.load(let libraries, _)):
             libraries.isEmpty ? "flush_libraries" : "load_library"
         case .changeFunctions(.delete): "delete_library"
+        case .steerKeyJob: "steer_key_job"
         case .openSlot: "open_slot"
         case .closeSlot: "close_slot"
         case .changeAccess(.putUsers): "put_user"

@@ -10,6 +10,8 @@ package enum PrimaryQuestion: Hashable, Sendable {
     case room
     /// "What are the keys, the memory and the traffic of each slot that you serve?"
     case statistics
+    /// "Which keys would this job match?" It needs feature level 6.
+    case preview(KeyJobOrder)
 }
 
 /// The memory that a shard's primary has left for keys of other shards.
@@ -30,6 +32,7 @@ package enum PrimaryAnswer: Hashable, Sendable {
     case rooms([MemoryRoom])
     case drain(DrainReport)
     case statistics([SlotStatistics])
+    case preview(KeyJobPreview)
 
     /// Before any primary has answered.
     package init(to question: PrimaryQuestion) {
@@ -39,6 +42,7 @@ package enum PrimaryAnswer: Hashable, Sendable {
         case .room: self = .rooms([])
         case .drain: self = .drain(.unknown)
         case .statistics: self = .statistics([])
+        case .preview: self = .preview(KeyJobPreview())
         }
     }
 
@@ -52,7 +56,11 @@ package enum PrimaryAnswer: Hashable, Sendable {
         case (.drain, .drain): self = other
         case (.rooms(let rooms), .rooms(let more)): self = .rooms(rooms + more)
         case (.statistics(let slots), .statistics(let more)): self = .statistics(slots + more)
-        case (.weights, _), (.moves, _), (.rooms, _), (.drain, _), (.statistics, _): break
+        case (.preview(var preview), .preview(let more)):
+            preview.merge(more)
+            self = .preview(preview)
+        case (.weights, _), (.moves, _), (.rooms, _), (.drain, _), (.statistics, _), (.preview, _):
+            break
         }
     }
 }

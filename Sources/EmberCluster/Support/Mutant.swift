@@ -177,6 +177,11 @@ public enum Mutant: String, CaseIterable, Sendable {
     case stoppedScriptPropagated = "D21-stopped-script-propagated"
     case stoppedScriptNotUndone = "D21-stopped-script-not-undone"
 
+    // Key jobs.
+    case unsafeDeletionsReported = "D25-unsafe-deletions-reported"
+    case lostDeletionsIgnored = "D25-lost-deletions-ignored"
+    case movedSlotsSkipped = "D25-moved-slots-skipped"
+
     // Versions.
     case silenceTakenForUpgrade = "D14-silence-taken-for-upgrade"
 

@@ -56,6 +56,8 @@ public struct ClusterState: Hashable, Sendable {
     /// The present options and key counts of migrations and imports. A job has no record until one
     /// of them changes.
     public package(set) var migrations: OrderedTable<MigrationRecord> = OrderedTable()
+    /// The progress and the result of each key job in ``jobs``.
+    package var keyJobs: OrderedTable<KeyJobRecord> = OrderedTable()
     /// Slots whose keys move one by one.
     public package(set) var openSlots: OrderedTable<OpenSlot> = OrderedTable()
     /// By name. `default` is missing until the log says something about it.

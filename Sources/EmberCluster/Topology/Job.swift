@@ -58,6 +58,8 @@ public struct Job: Identifiable, Hashable, Sendable {
         case migration(MigrationPlan)
         /// Take over the keys of a Redis or Valkey server.
         case keyImport(ImportOrder)
+        /// Count, analyze, delete or expire the keys that match a pattern.
+        case keyJob(KeyJobOrder)
     }
 
     /// `running → succeeded | failed | cancelled`. Ended states never change.

@@ -22,12 +22,17 @@ extension ChangeSummary {
         let (name, whole) = (command.name, "cluster:\(cluster)")
         switch command.action {
         case .createJob(let job), .openSlot(let job):
-            self.init("start_operation", of: "operation:\(job.id)")
+            self.init(
+                "start_operation", of: "operation:\(job.id)", job.kind.keyJobOrder?.summary ?? "")
         case .endJob(let id, _, _), .advanceJob(let id, ImportOrder.cancelPhase):
             self.init("cancel_operation", of: "operation:\(id)")
         case .advanceJob(let id, _): self.init("cut_over", of: "operation:\(id)")
         case .steerMigration(let id, let change):
             self.init("update_operation", of: "operation:\(id)", change.summary)
+        case .steerKeyJob(let id, .limit(let rate)):
+            self.init("update_operation", of: "operation:\(id)", list(("keys_per_second", rate)))
+        case .steerKeyJob(let id, .pause(let isPaused)):
+            self.init("update_operation", of: "operation:\(id)", list(("is_paused", isPaused)))
         case .removeNode(let id): self.init(name, of: "node:\(id)")
         case .describeNode(let id, let description):
             let fields = list(("zone", description.zone), ("promotion_rule", description.promotion))
@@ -80,6 +85,17 @@ extension SettingsChange {
             ("replica_migration_barrier", replicaMigrationBarrier))
         let changed = parameters.map { "\($0)=\($1 ?? "null")" }.sorted()
         return ((own.isEmpty ? [] : [own]) + changed).joined(separator: " ")
+    }
+}
+
+extension KeyJobOrder {
+    /// The pattern comes last, because the audit cuts long texts.
+    fileprivate var summary: String {
+        var timeToLive: Int64?
+        if case .expire(let milliseconds, _) = action { timeToLive = milliseconds }
+        return list(
+            ("action", action.name), ("type", type), ("ttl_ms", timeToLive),
+            ("pattern", String(decoding: pattern, as: UTF8.self).debugDescription))
     }
 }
 

@@ -124,7 +124,7 @@ extension ClusterState {
             let rest = leaving.reduce(0) { $0 + remaining(of: $1).count }
             return job.status == .running && shards[node.shard]?.primary == node.id && rest > 0
                 && rest == slots.slots(of: node.shard).count && migration(to: [node.shard]) == nil
-        case .bootstrap, .join, .keyImport: return false
+        case .bootstrap, .join, .keyImport, .keyJob: return false
         }
     }
 }

@@ -185,7 +185,7 @@ extension Job.Kind {
     fileprivate var outlivesCluster: Bool {
         switch self {
         case .bootstrap, .join: true
-        case .failover, .migration, .keyImport: false
+        case .failover, .migration, .keyImport, .keyJob: false
         }
     }
 }

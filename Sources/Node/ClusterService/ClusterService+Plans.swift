@@ -29,6 +29,8 @@ package struct ChangePlan: Hashable, Sendable {
         case importKeys(from: String)
         /// The shard gets the keys of these slots from an upload.
         case receiveKeys([SlotRange], at: ShardID)
+        /// The primary of the shard visits the keys of these slots for a key job.
+        case visitKeys([SlotRange], at: ShardID)
         /// Any change without a step of its own.
         case change(ChangeSummary)
     }
@@ -100,6 +102,8 @@ package struct ChangePlan: Hashable, Sendable {
     package var warnings: [Warning] = []
     /// The zones by which a bootstrap with replicas has placed its nodes.
     package var zones: [JoinTarget: String] = [:]
+    /// Nil unless the change is a key job.
+    package var matches: Matches?
     package var revision: Revision
 }
 

@@ -6,6 +6,9 @@ extension ClusterView {
     /// The reasons why a job does not go on. Shards that cannot take part in its moves come first,
     /// because they cause the rest. Then come the obstacles of the job's record.
     package func obstacles(of job: Job) -> [JobObstacle] {
+        if case .keyJob = job.kind, !job.status.isEnded {
+            return obstacles(toKeysIn: state.remainingSlots(ofKeyJob: job.id))
+        }
         guard case .migration(let plan) = job.kind, !job.status.isEnded else {
             return job.obstacles
         }
@@ -23,7 +26,26 @@ extension ClusterView {
     func obstacles(of plan: MigrationPlan) -> [JobObstacle] {
         let open = plan.moves.filter { !state.remaining(of: $0).isEmpty }
         return Set(open.flatMap { [$0.source, $0.target] }).sorted()
-            .compactMap { state.shards[$0].flatMap(obstacle) }
+            .compactMap { state.shards[$0].flatMap { obstacle(in: $0, to: "migration") } }
+    }
+
+    /// A key job waits for shards without a working primary, and for open slots.
+    func obstacles(toKeysIn slots: SlotSet) -> [JobObstacle] {
+        let shards = state.shards.compactMap { shard -> JobObstacle? in
+            guard let found = obstacle(in: shard, to: "operation") else { return nil }
+            return state.slots.slots(of: shard.id).intersection(slots).isEmpty ? nil : found
+        }
+        let open = state.openSlots.filter { slots.contains($0.slot) }.map { open in
+            let blocker = Blocker(
+                code: .servesSlots, subject: "shard:\(open.source)",
+                message:
+                    "slot \(open.slot) is open; the keys are visited when operation \(open.job) "
+                    + "has finished its move, or is cancelled")
+            return JobObstacle(
+                address: state.primary(of: open.slot)?.address.resp ?? "",
+                reason: .blocked([blocker]))
+        }
+        return Array((shards + open).prefix(JobObstacle.countLimit))
     }
 
     /// Migrations that keep a source of this one busy until their cut-over, which may be far away.
@@ -45,16 +67,16 @@ extension ClusterView {
         }
     }
 
-    private func obstacle(in shard: Shard) -> JobObstacle? {
+    private func obstacle(in shard: Shard, to work: String) -> JobObstacle? {
         let address = state.address(of: shard.primary) ?? "its primary"
         let message: String
         if !([shard.primary] + shard.replicas).contains(where: { health(of: $0).isPresent }) {
             message =
-                "no node of shard \(shard.id.short) is alive; the migration goes on when "
+                "no node of shard \(shard.id.short) is alive; the \(work) goes on when "
                 + "\(address) is back, or can be cancelled"
         } else if !health(of: shard.primary).isPresent {
             message =
-                "the primary of shard \(shard.id.short) does not answer; the migration goes on "
+                "the primary of shard \(shard.id.short) does not answer; the \(work) goes on "
                 + "when a replica has taken over, or \(address) is back; see "
                 + "GET /v1/shards/\(shard.id)/failover_preview"
         } else if state.outage(of: shard)?.kind == .unserved {

@@ -13,6 +13,7 @@ package enum JobRequest: Sendable {
     case drain(NodeID)
     case migration(MigrationRequest)
     case keyImport(ImportRequest)
+    case keyJob(KeyJobOrder)
 }
 
 extension ClusterService {
@@ -47,6 +48,8 @@ extension ClusterService {
                 try await migrate(order, createdBy: author, idempotencyKey: key)
             case .keyImport(let order):
                 try await startImport(order, createdBy: author, idempotencyKey: key)
+            case .keyJob(let order):
+                try await startKeyJob(order, createdBy: author, idempotencyKey: key)
             }
         // A job that was found under way is the result of this key too. That takes a receipt.
         if key != nil, job.idempotencyKey != key, view.state.featureLevel < .fourth {
@@ -87,6 +90,7 @@ extension ClusterService {
         case .drain(let node): try await planDrain(of: node, idempotencyKey: key, in: view)
         case .migration(let order): try await planRequest(order, idempotencyKey: key, in: view)
         case .keyImport(let order): try await planImport(order, idempotencyKey: key)
+        case .keyJob(let order): try await planKeyJob(order, idempotencyKey: key, in: view)
         }
     }
 }

@@ -61,6 +61,10 @@ extension ClusterService {
         guard let found = try await stableState().operation(id) else {
             throw .unknownJob(id.description)
         }
+        if case .keyJob = found.kind, let isPaused = change.isPaused {
+            try await commit(.steerKeyJob(id, .pause(isPaused)))
+            return try job(id.description)
+        }
         guard case .migration = found.kind else {
             throw .unsupported("operation \(id) moves no slots, so this does not apply to it")
         }

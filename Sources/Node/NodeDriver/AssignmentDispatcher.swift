@@ -41,8 +41,9 @@ package struct FoundKeys: Hashable, Sendable {
 package struct AssignmentDispatcher: Sendable {
     private var member: MemberAssignment?
     private var migration: MigrationAssignment?
-    /// The entry of the log that ``migration`` was derived from.
-    private var migrationsAt: (cluster: ClusterID, applied: LogIndex)?
+    private var keyJobs: KeyJobAssignment?
+    /// The entry of the log that ``migration`` and ``keyJobs`` were derived from.
+    private var derivedAt: (cluster: ClusterID, applied: LogIndex)?
 
     /// The number of the last barrier, and whether the data thread has passed it. Before its first
     /// role it has passed none.
@@ -118,8 +119,10 @@ package struct AssignmentDispatcher: Sendable {
         {
             follow(assignment, through: ports)
         }
-        let hasOtherMoves = followMoves(view)
+        let hasOtherEntries = followEntries(view)
+        let hasOtherMoves = hasOtherEntries && followMoves(view)
         if hasOtherMoves { ports.send(.migrate(migration)) }
+        if hasOtherEntries, followKeyJobs(view) { ports.send(.runKeyJobs(keyJobs)) }
         ports.show(view)
         if let nonce = view.condition.sealAwaitingKeyCheck, nonce != checkedSeal,
             ports.foundKeys != nil
@@ -159,12 +162,22 @@ package struct AssignmentDispatcher: Sendable {
         return keys.shard == view.selfNode?.shard && keys.since <= view.raft.applied.rawValue
     }
 
+    /// - Returns: Whether entries were applied since the last call. Only they change the moves and
+    ///   the key jobs.
+    private mutating func followEntries(_ view: ClusterView) -> Bool {
+        defer { derivedAt = (view.state.id, view.raft.applied) }
+        return derivedAt?.cluster != view.state.id || derivedAt?.applied != view.raft.applied
+    }
+
+    /// - Returns: Whether the log asks for other work on key jobs.
+    private mutating func followKeyJobs(_ view: ClusterView) -> Bool {
+        let assignment = KeyJobAssignment(of: view.selfID, view.boot, in: view.state)
+        defer { keyJobs = assignment }
+        return assignment != keyJobs
+    }
+
     /// - Returns: Whether the log asks for other moves of slots.
     private mutating func followMoves(_ view: ClusterView) -> Bool {
-        // Only entries of the log change the moves.
-        guard migrationsAt?.cluster != view.state.id || migrationsAt?.applied != view.raft.applied
-        else { return false }
-        migrationsAt = (view.state.id, view.raft.applied)
         let assignment = MigrationAssignment(of: view.selfID, view.boot, in: view.state)
         defer { migration = assignment }
         return assignment != migration

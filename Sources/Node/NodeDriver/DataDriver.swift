@@ -43,6 +43,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var pauses: [PauseRequest] = []
     var resumeCount = 0
     var keyCallers = KeyCallers()
+    var keyJobs = KeyJobWork()
     var flush = FlushProgress()
     var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
@@ -99,6 +100,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
             if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
             mover.follow(assignment, at: now)
             keyMover.follow(assignment, at: now)
+        case .runKeyJobs(let assignment): followKeyJobs(assignment, at: now)
         case .slotsQuiesced(let revision):
             mover.barrierPassed(through: revision, at: now)
             keyMover.barrierPassed(through: revision, at: now)
@@ -106,11 +108,14 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         case .resume: resume(at: now)
         case .query(.drain(let slot, let opening), _, let origin):
             queryDrain(of: slot, opening: opening, for: origin, at: now)
+        case .query(.preview(let order), let slots, let origin):
+            preview(order, of: slots, for: origin, at: now)
         case .query(let question, let slots, let origin):
             return ports.report(.answer(mover.answer(to: question, about: slots), for: origin))
         case .proposalEnded(let command, let isDecided):
             mover.proposalEnded(command, isDecided: isDecided, at: now)
             keyMover.proposalEnded(command, at: now)
+            for index in keyJobs.workers.indices { keyJobs.workers[index].proposalEnded(command) }
             member.proposalEnded(command, isDecided: isDecided)
             // The replicas may have changed meanwhile. An undecided proposal is repeated with the
             // next tick.
@@ -260,12 +265,14 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         guard !isStepping, !isStopped else { return }
         isStepping = true
         sentAt = now
+        runKeyJobs(at: now)
         while isStepDue {
             isStepDue = false
             member.noteAcknowledged()
             secureArrivals(at: now)
             secureKeys(at: now)
             flushForWaiters()
+            reportKeyJobs()
             writeToMigrations(at: now)
             writeToReplicas(at: now)
             limitWriters(at: now)

@@ -13,6 +13,8 @@ package enum DataTask: Sendable {
     case follow(MemberAssignment, EffectProgress.Hold? = nil)
     /// The log asks for these moves of slots; nil on a node that is no primary.
     case migrate(MigrationAssignment?)
+    /// The log asks for this work on key jobs; nil if there is none.
+    case runKeyJobs(KeyJobAssignment?)
     /// No I/O thread executes commands in slots that the log has paused up to this revision, and
     /// all know the slots that it has opened.
     case slotsQuiesced(through: Revision)

@@ -10,6 +10,8 @@ struct DataTimers {
         /// A replica without a link may have to leave the in-sync set.
         case absence
         case migrationTick
+        /// A key job has its next turn.
+        case keyJobs
         /// The next batch of effects is due.
         case batch
         /// The last bytes of a dead primary have had time to arrive.

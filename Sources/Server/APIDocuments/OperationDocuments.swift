@@ -8,6 +8,7 @@ public enum OperationKind: String, Hashable, Sendable, CaseIterable {
     case rebalance
     case drain
     case keyImport = "import"
+    case keyOperation = "key_operation"
 }
 
 /// Whether an operation runs, and how it ended.
@@ -50,6 +51,8 @@ public struct OperationDocument: Codable, Hashable, Sendable {
     @Nullable public var migration: MigrationDocument?
     /// Null unless it is an import.
     @Nullable public var `import`: ImportDocument?
+    /// Missing unless it is a key operation.
+    public var key_operation: KeyOperationDocument?
     /// Null until a failover is decided or skipped.
     @Nullable public var failover: FailoverDocument?
 
@@ -98,12 +101,15 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
     public var rebalance: RebalanceRequestDocument?
     /// The body of `POST /v1/drains`.
     public var drain: DrainRequestDocument?
+    /// The body of `POST /v1/key_operations`.
+    public var key_operation: KeyOperationRequestDocument?
 
     package init(
         bootstrap: ClusterManifestDocument? = nil, restore: ClusterManifestDocument? = nil,
         join: NodeAdditionDocument? = nil, failover: FailoverRequestDocument? = nil,
         migration: MigrationRequestDocument? = nil, keyImport: ImportRequestDocument? = nil,
-        rebalance: RebalanceRequestDocument? = nil, drain: DrainRequestDocument? = nil
+        rebalance: RebalanceRequestDocument? = nil, drain: DrainRequestDocument? = nil,
+        keyOperation: KeyOperationRequestDocument? = nil
     ) {
         self.bootstrap = bootstrap
         self.restore = restore
@@ -113,6 +119,7 @@ public struct OperationRequestDocument: Codable, Hashable, Sendable {
         self.`import` = keyImport
         self.rebalance = rebalance
         self.drain = drain
+        key_operation = keyOperation
     }
 }
 
@@ -167,6 +174,8 @@ public struct PlanDocument: Codable, Hashable, Sendable {
     public var warnings: [String]
     /// Repeat the request with `If-Match` set to this to insist on it.
     public var based_on_revision: UInt64
+    /// For a key operation: the keys that match now.
+    public var matches: KeyOperationResultDocument?
 
     package init(
         plan: [PlanStepDocument], blockers: [BlockerDocument], warnings: [String],
@@ -196,6 +205,7 @@ public struct PlanStepDocument: Codable, Hashable, Sendable {
         case automate
         case moveSlots = "move_slots"
         case importKeys = "import_keys"
+        case visitKeys = "visit_keys"
         case updateOperation = "update_operation"
         case cancelOperation = "cancel_operation"
         case cutOver = "cut_over"

@@ -77,6 +77,9 @@ static const struct ember_static_file files[] = {
     {"console/index.html", (text){
 #embed "../../../deploy/console/index.html" suffix(, 0)
     }},
+    {"console/key-operations.js", (text){
+#embed "../../../deploy/console/key-operations.js" suffix(, 0)
+    }},
     {"console/keyboard.js", (text){
 #embed "../../../deploy/console/keyboard.js" suffix(, 0)
     }},

@@ -330,6 +330,9 @@ package struct Scenario: Sendable {
         Scenario(name: "open-slots", summary: "keys move one by one, and clients follow by ASK") {
             .openingSlots(&$0)
         },
+        Scenario(name: "key-jobs", summary: "keys are deleted by pattern while primaries fail") {
+            .keyJobs(&$0)
+        },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
             random in
             var plan = Plan(nodeCount: 3)

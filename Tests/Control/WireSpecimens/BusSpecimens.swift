@@ -39,7 +39,7 @@ extension Draw {
             ("inquire moves", .query(.moves)), ("inquire room", .query(.room)),
             ("forward", .forward(forwardedRequest())), ("statistics", .query(.statistics)),
             ("drain", .query(.drain(slot(), opening: counter()))),
-            ("catch up", .catchUp(counter())),
+            ("catch up", .catchUp(counter())), ("preview", .query(.preview(keyJobOrder()))),
         ] + SlotMeasure.allCases.map { ("weigh \($0)", .query(.weights($0))) }
     }
 
@@ -164,6 +164,7 @@ extension Draw {
             ("topology state", topologyReply(.state(chunk()))),
             ("caught up", .caughtUp),
             ("refused", .refused(error())),
+            ("preview", .queried(.preview(keyJobPreview()))),
             ("statistics", .queried(.statistics([slotStatistics(), slotStatistics()]))),
             (
                 "forwarded",

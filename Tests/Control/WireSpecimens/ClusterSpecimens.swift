@@ -266,6 +266,7 @@ extension Draw {
             .countKeys(jobID(), Int(counter() >> 2)), .openSlot(job()),
             .steerImport(jobID(), runner: node(), Boot(rawValue: counter()), importStep()),
         ]
+            + keyJobCommands()
             + [.moved(sourceSince: counter()), .returned(sourceSince: 1), .sourceLost, .targetLost]
             .map { .closeSlot(SlotClosing(slot(), opening: counter(), $0, at: time())) }
     }
@@ -485,6 +486,7 @@ extension Draw {
         if !isFirst, bool() { state.auditedRefusals = OrderedTable([auditRecord()]) }
         if !isFirst, bool() { state.receipts = OrderedTable([receipt()]) }
         if !isFirst, bool() { state.formation = formation() }
+        if !isFirst, bool() { state.keyJobs = OrderedTable([keyJobRecord()]) }
         if !isFirst, bool() { state.outages = OrderedTable([outage()]) }
         if !isFirst, bool() {
             state.unknownSections = [UnknownSection(tag: 200, bytes: bytes(0...9))]

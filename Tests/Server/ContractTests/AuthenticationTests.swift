@@ -72,6 +72,7 @@ extension RunningAPI {
                     "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
                     "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions",
                     "removeSetAside", "listNodeLogs", "getShardRDB",
+                    "startKeyOperation", "updateKeyOperation", "getKeyOperationResult",
                 ]
                 .contains(operation.id)
             #expect((role == "admin") == isAdmin, "\(operation.id)")

@@ -52,6 +52,9 @@ private let documents: [String: any (Codable & Hashable & Sendable).Type] = [
     "SlotStatisticsList": SlotStatisticsListDocument.self,
     "SlotAssignmentList": SlotAssignmentListDocument.self,
     "FailoverRequest": FailoverRequestDocument.self,
+    "KeyOperationRequest": KeyOperationRequestDocument.self,
+    "KeyOperationChange": KeyOperationChangeDocument.self,
+    "KeyOperationResult": KeyOperationResultDocument.self,
 ]
 
 @Suite(.serialized) struct DocumentTests {

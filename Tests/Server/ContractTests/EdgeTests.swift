@@ -38,6 +38,20 @@ import Testing
     // MARK: Requests that are refused
 
     @Test(arguments: [
+        (#""delete""#, "/pattern"), (#""delete","pattern":"*""#, "/pattern"),
+        (#""expire","ttl_ms":1,"pattern":"?*","all_keys":false"#, "/pattern"),
+        (#""delete","pattern":"""#, "/pattern"), (#""expire","pattern":"a*""#, "/ttl_ms"),
+        (#""delete","pattern":"a*","ttl_ms":5"#, "/ttl_ms"), (#""count","type":"x""#, "/type"),
+        (#""analyze","analysis":{"depth":0}"#, "/analysis/depth"),
+    ])
+    func `a key operation that may be a mistake is refused`(rest: String, pointer: String)
+        async throws
+    {
+        let reply = try await reply(.post("/v1/key_operations", "{\"action\":\(rest)}"))
+        try expectProblem(reply, 400, "invalid_argument", at: pointer)
+    }
+
+    @Test(arguments: [
         (#"{"address":"127.0.0.1:7005","adress":1}"#, "/adress"),
         (#"{"bus_port":17005}"#, "/address"), (#"{"address":7005}"#, "/address"),
         (#"{"address":"127.0.0.1"}"#, "/address"), (#"{"address":":7005"}"#, "/address"),

@@ -18,7 +18,7 @@ extension PrimaryQuestion {
     /// How long the primaries may take. Operators poll the progress of moves often.
     fileprivate var timeout: Duration {
         switch self {
-        case .weights, .room, .drain, .statistics: .seconds(3)
+        case .weights, .room, .drain, .statistics, .preview: .seconds(3)
         case .moves: .milliseconds(500)
         }
     }

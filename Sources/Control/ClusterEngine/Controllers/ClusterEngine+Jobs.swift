@@ -17,6 +17,11 @@ extension ClusterEngine {
         if calls.hasEngineChange { return }
         for job in state.jobs where !job.status.isEnded && !job.kind.isFailover {
             if case .migration = job.kind { continue }
+            if case .keyJob = job.kind {
+                watchKeyJob(job, at: now)
+                if calls.hasEngineChange { return }
+                continue
+            }
             if case .keyImport(let order) = job.kind {
                 watchImport(job, order, at: now)
                 if calls.hasEngineChange { return }
@@ -30,6 +35,12 @@ extension ClusterEngine {
             for step in steps { take(step, for: job, at: now) }
             if calls.hasEngineChange { return }
         }
+    }
+
+    /// The primaries do the work of a key job. The leader ends it when no slot is left.
+    private mutating func watchKeyJob(_ job: Job, at now: Instant) {
+        let isDone = state.remainingSlots(ofKeyJob: job.id).isEmpty
+        take(isDone ? .end(.succeeded) : .setPhase("scanning"), for: job, at: now)
     }
 
     /// The refusals that the meetings of the job have heard, by the position of the target.

@@ -91,9 +91,10 @@ extension ClusterCommand {
     var requiredRole: AccessRole {
         switch action {
         case .changeAccess, .changeFunctions, .steerImport: return .admin
+        // An operator may stop a key job, but only an admin lets it delete keys.
+        case .steerKeyJob(_, let step): return step == .pause(true) ? .operator : .admin
         case .createJob(let job):
-            if case .keyImport = job.kind { return .admin }
-            return .operator
+            return job.importOrder == nil && job.kind.keyJobOrder == nil ? .operator : .admin
         default: return .operator
         }
     }

@@ -101,7 +101,7 @@ extension ControlHandlers {
         switch (collection, request.parameters.first?.value) {
         case ("nodes", _?): return .node(try nodeID(in: request))
         case ("shards", _?): return .shard(try shardID(in: request))
-        case ("operations", _?), ("failovers", _?), ("imports", _?):
+        case ("operations", _?), ("failovers", _?), ("imports", _?), ("key_operations", _?):
             return .job(try jobID(in: request))
         case ("users", let name?): return .user(name)
         case ("tokens", let name?): return .token(name)

@@ -38,6 +38,7 @@ struct ControlHandlers: Sendable {
         addReads(to: &router)
         addChanges(to: &router)
         addOperationKinds(to: &router)
+        addKeyOperations(to: &router)
         addOperations(to: &router)
         addSetAside(to: &router)
         addBackups(to: &router)

@@ -22,6 +22,10 @@ extension ControlHandlers {
         case .keyImport(let order):
             let progress = isListed ? nil : service.imports.progress(of: job.id)
             document.add(progress, of: job, order, in: view)
+        case .keyJob:
+            document.key_operation = view.state.keyJobs[job.id].map {
+                KeyOperationDocument($0, of: job, in: view.state)
+            }
         }
         return document
     }
@@ -55,6 +59,7 @@ extension Job {
         case .failover: .failover
         case .migration: .migration
         case .keyImport: .keyImport
+        case .keyJob: .keyOperation
         }
     }
 
@@ -62,7 +67,7 @@ extension Job {
     var location: String {
         switch kindName {
         case .bootstrap, .restore, .join: "/v1/operations/\(id)"
-        case .failover, .migration, .rebalance, .drain, .keyImport:
+        case .failover, .migration, .rebalance, .drain, .keyImport, .keyOperation:
             "/v1/\(kindName.rawValue)s/\(id)"
         }
     }
@@ -77,7 +82,7 @@ extension Job {
         if case .migration(.move(_, _, let target)) = purpose { return "shard:\(target)" }
         if kindName == .rebalance { return "cluster:\(state.id)" }
         return switch kind {
-        case .bootstrap: "cluster:\(state.id)"
+        case .bootstrap, .keyJob: "cluster:\(state.id)"
         case .join(let target): "address:\(target.respAuthority)"
         case .failover(let order): "shard:\(order.shard)"
         case .migration(let plan): plan.onlyTarget.map { "shard:\($0)" } ?? "cluster:\(state.id)"
@@ -106,6 +111,7 @@ extension Job {
             guard let target = plan.onlyTarget else { return nil }
             return .init(.move(plan.slots, from: nil, to: target), plan.options)
         case .keyImport(let order): return .init(keyImport: ImportRequestDocument(order))
+        case .keyJob(let order): return .init(keyOperation: KeyOperationRequestDocument(order))
         }
     }
 }
@@ -152,7 +158,7 @@ extension Job.Kind {
         switch self {
         case .failover(let order): order.shard == shard
         case .migration(let plan): plan.moves.contains { $0.source == shard || $0.target == shard }
-        case .bootstrap, .join, .keyImport: false
+        case .bootstrap, .join, .keyImport, .keyJob: false
         }
     }
 }

@@ -20,9 +20,9 @@ extension ControlHandlers {
 extension OperationDocument {
     var picture: String {
         let isRunning = state == OperationState.running.rawValue
-        let isPaused = isRunning && migration?.is_paused == true
+        let isPaused = isRunning && (migration?.is_paused ?? key_operation?.is_paused) == true
         var lines = ["\(kind) \(id): \(isPaused ? "paused" : state), \(phase)"]
-        lines += migration?.lines ?? self.`import`?.lines ?? []
+        lines += migration?.lines ?? self.`import`?.lines ?? key_operation?.lines ?? []
         if let error { lines.append("error: \(error.detail)") }
         guard isRunning else { return lines.map { $0 + "\n" }.joined() }
         lines += blockers.map { "blocked: \($0.message)" }
@@ -59,6 +59,15 @@ extension ImportDocument {
             "\(keys_copied) keys" + (keys_per_second.map { ", \($0) keys/s" } ?? "")
                 + (keys_behind.map { ", \($0) behind the source" } ?? ""))
         return lines + (left_out ?? []).map { "left out: \($0)" }
+    }
+}
+
+extension KeyOperationDocument {
+    fileprivate var lines: [String] {
+        [
+            ProgressBar.text(percent),
+            "\(keys_visited) keys visited, \(keys_matched) matched, \(keys_changed) changed",
+        ]
     }
 }
 

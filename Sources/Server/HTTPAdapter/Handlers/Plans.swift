@@ -11,6 +11,10 @@ extension PlanDocument {
             blockers: change.blockers.flatMap { Problem($0).blockers }
                 + change.importBlockers.map(BlockerDocument.init),
             warnings: change.warnings.map(\.message), based_on_revision: change.revision)
+        matches = change.matches.map {
+            KeyOperationResultDocument(
+                $0.found.result, slotsDone: $0.found.slots.count, of: $0.slotCount)
+        }
     }
 }
 
@@ -37,6 +41,7 @@ extension PlanStepDocument {
         case .change(let change): self.init(action: change.name, subject: change.subject, slots: [])
         case .importKeys(let source): self.init(.importKeys, "address:\(source)")
         case .receiveKeys(let slots, at: let id): self.init(.importKeys, "shard:\(id)", slots)
+        case .visitKeys(let slots, at: let id): self.init(.visitKeys, "shard:\(id)", slots)
         case .moveSlots(let slots, to: let id): self.init(.moveSlots, "shard:\(id)", slots)
         case .unassignSlots(let slots, from: let id):
             self.init(.unassignSlots, "shard:\(id)", slots)

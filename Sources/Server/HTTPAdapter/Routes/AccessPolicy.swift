@@ -21,6 +21,7 @@ enum AccessRequirement: Hashable, Sendable {
         "startImport", "uploadImportData", "restoreUsers", "listSlotKeys", "listKeys", "getHotKeys",
         "getLibrary", "setLibrary", "deleteLibrary", "restoreFunctions", "removeSetAside",
         "listNodeLogs", "getShardRDB",
+        "startKeyOperation", "updateKeyOperation", "getKeyOperationResult",
     ]
 
     init(_ route: Route, metrics: AccessRequirement) {

@@ -121,6 +121,7 @@ package func standardCheckers() -> [any Checker] {
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
+        KeyJobChecker(),
     ]
 }
 

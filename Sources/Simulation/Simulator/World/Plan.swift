@@ -37,6 +37,8 @@ package struct Plan: Sendable {
     package var openSlotClients = 0
     /// The share of these scripts' steps, in permille, during which a primary fails.
     package var ambushShare = 0
+    /// Whether operators delete, expire and count keys by pattern.
+    package var hasKeyJobs = false
     /// The share of runs, in permille, whose replies wait for replicas (DESIGN D6).
     package var synchronousShare = 333
     /// The share of runs with replicas whose cluster has the durability `sync`.

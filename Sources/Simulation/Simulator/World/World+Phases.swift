@@ -95,6 +95,7 @@ extension World {
         startFunctionClients()
         startDataClients()
         startOpenSlotWorkload()
+        startKeyJobs()
         for (number, fault) in plan.schedule.faults.enumerated() {
             schedule(.fault(number), at: time + fault.at)
         }

@@ -4,7 +4,7 @@ import APIDocuments
 
 extension OperationDocument {
     var styledState: StyledText {
-        if isRunning, migration?.is_paused == true { return StyledText("paused", .yellow) }
+        if isPaused { return StyledText("paused", .yellow) }
         let styles: [String: Style] = ["running": .cyan, "succeeded": .green, "failed": .red]
         return StyledText(state, styles[state] ?? .plain)
     }
@@ -23,6 +23,7 @@ extension OperationDocument {
         if let keyImport = self.import {
             return "copied \(Format.count(keyImport.keys_copied, "key"))"
         }
+        if let key_operation { return key_operation.result(of: request?.key_operation) }
         guard let failover, let primary = failover.primary_id else { return nil }
         return
             "\(topology?.name(ofNode: primary) ?? Format.id(primary)) took over; \(failover.loss)"
@@ -47,6 +48,7 @@ extension OperationDocument {
         for blocker in blockers { fields.append(("Blocked", "\(blocker.message.inOurTerms)")) }
         for thing in self.import?.left_out ?? [] { fields.append(("Left out", "\(thing)")) }
         if let migration { fields.append(("Options", "\(migration.options.summary)")) }
+        if let order = request?.key_operation { fields.append(("Order", "\(order.summary)")) }
         if let failover { fields += failover.fields(in: topology) }
         let table =
             failover?.table(in: topology) ?? (isRunning ? migration?.table(in: topology) : nil)

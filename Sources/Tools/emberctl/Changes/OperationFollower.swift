@@ -40,10 +40,10 @@ struct OperationFollower {
         } catch var error as CommandError {
             let wayBack = "follow it with 'emberctl operation wait \(operation.id)'"
             guard error.status == .interrupted else {
-                error.hint = "the \(operation.kind) goes on; \(wayBack)"
+                error.hint = "the \(operation.noun) goes on; \(wayBack)"
                 throw error
             }
-            Terminal.note("The \(operation.kind) goes on in the cluster.")
+            Terminal.note("The \(operation.noun) goes on in the cluster.")
             Terminal.note("  Follow it:  emberctl operation wait \(operation.id)")
             Terminal.note("  Cancel it:  emberctl operation cancel \(operation.id)")
             throw error
@@ -62,8 +62,8 @@ struct OperationFollower {
         let detail = operation.error?.detail ?? ""
         throw CommandError(
             operation.state == "cancelled"
-                ? "the \(operation.kind) was cancelled"
-                : "the \(operation.kind) has failed: \(detail)",
+                ? "the \(operation.noun) was cancelled"
+                : "the \(operation.noun) has failed: \(detail)",
             details: operation.blockers.map(\.message).filter { !detail.contains($0) },
             hint: operation.blockers.lazy.compactMap(\.hint).first
                 ?? "'emberctl operation show \(operation.id)' has the details")
@@ -90,7 +90,7 @@ struct OperationFollower {
         while operation.isRunning, !(stopsAtCutOver && operation.awaitsCutOver) {
             if let timeout, ContinuousClock.now - start >= timeout {
                 throw CommandError(
-                    "the \(operation.kind) has not ended within \(Format.duration(timeout))",
+                    "the \(operation.noun) has not ended within \(Format.duration(timeout))",
                     status: .timedOut)
             }
             let progress = operation.progress(after: shown)

@@ -22,6 +22,9 @@ struct OperationProgress: Hashable {
 
 extension OperationDocument {
     var isRunning: Bool { state == OperationState.running.rawValue }
+    var isPaused: Bool { isRunning && (migration?.is_paused ?? key_operation?.is_paused) == true }
+    /// Its kind in a sentence.
+    var noun: String { Format.words(kind) }
 
     /// Whether it has done all that it can do before somebody asks for the cut-over.
     var awaitsCutOver: Bool {
@@ -45,6 +48,10 @@ extension OperationDocument {
                 progress.details.append("\(Format.count(rate)) keys/s")
             }
             progress.add(eta: keyImport.eta_ms)
+        } else if let keys = key_operation {
+            if keys.is_paused { progress.label = "paused" }
+            progress.fraction = keys.percent / 100
+            progress.details = [keys.result(of: request?.key_operation)]
         }
         if awaitsCutOver {
             progress = OperationProgress(label: "waiting for 'emberctl operation cutover'")
@@ -67,19 +74,19 @@ extension OperationDocument {
     func outcome(in topology: TopologyDocument? = nil) -> [StyledText] {
         if awaitsCutOver {
             return [
-                "The \(kind) has copied the keys, and follows their changes.",
+                "The \(noun) has copied the keys, and follows their changes.",
                 "  Finish it:  emberctl operation cutover \(id)",
             ]
         }
-        if isRunning, migration?.is_paused == true {
-            return ["The \(kind) is paused.", "  Resume it:  emberctl operation resume \(id)"]
+        if isPaused {
+            return ["The \(noun) is paused.", "  Resume it:  emberctl operation resume \(id)"]
         }
         guard !isRunning else {
-            return ["The \(kind) runs.", "  Follow it:  emberctl operation wait \(id)"]
+            return ["The \(noun) runs.", "  Follow it:  emberctl operation wait \(id)"]
         }
         let time = Format.duration(from: created_at, to: ended_at)
         let clause = result(in: topology).map { ": " + $0 } ?? ""
-        var lines: [StyledText] = ["The \(kind) has \("succeeded", .green) in \(time)\(clause)."]
+        var lines: [StyledText] = ["The \(noun) has \("succeeded", .green) in \(time)\(clause)."]
         for thing in self.import?.left_out ?? [] { lines.append("  Left out: \(thing)") }
         if kind == OperationKind.join.rawValue {
             lines.append("'emberctl rebalance' gives the new shard its share of the slots.")

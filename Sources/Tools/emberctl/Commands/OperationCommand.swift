@@ -115,14 +115,14 @@ struct OperationCommand: ParsableCommand {
 
     struct Pause: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Pauses an operation that moves slots.")
+            abstract: "Pauses an operation that moves slots or visits keys.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var options: GlobalOptions
 
         func run() throws {
             let paused = try steering.apply(options.client(), options.output) {
-                ($0.action("pause"), "pause \($0.kind) \($0.id)")
+                ($0.action("pause"), "pause \($0.noun) \($0.id)")
             }
             if let paused { try options.output.print(paused) { paused.outcome() } }
         }
@@ -136,7 +136,7 @@ struct OperationCommand: ParsableCommand {
 
         func run() throws {
             let resumed = try steering.apply(options.client(), options.output) {
-                ($0.action("resume"), "resume \($0.kind) \($0.id)")
+                ($0.action("resume"), "resume \($0.noun) \($0.id)")
             }
             if let resumed { try options.output.print(resumed) { resumed.outcome() } }
         }
@@ -144,23 +144,41 @@ struct OperationCommand: ParsableCommand {
 
     struct Update: ParsableCommand {
         static let configuration = CommandConfiguration(
-            abstract: "Changes the rate or the priority of an operation that moves slots.")
+            abstract: "Changes the rate or the priority of an operation.")
 
         @OptionGroup var steering: Steering
         @OptionGroup var move: MoveOptions
+
+        @Option(
+            help: ArgumentHelp(
+                "For a key operation: keys that each primary visits.", valueName: "count"))
+        var keysPerSecond: UInt64?
+
         @OptionGroup var options: GlobalOptions
 
         func validate() throws {
-            guard move.document != MigrationOptionsDocument() else {
+            let movesSlots = move.document != MigrationOptionsDocument()
+            guard movesSlots || keysPerSecond != nil else {
                 throw ValidationError("Say what to change, such as --rate.")
+            }
+            guard !movesSlots || keysPerSecond == nil else {
+                throw ValidationError("--keys-per-second goes with no option of a move.")
             }
         }
 
         func run() throws {
             let updated = try steering.apply(options.client(), options.output) {
-                (
+                if let rate = keysPerSecond {
+                    let body = KeyOperationChangeDocument(keys_per_second: rate)
+                    let limit = rate == 0 ? "no limit" : "at most \(Format.count(rate)) keys/s"
+                    return (
+                        try APIRequest("PATCH", "/v1/key_operations/\($0.id)", json: body),
+                        "give \($0.noun) \($0.id) \(limit)"
+                    )
+                }
+                return (
                     try APIRequest("PATCH", "/v1/operations/\($0.id)", json: move.document),
-                    "give \($0.kind) \($0.id) \(move.document.summary)"
+                    "give \($0.noun) \($0.id) \(move.document.summary)"
                 )
             }
             if let updated { try options.output.print(updated) { updated.outcome() } }
@@ -180,7 +198,7 @@ struct OperationCommand: ParsableCommand {
             let operation = try steering.apply(client, options.output) { operation in
                 let step: StyledText =
                     operation.import == nil
-                    ? "let the slots of \(operation.kind) \(operation.id) change hands"
+                    ? "let the slots of \(operation.noun) \(operation.id) change hands"
                     : OperationDocument.importCutOverStep
                 return (operation.action("cutover"), step)
             }
@@ -207,10 +225,10 @@ struct OperationCommand: ParsableCommand {
             let operation = try steering.apply(client, options.output) { operation in
                 var request = operation.action("cancel")
                 guard self.unsafe else {
-                    return (request, "cancel \(operation.kind) \(operation.id); what is done stays")
+                    return (request, "cancel \(operation.noun) \(operation.id); what is done stays")
                 }
                 request.query["unsafe"] = "true"
-                return (request, "cancel \(operation.kind) \(operation.id), and lose keys")
+                return (request, "cancel \(operation.noun) \(operation.id), and lose keys")
             }
             guard let operation else { return }
             // An open slot brings its keys back first.
@@ -218,7 +236,7 @@ struct OperationCommand: ParsableCommand {
                 client: client, output: options.output, stopsAtCutOver: false)
             let ended = try follower.follow(operation)
             guard ended.state == "cancelled" else { return try follower.report(ended) }
-            try options.output.print(ended) { ["The \(ended.kind) is cancelled."] }
+            try options.output.print(ended) { ["The \(ended.noun) is cancelled."] }
         }
     }
 

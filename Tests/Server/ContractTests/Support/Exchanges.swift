@@ -64,7 +64,8 @@ enum Exchanges {
         + starts("addNode", "/v1/nodes", joinBody)
         + starts("bootstrapCluster", "/v1/cluster/bootstrap", manifest)
         + starts("restoreCluster", "/v1/cluster/restore", restore)
-        + failovers + automation + migrations + imports + restores + setAside + audit + tagged
+        + failovers + automation + migrations + imports + keyOperations + restores + setAside
+        + audit + tagged
 
     /// The replies that every operation with a job has.
     private static func starts(

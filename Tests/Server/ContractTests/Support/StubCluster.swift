@@ -111,6 +111,7 @@ final class StubCluster: ControlPlane {
                 weights[slot] = measure.weight(of: StubKeys().load(of: slot))
             }
             return .primaries(.weights(weights))
+        case .query(.preview, _): return .primaries(.preview(Self.preview))
         case .query(.drain, _): return .primaries(.drain(.unknown))
         case .query(.statistics, _):
             let slots = state.withLock {

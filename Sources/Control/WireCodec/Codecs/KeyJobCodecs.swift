@@ -1,0 +1,158 @@
+import EmberCluster
+
+// Key jobs, from feature level 6 on. A later version can add fields at the end of each record:
+//   order    action, bytes pattern, text type (empty for any), varint rate limit
+//   action   u8 0 count | 1 analyze, options | 2 delete | 3 expire, varint ms, u8 condition
+//   result   record: varint visited, matched, changed, memory; list of bytes; optional analysis
+//   record   job id, pending slots, varint rate limit, bool paused, bool keeps names, result
+//   step     u8 0 report: shard, varint since, slots, result | 1 limit, varint | 2 pause, bool
+//   preview  slots, result
+
+extension KeyJobOrder: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(action)
+        writer.counted(pattern)
+        writer.text(type ?? "")
+        writer.varint(rateLimit)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let action: Action = try reader.value()
+        let pattern = try reader.counted("pattern", limit: Self.patternByteLimit)
+        let type = try reader.text("type", limit: 16)
+        guard type.isEmpty || Self.types.contains(type) else {
+            throw reader.error("type", .malformed("no type of a value"))
+        }
+        self.init(
+            action, matching: pattern, type: type.isEmpty ? nil : type,
+            rateLimit: try reader.keyRate())
+    }
+}
+
+extension KeyJobOrder.Action: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .count: writer.uint8(0)
+        case .analyze(let options): writer.kind(1, options)
+        case .delete: writer.uint8(2)
+        case .expire(let milliseconds, let condition):
+            writer.uint8(3)
+            writer.varint(UInt64(clamping: milliseconds))
+            writer.uint8(condition.rawValue)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("action") {
+        case 0: self = .count
+        case 1: self = .analyze(try reader.value())
+        case 2: self = .delete
+        case 3:
+            let time = try reader.number("time to live", limit: Int(KeyJobOrder.timeToLiveMax))
+            self = .expire(milliseconds: Int64(time), try reader.choice("condition"))
+        case let kind: throw reader.error("action", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension KeyJobResult: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.record { writer in
+            for count in [visitedCount, matchedCount, changedCount, memoryBytes] {
+                writer.varint(count)
+            }
+            writer.varint(UInt64(samples.count))
+            for name in samples { writer.counted(name) }
+            writer.optional(analysis)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self = try reader.record("result") { (reader) throws(WireError) in
+            try reader.keyJobResult()
+        }
+    }
+}
+
+extension KeyJobRecord: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(id)
+        writer.value(pending)
+        writer.varint(rateLimit)
+        writer.bool(isPaused)
+        writer.bool(keepsNames)
+        writer.value(result)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        let id: JobID = try reader.value()
+        let slots: SlotSet = try reader.value()
+        self.init(of: id, rateLimit: try reader.keyRate())
+        pending = slots
+        isPaused = try reader.bool("is paused")
+        keepsNames = try reader.bool("keeps names")
+        result = try reader.value()
+    }
+}
+
+extension KeyJobStep: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        switch self {
+        case .report(let report):
+            writer.kind(0, report.shard)
+            writer.varint(report.primarySince)
+            writer.value(report.slots)
+            writer.value(report.result)
+        case .limit(let rate):
+            writer.uint8(1)
+            writer.varint(rate)
+        case .pause(let isPaused):
+            writer.uint8(2)
+            writer.bool(isPaused)
+        }
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        switch try reader.uint8("step") {
+        case 0:
+            self = .report(
+                KeyJobReport(
+                    by: try reader.value(), since: try reader.counter("primary since"),
+                    try reader.value(), try reader.value()))
+        case 1: self = .limit(keysPerSecond: try reader.keyRate())
+        case 2: self = .pause(try reader.bool("is paused"))
+        case let kind: throw reader.error("step", .unknownKind(UInt64(kind)))
+        }
+    }
+}
+
+extension KeyJobPreview: WireCodable {
+    package func encode(into writer: inout WireWriter) {
+        writer.value(slots)
+        writer.value(result)
+    }
+
+    package init(from reader: inout WireReader) throws(WireError) {
+        self.init(try reader.value(as: SlotSet.self), try reader.value(as: KeyJobResult.self))
+    }
+}
+
+extension WireReader {
+    fileprivate mutating func keyRate() throws(WireError) -> UInt64 {
+        UInt64(try number("rate limit", limit: Int(KeyJobOrder.rateLimitMax)))
+    }
+
+    fileprivate mutating func keyJobResult() throws(WireError) -> KeyJobResult {
+        let limit = Int(KeyJobResult.countLimit)
+        var result = KeyJobResult()
+        result.visitedCount = UInt64(try number("visited keys", limit: limit))
+        result.matchedCount = UInt64(try number("matched keys", limit: limit))
+        result.changedCount = UInt64(try number("changed keys", limit: limit))
+        result.memoryBytes = UInt64(try number("memory", limit: limit))
+        for _ in 0..<(try count("samples", limit: KeyJobResult.sampleLimit)) {
+            result.samples.append(try counted("sample", limit: KeyJobResult.sampleByteLimit + 1))
+        }
+        result.analysis = try optional("analysis")
+        return result
+    }
+}

@@ -1,0 +1,131 @@
+// The steps of a key job in the store (DESIGN D25). The job changes keys by the commands that a
+// client would send, so replicas, files, migrations, watches and waiters see nothing special.
+
+package import EmberCluster
+import RESPCodec
+
+/// Visits the keys of one slot after the other for a key job, and gathers the result.
+///
+/// A key that is in its slot during all steps on that slot is visited exactly once.
+package struct KeyJobCursor {
+    /// Whether the pattern takes too long. The cursor does not move any more then.
+    package private(set) var isExhausted = false
+
+    private let order: KeyJobOrder
+    private let filter: KeyFilter
+    /// Nil between two slots.
+    private var position: ScanCursor?
+    private var result = KeyJobResult()
+    private var analyzer: KeyAnalyzer?
+
+    /// A step holds its partition for at most so many keys: about a tenth of a millisecond.
+    private static let stepKeyLimit = 128
+
+    package init(_ order: KeyJobOrder) {
+        self.order = order
+        filter = KeyFilter(
+            pattern: order.pattern, type: order.type.flatMap { ValueType(named: $0.utf8) })
+        if case .analyze(let options) = order.action { analyzer = KeyAnalyzer(options) }
+    }
+
+    /// The slot that was visited in part; nil between two slots.
+    package var slot: HashSlot? { position?.slot }
+
+    /// Whether a key has been visited since the last ``takeResult()``.
+    package var hasResult: Bool { result.visitedCount > 0 }
+
+    /// Returns the result since the last call.
+    package mutating func takeResult() -> KeyJobResult {
+        var taken = result
+        taken.analysis = analyzer?.analysis
+        result = KeyJobResult()
+        if case .analyze(let options) = order.action { analyzer = KeyAnalyzer(options) }
+        return taken
+    }
+
+    /// Gives up the slot that was visited in part.
+    package mutating func leaveSlot() { position = nil }
+
+    /// Visits and changes the next keys of the slot, under one hold of its partition. The caller
+    /// has checked that this node serves the slot, and that the slot is not open.
+    ///
+    /// - Parameter now: Unix milliseconds.
+    /// - Returns: The number of visited keys; nil if the store is not ready, or ``isExhausted``.
+    package mutating func step(
+        in slot: HashSlot, of keyspace: EmbeddedKeyspace<some PartitionAccess>, limit: Int,
+        now: Int64
+    ) -> Int? {
+        precondition(self.slot ?? slot == slot, "slot \(slot) begins before the last one has ended")
+        guard keyspace.keyCount(in: slot) > 0 else {
+            leaveSlot()
+            return 0
+        }
+        let visits = min(limit, Self.stepKeyLimit)
+        var scan = KeyScan(
+            filter, from: position, only: slot, budget: KeyScan.Budget(visits: visits), now: now)
+        let stop = keyspace.withUnit(.slot(slot)) { unit -> ScanStop? in
+            if order.changesKeys, !unit.takesJobWrites(in: slot) { return .wait }
+            var names: [[UInt8]] = []
+            let stop = unit.keyspace.advance(&scan, opening: nil) { key in
+                count(key)
+                if order.changesKeys { names.append(Array(key.name)) }
+            }
+            change(names, in: slot, by: unit, now: now)
+            return stop
+        }
+        if stop == .patternTooSlow { isExhausted = true }
+        guard stop == nil || stop == .end else { return nil }
+        position = scan.cursor
+        result.visitedCount += UInt64(visits - scan.budget.visits)
+        return visits - scan.budget.visits
+    }
+
+    private mutating func count(_ key: ScannedKey) {
+        result.matchedCount += 1
+        result.memoryBytes += UInt64(key.memoryBytes)
+        analyzer?.add(key)
+        guard result.samples.count < KeyJobResult.sampleLimit else { return }
+        // One more byte shows that the name is longer.
+        result.samples.append(Array(key.name.prefix(KeyJobResult.sampleByteLimit + 1)))
+    }
+
+    private mutating func change(
+        _ names: [[UInt8]], in slot: HashSlot, by unit: borrowing KeyspaceUnit, now: Int64
+    ) {
+        guard !names.isEmpty else { return }
+        var words = order.action.command
+        var reply = ReplyWriter(capacity: 64)
+        for name in names {
+            words[1] = name
+            reply.removeAll()
+            withCommandFrame(words) { frame in
+                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+                unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+            }
+            precondition(reply.bytes.first == UInt8(ascii: ":"), "\(order.action) was refused")
+            if reply.bytes[1] == UInt8(ascii: "1") { result.changedCount += 1 }
+        }
+    }
+}
+
+extension KeyspaceUnit {
+    /// `CLIENT PAUSE` stops a job as it stops expiry.
+    fileprivate func takesJobWrites(in slot: HashSlot) -> Bool {
+        keyspace.withPartition(of: slot) { $0.takesWrites && !$0.isExpiryPaused }
+    }
+}
+
+extension KeyJobOrder.Action {
+    /// The command that changes one key. Its second word is left for the key.
+    fileprivate var command: [[UInt8]] {
+        let words: [String] =
+            switch self {
+            case .count, .analyze: []
+            case .delete: ["UNLINK", ""]
+            case .expire(let time, .ifSooner): ["PEXPIRE", "", "\(time)", "LT"]
+            case .expire(let time, .ifNone): ["PEXPIRE", "", "\(time)", "NX"]
+            case .expire(let time, .always): ["PEXPIRE", "", "\(time)"]
+            }
+        return words.map { Array($0.utf8) }
+    }
+}

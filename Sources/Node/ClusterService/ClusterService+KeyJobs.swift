@@ -1,0 +1,56 @@
+// Key jobs: count, analyze, delete or expire the keys that match a pattern (DESIGN D25).
+
+import ClusterEngine
+package import EmberCluster
+
+extension ClusterService {
+    /// - Throws: ``ClusterError/conflictingJob(_:)`` if too many key jobs run.
+    func startKeyJob(
+        _ order: KeyJobOrder, createdBy: String, idempotencyKey: String?
+    ) async throws(ClusterError) -> Job {
+        // Older members could not read the entry, so it must not reach the log.
+        guard try await planningView().state.featureLevel >= .sixth else { throw .needs(.sixth) }
+        return try await start(.keyJob(order), createdBy: createdBy, idempotencyKey: idempotencyKey)
+    }
+
+    /// The plan of a key job. The primaries count the keys that match, for two seconds at most.
+    func planKeyJob(
+        _ order: KeyJobOrder, idempotencyKey: String?, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        try authorize(.admin)
+        var plan = try Self.plan(.keyJob(order), idempotencyKey, in: view)
+        let state = view.state
+        plan.steps = state.shards.compactMap { shard in
+            let slots = state.slots.slots(of: shard.id)
+            return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
+        }
+        plan.warnings = view.obstacles(toKeysIn: .all).map { .waits("\($0.reason)") }
+        guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
+        else { throw .internal("the primaries have answered another question") }
+        plan.matches = ChangePlan.Matches(found, slotCount: state.slots.assignedCount)
+        return plan
+    }
+
+    /// Sets the keys that each primary visits per second; 0 removes the limit.
+    package func limitKeyJob(_ id: JobID, to rate: UInt64) async throws(ClusterError) -> Job {
+        guard try await planningView().state.keyJobs[id] != nil else {
+            throw .unknownJob(id.description)
+        }
+        try await commit(.steerKeyJob(id, .limit(keysPerSecond: rate)))
+        return try job(id.description)
+    }
+}
+
+extension ChangePlan {
+    /// The keys that a key job would match.
+    package struct Matches: Hashable, Sendable {
+        package let found: KeyJobPreview
+        /// Slots that have an owner.
+        package let slotCount: Int
+
+        init(_ found: KeyJobPreview, slotCount: Int) {
+            self.found = found
+            self.slotCount = slotCount
+        }
+    }
+}

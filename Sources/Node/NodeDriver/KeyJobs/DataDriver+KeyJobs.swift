@@ -1,0 +1,105 @@
+// The driver's part in key jobs and their dry runs. They work on the data thread, between its other
+// tasks. So no step of theirs overlaps the pause of a failover or the end of a migration.
+
+import ClusterEngine
+import DataPath
+import EmberCluster
+import Keyspace
+import ShardReplication
+
+/// The key jobs and the dry runs of one node.
+struct KeyJobWork {
+    /// A count that somebody waits for. The log does not know of it.
+    struct Preview {
+        var walk: SlotWalk
+        let deadline: Instant
+        let origin: QueryOrigin
+    }
+
+    var workers: [KeyJobWorker] = []
+    var previews: [Preview] = []
+
+    /// A dry run answers with its result so far after this time. Its caller waits for 3 s.
+    static let previewTimeout = Duration.seconds(2)
+    /// Dry runs have no rate limit, so only a few run at a time. Others find nothing.
+    static let previewLimit = 4
+
+    var isEmpty: Bool { workers.isEmpty && previews.isEmpty }
+
+    var deadline: Instant? {
+        (workers.compactMap(\.deadline) + previews.map { min($0.walk.due, $0.deadline) }).min()
+    }
+}
+
+extension DataDriver {
+    func followKeyJobs(_ assignment: KeyJobAssignment?, at now: Instant) {
+        var kept: [KeyJobWorker] = []
+        for var worker in keyJobs.workers {
+            if worker.follow(assignment) {
+                kept.append(worker)
+            } else if let last = worker.finish() {
+                ports.propose(last)
+            }
+        }
+        keyJobs.workers = kept
+        guard let assignment else { return }
+        for part in assignment.parts where !kept.contains(where: { $0.part.job == part.job }) {
+            keyJobs.workers.append(KeyJobWorker(part, of: assignment, at: now))
+        }
+    }
+
+    func preview(_ order: KeyJobOrder, of slots: SlotSet, for origin: QueryOrigin, at now: Instant)
+    {
+        guard keyJobs.previews.count < KeyJobWork.previewLimit else {
+            return ports.report(.answer(.preview(KeyJobPreview()), for: origin))
+        }
+        let count = KeyJobOrder(.count, matching: order.pattern, type: order.type)
+        keyJobs.previews.append(
+            KeyJobWork.Preview(
+                walk: SlotWalk(count, over: slots),
+                deadline: now.advanced(by: KeyJobWork.previewTimeout), origin: origin))
+    }
+
+    /// Gives each job and dry run its turn, if that is due.
+    func runKeyJobs(at now: Instant) {
+        guard !keyJobs.isEmpty, let gate = ports.refreshedGate() else { return }
+        let (store, wallTime) = (store, ports.wallMilliseconds)
+        for index in keyJobs.workers.indices {
+            let awaitsReplicas = keyJobs.workers[index].run(
+                in: store.keyspace, gate: gate, wallTime: wallTime, offset: { store.offset })
+            if awaitsReplicas { replicator.askReplicas() }
+        }
+        for index in keyJobs.previews.indices {
+            keyJobs.previews[index].walk.run(in: store.keyspace, gate: gate, wallTime: wallTime)
+        }
+        answerPreviews(at: now)
+        if let deadline = keyJobs.deadline { timers.set(.keyJobs, to: deadline) }
+    }
+
+    /// Proposes the reports whose changes are safe. No entry of the log stands between a report and
+    /// a failover, so every replica that may be promoted must have them.
+    func reportKeyJobs() {
+        for index in keyJobs.workers.indices {
+            if let disk = ports.disk, let offset = keyJobs.workers[index].awaitedOffset {
+                advanceFlush(to: offset, on: disk)
+            }
+            let safeOffset = min(member.offsetOfAllInSync, ports.disk == nil ? .max : flush.offset)
+            let proposal = keyJobs.workers[index].takeProposal(
+                safeOffset: safeOffset, wallTime: ports.wallMilliseconds)
+            if let proposal { ports.propose(proposal) }
+        }
+    }
+
+    private func answerPreviews(at now: Instant) {
+        for var preview in keyJobs.previews where preview.isOver(at: now) {
+            ports.report(.answer(.preview(preview.walk.takeProgress()), for: preview.origin))
+        }
+        keyJobs.previews.removeAll { $0.isOver(at: now) }
+    }
+}
+
+extension KeyJobWork.Preview {
+    fileprivate func isOver(at now: Instant) -> Bool {
+        walk.slots.isEmpty || walk.isExhausted || deadline <= now
+    }
+}

@@ -1,0 +1,114 @@
+import DataPath
+import EmberCluster
+import Keyspace
+
+/// Takes a ``KeyJobCursor`` through a set of slots, as far as the gate and the rate limit allow.
+///
+/// It works only in slots that this node serves alone. So it passes over an open or paused slot,
+/// and comes back to it later.
+struct SlotWalk {
+    /// The slots that are left.
+    var slots: SlotSet
+    /// Keys per second; 0 for no limit.
+    var rateLimit: UInt64 = 0 { didSet { if rateLimit != oldValue { due = .zero } } }
+    /// The slots that were finished since the last ``takeProgress()``.
+    private(set) var finished = SlotSet()
+    /// The time of the next turn.
+    private(set) var due = Instant.zero
+
+    let order: KeyJobOrder
+    private var cursor: KeyJobCursor
+
+    /// A turn visits at most so many keys and slots, which takes about a millisecond. The links of
+    /// the data thread wait meanwhile.
+    private static let turnLimit = 1_024
+    /// The pause between two turns without a rate limit. The thread serves its links in it.
+    private static let yieldTime = Duration.microseconds(200)
+    /// The pause after a turn that found nothing to do.
+    private static let retryDelay = Duration.milliseconds(20)
+
+    init(_ order: KeyJobOrder, over slots: SlotSet) {
+        self.order = order
+        self.slots = slots
+        cursor = KeyJobCursor(order)
+    }
+
+    var isExhausted: Bool { cursor.isExhausted }
+    var isWithinSlot: Bool { cursor.slot != nil }
+    var hasProgress: Bool { !finished.isEmpty || cursor.hasResult }
+
+    /// Returns the finished slots and the result since the last call.
+    mutating func takeProgress() -> KeyJobPreview {
+        defer { finished = SlotSet() }
+        return KeyJobPreview(finished, cursor.takeResult())
+    }
+
+    /// Takes a turn if one is due.
+    ///
+    /// - Parameters:
+    ///   - gate: Just brought up to date.
+    ///   - endsWithSlot: The turn ends with the slot that it is in.
+    mutating func run(
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, gate: ServingGate, wallTime: Int64,
+        endsWithSlot: Bool = false
+    ) {
+        let now = gate.refreshedAt
+        guard due <= now else { return }
+        due = now.advanced(by: Self.retryDelay)
+        guard isAdmitted(by: gate) else { return }
+        if let slot = cursor.slot, !slots.contains(slot) || !gate.admits(slot, isWrite: false) {
+            // A pause is short, and the slot may stay here.
+            if slots.contains(slot), gate.isPaused(slot) { return }
+            abandonSlot()
+        }
+        // With a rate limit, a turn has the keys of a hundredth of a second.
+        let keyLimit = rateLimit == 0 ? Self.turnLimit : max(1, Int(rateLimit / 100))
+        var (keyCount, stepCount) = (0, 0)
+        var candidates = slots.slots.lazy.filter { gate.admits($0, isWrite: false) }.makeIterator()
+        while keyCount < keyLimit, keyCount + stepCount < Self.turnLimit,
+            let slot = cursor.slot ?? (endsWithSlot ? nil : candidates.next())
+        {
+            // The slot of the last turn comes first, and once more among the candidates.
+            guard slots.contains(slot) else { continue }
+            guard let count = step(in: slot, of: keyspace, keyLimit - keyCount, wallTime) else {
+                break
+            }
+            keyCount += count
+            stepCount += 1
+        }
+        guard stepCount > 0 else { return }
+        let share = rateLimit == 0 ? Duration.zero : Duration.seconds(keyCount) / Int(rateLimit)
+        due = now.advanced(by: max(share, Self.yieldTime))
+    }
+
+    /// Changes wait as the writes of clients do: for the lease, for links and for the disk.
+    private func isAdmitted(by gate: ServingGate) -> Bool {
+        switch order.action {
+        case .count, .analyze: gate.mayRead
+        case .delete: gate.isClear
+        case .expire: gate.isClear && !gate.disk.refusesWrites
+        }
+    }
+
+    /// - Returns: The number of visited keys; nil if the walk cannot go on now.
+    private mutating func step(
+        in slot: HashSlot, of keyspace: EmbeddedKeyspace<some PartitionAccess>, _ limit: Int,
+        _ wallTime: Int64
+    ) -> Int? {
+        guard let count = cursor.step(in: slot, of: keyspace, limit: limit, now: wallTime) else {
+            return nil
+        }
+        if cursor.slot == nil {
+            slots.remove(slot)
+            finished.insert(slot)
+        }
+        return count
+    }
+
+    /// The slot will be visited from its start, here or elsewhere. A count must not have its keys
+    /// twice, so it drops its result and repeats the slots of that result.
+    private mutating func abandonSlot() {
+        cursor.leaveSlot()
+        if !order.changesKeys { slots = slots.union(takeProgress().slots) }
+    }
+}

@@ -1,0 +1,201 @@
+// `/v1/key_operations`: count, analyze, delete or expire the keys that match a pattern. The
+// operation has the counts. Only its result has names of keys, and only admins read it.
+
+import APIDocuments
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import HTTPServer
+import JSONCoding
+
+extension ControlHandlers {
+    func addKeyOperations(to router: inout Router) {
+        // A pattern of 1 KiB may be six times as long in JSON.
+        let body = HTTPEndpoint.Body.json(limit: 8 << 10)
+        router.on(
+            .post, "/v1/key_operations", "startKeyOperation", body: body,
+            deadline: Self.waitDeadline,
+            deferred: startKeyOperation)
+        router.on(
+            .get, "/v1/key_operations", "listKeyOperations", choosing: reading(listKeyOperations))
+        router.on(
+            .get, "/v1/key_operations/{id}", "getKeyOperation", deadline: Self.waitDeadline,
+            choosing: reading(getKeyOperation))
+        router.on(
+            .patch, "/v1/key_operations/{id}", "updateKeyOperation", body: body,
+            deferred: updateKeyOperation)
+        router.on(
+            .get, "/v1/key_operations/{id}/result", "getKeyOperationResult",
+            choosing: reading(getKeyOperationResult))
+    }
+
+    private func startKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        try await submit(
+            .keyJob(request.json(KeyOperationRequestDocument.self).checked()), by: request)
+    }
+
+    private func listKeyOperations(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        try list(.keyOperation, request, reading)
+    }
+
+    private func getKeyOperation(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> Route.Answer
+    {
+        try read(.keyOperation, request, reading)
+    }
+
+    private func updateKeyOperation(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
+        _ = try request.query()
+        let rate = try checkedRate(request.json(KeyOperationChangeDocument.self).keys_per_second)
+        let id = try jobID(in: request)
+        return try operation(await result(of: await service.limitKeyJob(id, to: rate)))
+    }
+
+    private func getKeyOperationResult(_ request: HTTPRequest, _ reading: Reading) throws(Problem)
+        -> HTTPResponse
+    {
+        _ = try request.query("consistency")
+        let job = try job(.keyOperation, in: request, reading)
+        guard let record = reading.view.state.keyJobs[job.id], record.keepsNames else {
+            throw missing(
+                "Only the last \(ClusterState.keyJobResultLimit) key operations keep their result; "
+                    + "\(job.location) has the counts.")
+        }
+        let progress = KeyOperationDocument(record, of: job, in: reading.view.state)
+        let document = KeyOperationResultDocument(
+            record.result, slotsDone: progress.slots_done, of: progress.slots_total)
+        return try reply(document, from: reading)
+    }
+}
+
+private func checkedRate(_ rate: UInt64) throws(Problem) -> UInt64 {
+    try rate.limited(to: 0...KeyJobOrder.rateLimitMax, at: "/keys_per_second")
+}
+
+// MARK: Requests
+
+extension KeyOperationRequestDocument {
+    init(_ order: KeyJobOrder) {
+        let text =
+            order.pattern.contains(0) ? nil : String(validating: order.pattern, as: UTF8.self)
+        self.init(
+            action: order.action.name, pattern: text ?? Base64.string(order.pattern),
+            type: order.type)
+        if text == nil { pattern_encoding = "base64" }
+        if order.changesKeys, order.matchesAnyName { all_keys = true }
+        keys_per_second = order.rateLimit
+        switch order.action {
+        case .count, .delete: break
+        case .analyze(let options):
+            analysis = AnalysisOptionsDocument(
+                top_count: options.topCount,
+                delimiter: String(decoding: options.delimiter, as: UTF8.self), depth: options.depth)
+        case .expire(let milliseconds, let rule):
+            (ttl_ms, condition) = (milliseconds, rule.name)
+        }
+    }
+
+    fileprivate func checked() throws(Problem) -> KeyJobOrder {
+        var order = KeyJobOrder(
+            try checkedAction(), matching: try checkedPattern(), type: type,
+            rateLimit: try checkedRate(keys_per_second ?? KeyJobOrder.defaultRateLimit))
+        if let type, !KeyJobOrder.types.contains(type) {
+            let names = KeyJobOrder.types.joined(separator: ", ")
+            throw Problem(fault: "must be one of \(names)", at: "/type")
+        }
+        if pattern == nil {
+            guard !order.changesKeys else {
+                throw Problem(fault: "names the keys to \(action)", at: "/pattern")
+            }
+            order.pattern = Array("*".utf8)
+        }
+        guard !order.changesKeys || !order.matchesAnyName || all_keys == true else {
+            throw Problem(
+                fault: "has nothing but wildcards; to \(action) all such keys, set all_keys",
+                at: "/pattern")
+        }
+        return order
+    }
+
+    private func checkedAction() throws(Problem) -> KeyJobOrder.Action {
+        let kind = try action.choice(\Action.rawValue, at: "/action")
+        // A `delete` with a time to live is a mistake that costs keys.
+        if kind != .expire, ttl_ms != nil || condition != nil {
+            throw Problem(
+                fault: "goes with the action expire", at: ttl_ms == nil ? "/condition" : "/ttl_ms")
+        }
+        if kind != .analyze, analysis != nil {
+            throw Problem(fault: "goes with the action analyze", at: "/analysis")
+        }
+        switch kind {
+        case .count: return .count
+        case .delete: return .delete
+        case .analyze:
+            var options = AnalysisOptions()
+            options.topCount = analysis?.top_count ?? options.topCount
+            options.depth = analysis?.depth ?? options.depth
+            if let delimiter = analysis?.delimiter { options.delimiter = Array(delimiter.utf8) }
+            if let refusal = options.refusal { throw Problem(refusal) }
+            return .analyze(options)
+        case .expire:
+            let time = try (ttl_ms ?? 0).limited(to: 1...KeyJobOrder.timeToLiveMax, at: "/ttl_ms")
+            let rule = try condition?.choice(\KeyJobOrder.ExpiryCondition.name, at: "/condition")
+            return .expire(milliseconds: time, rule ?? .ifSooner)
+        }
+    }
+
+    private func checkedPattern() throws(Problem) -> [UInt8] {
+        let encoding = try pattern_encoding?.choice(
+            \SlotKeyDocument.Encoding.rawValue, at: "/pattern_encoding")
+        guard let pattern else { return [] }
+        guard let bytes = encoding == .base64 ? Base64.bytes(pattern) : Array(pattern.utf8) else {
+            throw Problem(fault: "must be base64", at: "/pattern")
+        }
+        guard (1...KeyJobOrder.patternByteLimit).contains(bytes.count) else {
+            throw Problem(
+                fault: "must have 1 to \(KeyJobOrder.patternByteLimit) bytes", at: "/pattern")
+        }
+        return bytes
+    }
+}
+
+extension KeyJobOrder.ExpiryCondition {
+    fileprivate var name: String {
+        let condition: KeyOperationRequestDocument.Condition =
+            switch self {
+            case .ifSooner: .ifSooner
+            case .ifNone: .ifNone
+            case .always: .always
+            }
+        return condition.rawValue
+    }
+}
+
+// MARK: Replies
+
+extension KeyOperationDocument {
+    init(_ record: KeyJobRecord, of job: Job, in state: ClusterState) {
+        let done = HashSlot.count - record.pending.count
+        let total =
+            done + (job.status == .succeeded ? 0 : state.remainingSlots(ofKeyJob: job.id).count)
+        let result = record.result
+        self.init(
+            is_paused: record.isPaused, keys_per_second: record.rateLimit, slots_done: done,
+            slots_total: total, percent: total == 0 ? 100 : Double(done * 1_000 / total) / 10,
+            keys_visited: result.visitedCount, keys_matched: result.matchedCount,
+            keys_changed: result.changedCount, memory_bytes: result.memoryBytes)
+    }
+}
+
+extension KeyOperationResultDocument {
+    init(_ result: KeyJobResult, slotsDone: Int, of slotCount: Int) {
+        self.init(
+            is_complete: slotsDone >= slotCount, slots_done: slotsDone, slots_total: slotCount,
+            keys_matched: result.matchedCount, memory_bytes: result.memoryBytes,
+            samples: result.samples.map {
+                KeyNameDocument($0, limit: KeyJobResult.sampleByteLimit)
+            }, analysis: result.analysis.map { KeyAnalysisDocument($0) })
+    }
+}

@@ -1,0 +1,167 @@
+// `emberctl keys delete`, `expire` and `count`: operations that visit all keys of the cluster.
+
+import APIDocuments
+import ArgumentParser
+
+/// The options of every command that starts a key operation.
+struct KeySelection: ParsableArguments {
+    @Option(help: "Only keys of this type, such as hash.") var type: String?
+
+    @Option(
+        help: ArgumentHelp(
+            "Keys that each primary visits; 0 lifts the limit. (default: 100000)",
+            valueName: "count"))
+    var keysPerSecond: UInt64?
+
+    func request(
+        _ action: KeyOperationRequestDocument.Action, pattern: String?
+    ) -> KeyOperationRequestDocument {
+        var body = KeyOperationRequestDocument(
+            action: action.rawValue, pattern: pattern, type: type)
+        body.keys_per_second = keysPerSecond
+        return body
+    }
+}
+
+/// The arguments of the commands that change keys.
+struct KeyChangeOptions: ParsableArguments {
+    @Argument(help: "A glob as in SCAN MATCH, such as 'session:*'. Quote it for the shell.")
+    var pattern: String
+
+    @Flag(help: "Confirms a pattern that has nothing but wildcards.") var allKeys = false
+
+    @OptionGroup var selection: KeySelection
+    @OptionGroup var change: ChangeOptions
+    @OptionGroup var follow: FollowOptions
+
+    func validate() throws {
+        guard allKeys || pattern.contains(where: { $0 != "*" && $0 != "?" }) else {
+            throw ValidationError("The pattern has nothing but wildcards. Add --all-keys.")
+        }
+    }
+
+    func request(_ action: KeyOperationRequestDocument.Action) -> KeyOperationRequestDocument {
+        var body = selection.request(action, pattern: pattern)
+        if allKeys { body.all_keys = true }
+        return body
+    }
+
+    /// Shows the keys that match, asks, and follows the operation.
+    func start(_ body: KeyOperationRequestDocument, _ options: GlobalOptions) throws {
+        var operation = Change(try APIRequest("POST", "/v1/key_operations", json: body))
+        operation.describe = { plan, _ in
+            let step: StyledText = "\(body.summary), in \(Format.count(plan.plan.count, "shard"))"
+            return [step] + (plan.matches?.lines ?? [])
+        }
+        // The operation follows the slots, so it does the same in any topology.
+        operation.bind = { _, _ in }
+        try operation.start(with: options.client(), change, follow, output: options.output)
+    }
+}
+
+struct KeysDelete: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "delete", abstract: "Deletes the keys that match a pattern, in all shards.",
+        discussion: "The plan counts the keys, and shows some of them.")
+
+    @OptionGroup var keys: KeyChangeOptions
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws { try keys.start(keys.request(.delete), options) }
+}
+
+struct KeysExpire: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "expire", abstract: "Gives the keys that match a pattern a time to live.",
+        discussion: "A key that expires sooner keeps its time, unless you add --always.")
+
+    enum Condition: String, EnumerableFlag {
+        case ifNone = "if_none"
+        case always
+
+        static func help(for value: Self) -> ArgumentHelp? {
+            value == .always ? "Also lets keys live longer." : "Only keys without an expiry."
+        }
+    }
+
+    @OptionGroup var keys: KeyChangeOptions
+
+    @Option(help: ArgumentHelp("The time to live, as in 90s or 7d.", valueName: "duration"))
+    var ttl: TimeSpan
+
+    @Flag var condition: Condition?
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        var body = keys.request(.expire)
+        (body.ttl_ms, body.condition) = (Int64(ttl.duration.milliseconds), condition?.rawValue)
+        try keys.start(body, options)
+    }
+}
+
+struct KeysCount: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "count", abstract: "Counts the keys that match a pattern, and shows some.")
+
+    @Argument(help: "A glob as in SCAN MATCH. Without one, all keys count.") var pattern: String?
+    @OptionGroup var selection: KeySelection
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let result = try selection.request(.count, pattern: pattern)
+            .inspect(with: options.client(), output: options.output)
+        try options.output.print(result) { result.lines }
+    }
+}
+
+extension KeyOperationRequestDocument {
+    /// Runs an operation that changes no key, shows its progress, and returns its result.
+    func inspect(with client: APIClient, output: OutputFormat) throws -> KeyOperationResultDocument
+    {
+        try client.topology()
+        let started = try client.send(APIRequest("POST", "/v1/key_operations", json: self))
+        let follower = OperationFollower(client: client, output: output)
+        let operation = try follower.follow(started.decode())
+        if operation.state != OperationState.succeeded.rawValue { try follower.report(operation) }
+        return try client.get(
+            "/v1/key_operations/\(operation.id)/result", query: ["consistency": "linearizable"])
+    }
+
+    /// The order as a clause.
+    var summary: String {
+        let keys = "the \(type.map { $0 + " " } ?? "")keys that match '\(pattern ?? "*")'"
+        guard let ttl_ms else { return "\(action) \(keys)" }
+        let time = Format.duration(.milliseconds(ttl_ms))
+        return switch condition.flatMap(Condition.init(rawValue:)) ?? .ifSooner {
+        case .ifSooner: "let \(keys) expire in \(time) at the latest"
+        case .ifNone: "let \(keys) expire in \(time), unless they have an expiry"
+        case .always: "let \(keys) expire in \(time)"
+        }
+    }
+}
+
+extension KeyOperationResultDocument {
+    fileprivate var lines: [StyledText] {
+        let amount = "\(Format.count(keys_matched, "key")) with \(Format.bytes(memory_bytes))"
+        let head =
+            is_complete
+            ? "found \(amount)"
+            : "found \(amount) in the first \(Format.count(slots_done)) of "
+                + "\(Format.count(slots_total)) slots; 'emberctl keys count' counts all"
+        let isAll = is_complete && keys_matched <= samples.count
+        return [StyledText(head + (samples.isEmpty ? "" : isAll ? ":" : ", such as:"))]
+            + samples.map { "  \($0.text)" }
+    }
+}
+
+extension KeyOperationDocument {
+    /// The work so far, as a clause.
+    func result(of request: KeyOperationRequestDocument?) -> String {
+        let visited = Format.count(keys_visited, "key")
+        return switch request.flatMap({ KeyOperationRequestDocument.Action(rawValue: $0.action) }) {
+        case .delete?: "deleted \(Format.count(keys_changed)) of \(visited)"
+        case .expire?: "set the expiry of \(Format.count(keys_changed)) of \(visited)"
+        case .count?, .analyze?, nil: "matched \(Format.count(keys_matched)) of \(visited)"
+        }
+    }
+}

@@ -1,0 +1,40 @@
+import EmberCluster
+
+extension Draw {
+    mutating func keyJobOrder() -> KeyJobOrder {
+        let actions: [KeyJobOrder.Action] = [
+            .count, .delete, .analyze(AnalysisOptions(depth: int(1...8))),
+            .expire(milliseconds: Int64(int(1...1 << 40)), bool() ? .ifNone : .always),
+        ]
+        return KeyJobOrder(
+            actions[int(0...3)], matching: bytes(0...9), type: bool() ? "zset" : nil,
+            rateLimit: UInt64(int(0...1_000_000)))
+    }
+
+    mutating func keyJobPreview() -> KeyJobPreview {
+        var result = KeyJobResult()
+        (result.visitedCount, result.matchedCount) = (counter() >> 2, counter() >> 2)
+        (result.changedCount, result.memoryBytes) = (counter() >> 2, counter() >> 2)
+        result.samples = list(0...2) { $0.bytes(0...9) }
+        if bool() { result.analysis = KeyAnalysis(AnalysisOptions()) }
+        return KeyJobPreview(SlotSet(slot()), result)
+    }
+
+    mutating func keyJobCommands() -> [ClusterCommand] {
+        let found = keyJobPreview()
+        let steps: [KeyJobStep] = [
+            .report(KeyJobReport(by: shardID(), since: counter(), found.slots, found.result)),
+            .limit(keysPerSecond: UInt64(int(0...1_000_000))), .pause(bool()),
+        ]
+        let order = Job(id: jobID(), kind: .keyJob(keyJobOrder()), createdAt: 1, createdBy: "test")
+        return steps.map { .steerKeyJob(order.id, $0) } + [.createJob(order)]
+    }
+
+    mutating func keyJobRecord() -> KeyJobRecord {
+        var record = KeyJobRecord(of: jobID(), rateLimit: UInt64(int(0...1_000_000)))
+        let found = keyJobPreview()
+        (record.pending, record.result) = (found.slots, found.result)
+        (record.isPaused, record.keepsNames) = (bool(), bool())
+        return record
+    }
+}

@@ -1,0 +1,149 @@
+// Operations on the keys that match a pattern: their dialogs, and the card with their result.
+
+import { field, select } from "./change-dialog.js";
+import { el } from "./dom.js";
+import { bytes, count, plural } from "./format.js";
+import { read } from "./live.js";
+import { hasRole } from "./session.js";
+import { card, facts, muted, pending } from "./widgets.js";
+
+const TYPES = ["string", "list", "set", "zset", "hash", "stream"];
+const RATES = [
+  ["", "100,000 keys/s"],
+  ["10000", "10,000 keys/s"],
+  ["1000", "1,000 keys/s"],
+  ["0", "No limit"],
+];
+/** In milliseconds, by the words of `emberctl`. */
+const UNITS = { s: 1e3, m: 6e4, h: 36e5, d: 864e5 };
+const CONDITIONS = {
+  "": "Keys that would live longer",
+  if_none: "Keys without an expiry",
+  always: "All that match",
+};
+
+const option = (name, value) => (value ? [name, value] : []);
+
+/** A description as in actions.js. `more` has the fields, the body and the flags of one action. */
+function keyOperation(action, label, about, { pattern = "", type = "" } = {}, more = {}) {
+  const changesKeys = action !== "count";
+  return {
+    label,
+    about,
+    role: "admin",
+    startsOperation: true,
+    fields: () => [
+      field(
+        "Pattern",
+        el("input", { name: "pattern", value: pattern, required: true, placeholder: "session:*" }),
+      ),
+      field(
+        "Type",
+        select("type", [["", "Any"], ...TYPES.map((name) => [name, name])], { chosen: type }),
+      ),
+      more.fields?.(),
+      field("Each primary visits", select("rate", RATES)),
+      changesKeys &&
+        field(
+          "A pattern of only wildcards",
+          select("all", [
+            ["", "Is a mistake"],
+            ["yes", "Means all keys"],
+          ]),
+        ),
+    ],
+    request: (values) => ({
+      method: "POST",
+      path: "/v1/key_operations",
+      body: {
+        action,
+        pattern: values.pattern,
+        type: values.type || undefined,
+        all_keys: values.all ? true : undefined,
+        keys_per_second: values.rate ? Number(values.rate) : undefined,
+        ...more.body?.(values),
+      },
+    }),
+    command: (values) => [
+      ...["keys", action, values.pattern],
+      ...option("--type", values.type),
+      ...option("--keys-per-second", values.rate),
+      ...(values.all ? ["--all-keys"] : []),
+      ...(more.flags?.(values) ?? []),
+    ],
+    describe: ({ matches }) => matches && found(matches),
+    isDangerous: () => changesKeys,
+  };
+}
+
+/** `filter` has the `pattern` and the `type` that the form begins with. */
+export const countKeys = (filter) =>
+  keyOperation("count", "Count keys", "Counts the keys that match, in all shards.", filter);
+
+export const deleteKeys = (filter) =>
+  keyOperation(
+    "delete",
+    "Delete keys",
+    "Deletes the keys that match, in all shards. That cannot be undone.",
+    filter,
+  );
+
+export const expireKeys = (filter) =>
+  keyOperation("expire", "Expire keys", "Gives the keys that match a time to live.", filter, {
+    fields: () => [
+      field(
+        "Time to live",
+        el("input", { name: "ttl", required: true, pattern: "[0-9]+[smhd]", placeholder: "12h" }),
+      ),
+      field("Change", select("condition", Object.entries(CONDITIONS))),
+    ],
+    body: ({ ttl, condition }) => ({
+      ttl_ms: Number.parseInt(ttl, 10) * UNITS[ttl.at(-1)],
+      condition: condition || undefined,
+    }),
+    flags: ({ ttl, condition }) => [
+      ...["--ttl", ttl],
+      ...(condition ? [`--${condition.replace("_", "-")}`] : []),
+    ],
+  });
+
+/** The count and the samples of a result. */
+function found({ is_complete, slots_done, slots_total, keys_matched, memory_bytes, samples }) {
+  return [
+    el(
+      "p",
+      el("strong", `Found ${plural(keys_matched, "key")}`),
+      ` with ${bytes(memory_bytes)}`,
+      !is_complete && ` in ${count(slots_done)} of ${plural(slots_total, "slot")} so far`,
+      samples.length > 0 && (samples.length < keys_matched ? ", such as:" : ":"),
+    ),
+    el(
+      "ul",
+      samples.map(({ key, encoding, is_truncated }) =>
+        el("li", el("code", key, is_truncated && "…"), encoding !== "text" && muted(" (base64)")),
+      ),
+    ),
+  ];
+}
+
+/** The order and the counts of a key operation. Only admins see names of keys. */
+export function keyOperationCard({ id, state, request, key_operation: keys }) {
+  const { action, pattern, type, ttl_ms } = request.key_operation;
+  const result =
+    hasRole("admin") &&
+    read(`/v1/key_operations/${id}/result`, { every: state === "running" ? 1_000 : 5_000 });
+  return card(
+    "Keys",
+    {},
+    facts(
+      ["Action", action],
+      ["Pattern", el("code", pattern)],
+      type && ["Type", type],
+      ttl_ms && ["Time to live", `${count(ttl_ms / 1_000)} s`],
+      ["Visited", count(keys.keys_visited)],
+      ["Matched", count(keys.keys_matched)],
+      ["delete", "expire"].includes(action) && ["Changed", count(keys.keys_changed)],
+    ),
+    result && (result.value ? found(result.value) : pending(result)),
+  );
+}
