@@ -59,7 +59,7 @@ enum ClientCommands {
     static func protect(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         let isOn = request.has("on", at: 2)
         guard isOn || request.has("off", at: 2) else { throw .syntax }
-        request.sender.details.withLock { $0.isProtected = isOn }
+        request.sender.pushes.isProtected = isOn
         reply.ok()
     }
 

@@ -35,7 +35,8 @@ enum ConnectionCommands {
         client.options.replyMode = .on
         client.options.readsCopies = false
         setVersion(.two, request, client, &reply)
-        request.sender.details.withLock { ($0.name, $0.isProtected) = ("", false) }
+        request.sender.details.withLock { $0.name = "" }
+        request.sender.pushes.isProtected = false
         reply.simple("RESET")
     }
 

@@ -32,8 +32,8 @@ extension RESPConnection {
         server.heldBytes.load(ordering: .relaxed) >= server.settings.totalHeldInputLimit
     }
 
-    /// `CLIENT NO-EVICT`: only its own limits close the connection, and not those of all clients.
-    var isProtected: Bool { info.details.withLock { $0.isProtected } }
+    /// See ``PushBuffer/isProtected``.
+    var isProtected: Bool { info.pushes.isProtected }
 
     /// Whether this client's unread replies take room that those of others may soon need.
     private var crowdsOutReplies: Bool {

@@ -35,6 +35,7 @@ final class PushBuffer: Sendable {
         var nextCheck = checkInterval
         var copiedByteCount = 0
         var share = MemoryShare()
+        var isProtected = false
     }
 
     /// The limits are checked after so many bytes, so that a small push touches no shared counter.
@@ -53,6 +54,12 @@ final class PushBuffer: Sendable {
 
     /// Whether pushes can still reach the client.
     var isOpen: Bool { state.withLock { $0.queue != nil } }
+
+    /// `CLIENT NO-EVICT`: only its own limits close the connection, and not those of all clients.
+    var isProtected: Bool {
+        get { state.withLock { $0.isProtected } }
+        set { state.withLock { $0.isProtected = newValue } }
+    }
 
     /// Appends whole RESP values as they are. A closed connection drops them.
     func append(_ bytes: UnsafeRawBufferPointer) {
@@ -97,7 +104,10 @@ final class PushBuffer: Sendable {
         guard let limits = state.queue?.limits else { return }
         state.nextCheck = state.batch.byteCount + checkInterval
         state.share.update(to: state.copiedByteCount, in: limits.bufferedBytes)
-        guard !limits.admitsBuffer(of: state.batch.byteCount) else { return }
+        let byteCount = state.batch.byteCount
+        if state.isProtected ? limits.admits(byteCount) : limits.admitsBuffer(of: byteCount) {
+            return
+        }
         state.batch = Batch(byteCount: state.batch.byteCount, hasOverflowed: true)
         state.share.update(to: 0, in: limits.bufferedBytes)
     }

@@ -18,8 +18,6 @@ final class ClientInfo: Sendable {
         /// Nil while `CLIENT TRACKING` is off.
         var tracking: TrackingOptions?
         var isMonitor = false
-        /// `CLIENT NO-EVICT`: the client is not disconnected for the memory of other clients.
-        var isProtected = false
 
         /// The reply to `CLIENT GETREDIR`.
         var redirect: Int64 { tracking.map { Int64($0.redirect) } ?? -1 }
@@ -81,7 +79,7 @@ final class ClientInfo: Sendable {
         if details.tracking != nil { flags += "t" }
         if details.tracking?.isRedirectBroken == true { flags += "R" }
         if details.tracking?.isBroadcast == true { flags += "B" }
-        if details.isProtected { flags += "e" }
+        if pushes.isProtected { flags += "e" }
         if flags.isEmpty { flags = "N" }
         let command = ServerCommand.table[CommandID(rawValue: commandCode.load(ordering: .relaxed))]
         return """
