@@ -61,7 +61,8 @@ import RedisTools
         }
         print(
             "\(comparison.requestCount) requests, \(comparison.validCount) of them valid: "
-                + "\(comparison.differences.count) differences")
+                + "\(comparison.differences.count) differences; "
+ + "\(comparison.undefinedCount) of \(round) rounds ended on undefined data")
         return comparison.differences.isEmpty
     }
 }

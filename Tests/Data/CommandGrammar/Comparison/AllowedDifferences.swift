@@ -4,7 +4,7 @@ package struct AllowedDifference: Sendable {
     let commands: String
     let agree: @Sendable (Request, Reply, Reply) -> Bool
 
-    /// With the three functions below, this is the whole list. Each row says why.
+    /// With the two functions below and ``UndefinedKeys``, this is the whole list. Each row says why.
     private static let all: [AllowedDifference] = [
         // The order is that of a hash table.
         .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
@@ -50,7 +50,7 @@ package struct AllowedDifference: Sendable {
         },
     ]
 
-    /// Requests that are not compared, because Redis answers them by accident.
+    /// Requests that are not compared, most of them because Redis answers by accident.
     package static func isLeftOut(_ request: Request) -> Bool {
         switch request.name {
         // Redis lets the expiry time overflow, and answers OK without a key.
@@ -61,33 +61,10 @@ package struct AllowedDifference: Sendable {
         case "sscan", "hscan", "zscan": "+-".contains(request.word(2).first ?? "+")
         // Redis 7.0 cannot negate this rank, and later versions refuse it.
         case "lpos": request.has("\(Int64.min)")
+        // `Comparison` needs a second key in the same slot.
+        case "spop": request.word(1).isEmpty
         default: false
         }
-    }
-
-    /// Whether Redis does not define the reply for the data that earlier requests have left. The
-    /// servers may have different data afterwards.
-    static func isUndefined(_ request: Request, _ replies: [Reply], after history: [Request])
-        -> Bool
-    {
-        let keys = Set(request.filter { $0.first == UInt8(ascii: "{") })
-        let writes = history.filter { $0.dropFirst().contains(where: keys.contains) }
-        // The servers notice damage in a HyperLogLog at different moments.
-        if request.name.hasPrefix("pf") {
-            return writes.contains {
-                ["setrange", "setbit", "append", "bitfield", "bitop"].contains($0.name)
-            }
-        }
-        guard !replies.contains(where: \.isError) else { return false }
-        // Ranges of names need equal scores.
-        if request.name.contains("lex") || request.has("bylex") {
-            let source = request.name == "zrangestore" ? 2 : 1
-            return !request.word(source).contains("lex")
-                || writes.contains { $0[1] == request[source] && $0.mayStoreOtherScores }
-        }
-        // Equal distances have no order. Scores that are no points give many of them.
-        return request.name.hasPrefix("geo") && request.has("count")
-            && writes.contains { ["zadd", "rename", "renamenx", "copy"].contains($0.name) }
     }
 
     private static let byCommand = Dictionary(
@@ -119,18 +96,12 @@ extension AllowedDifference {
 }
 
 extension [[UInt8]] {
-    fileprivate func has(_ option: String) -> Bool { indices.contains { word($0) == option } }
+    func has(_ option: String) -> Bool { indices.contains { word($0) == option } }
 
     /// Whether an option or a count says which words are keys.
     fileprivate var namesKeysByOptions: Bool {
         ["sort", "georadius", "zunion", "zinter", "zdiff", "sintercard", "xread"]
             .contains { name.hasPrefix($0) } || name.hasSuffix("mpop")
-    }
-
-    /// Whether the request may give a member a score other than 0.
-    fileprivate var mayStoreOtherScores: Bool {
-        name == "zrangestore"
-            || name == "zadd" && stride(from: 2, to: count, by: 2).contains { word($0) != "0" }
     }
 }
 

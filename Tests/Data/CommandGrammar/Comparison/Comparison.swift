@@ -20,6 +20,8 @@ package struct Comparison {
     package private(set) var requestCount = 0
     /// The requests that were answered without an error.
     package private(set) var validCount = 0
+    /// The rounds that have ended with a difference on one of the ``UndefinedKeys``.
+    package private(set) var undefinedCount = 0
 
     private let ours: any ComparedServer
     private let theirs: any ComparedServer
@@ -64,9 +66,16 @@ package struct Comparison {
             _ = try theirs.replies(to: reads)
             guard try compare(batch()) else { return }
         }
-        if let difference = try ours.firstDifference(from: theirs) {
-            differences.append(difference.after(history))
+        if let difference = try ours.firstDifference(from: theirs) { note(difference) }
+    }
+
+    private mutating func note(_ difference: Difference) {
+        guard !UndefinedKeys(after: history + [difference.request]).concern(difference.request)
+        else {
+            return undefinedCount += 1
         }
+        differences.append(difference.after(history))
+        isDrawn[difference.request.name] = false
     }
 
     private mutating func batch() throws -> [Request] {
@@ -109,11 +118,7 @@ package struct Comparison {
                 difference = Difference(steps[index][4], count, replies[4])
             }
             if let difference {
-                if AllowedDifference.isUndefined(request, [our, their], after: history) {
-                    return false
-                }
-                differences.append(difference.after(history))
-                isDrawn[request.name] = false
+                note(difference)
                 return false
             }
             history.append(request)

@@ -50,9 +50,9 @@ extension StorePartition {
             entry = put(value, of: key, in: call.slot)
         }
         if let when = contents.expiries.when(source) { setExpiry(of: entry, to: when) }
-        return entry
         // Redis removes a key that is in the way, and then adds a new one.
         if place.entry != nil { notify(.newKey, "new", key) }
+        return entry
     }
 }
 
