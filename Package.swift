@@ -260,7 +260,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter", "RedisTools",
             nioCore, nioPosix, logging, "TransportSecurity", "TestCertificates",
-            "AccessControl", "SecretHashing",
+            "NodeDriver", "AccessControl", "SecretHashing",
         ]),
     Layer.server.tests(
         "NodeRuntimeTests",

@@ -1,0 +1,106 @@
+import EmberCluster
+import Testing
+
+/// One shard with all slots, a replica in sync (node 2), and one that is not (node 3).
+private struct Cluster {
+    var journal = Journal(membersAtSecondLevel: 3)
+    let job = JobID(high: 1, low: 1)
+
+    var shard: Shard { journal.state.shards[journal.state.nodes[node(1)]!.shard]! }
+    var record: KeyJobRecord { journal.state.keyJobs[job]! }
+
+    init(_ action: KeyJobOrder.Action) {
+        journal.expectChange(.assignSlots([SlotAssignment(shard: shard.id, slots: .all)]))
+        for number in 2...3 {
+            journal.expectChange(.replicate(node(number), shard.id, expecting: nil))
+        }
+        journal.expectChange(
+            .setInSync(shard.id, primarySince: shard.primarySince, shard.inSync + [member(2)]))
+        #expect(create(job, action) == .refused(.needs(.sixth)))
+        journal.expectChange(.raiseLevel(.sixth, seen: journal.index))
+        #expect(create(job, action) == .job(job))
+    }
+
+    private func member(_ number: Int) -> InSyncMember {
+        InSyncMember(node: node(number), boot: Boot(epoch: 1, nonce: 1))
+    }
+
+    mutating func create(_ id: JobID, _ action: KeyJobOrder.Action) -> ApplyOutcome {
+        let order = KeyJobOrder(action, matching: Array("a*".utf8))
+        return journal.apply(
+            .createJob(Job(id: id, kind: .keyJob(order), createdAt: 0, createdBy: "test")))
+    }
+
+    /// The primary has found one key in the slots.
+    func report(_ slots: SlotSet) -> ClusterCommand {
+        var result = KeyJobResult()
+        (result.matchedCount, result.samples) = (1, [Array("a".utf8)])
+        return .steerKeyJob(
+            job, .report(KeyJobReport(by: shard.id, since: shard.primarySince, slots, result)))
+    }
+
+    mutating func promote(_ number: Int) {
+        let successor = member(number)
+        let failover = Failover(
+            shard: shard.id, primarySince: shard.primarySince,
+            successor: NodeProcess(id: successor.node, boot: successor.boot, place: .unknown),
+            inSync: [successor],
+            account: FailoverAccount(
+                mode: .forced, cause: .leaseExpired, fence: .expired, candidates: [], beganAt: 0))
+        journal.expectChange(.failOver(failover))
+    }
+}
+
+@Suite struct KeyJobCommandTests {
+    @Test(arguments: [(2, 0), (3, HashSlot.count)])
+    func `a deletion begins again if the new primary was not in sync`(successor: Int, left: Int) {
+        var cluster = Cluster(.delete)
+        cluster.journal.expectChange(cluster.report(.all))
+        cluster.promote(successor)
+        #expect(cluster.record.pending.count == left)
+        // The leader has proposed the end before the failover.
+        let outcome = cluster.journal.apply(.endJob(cluster.job, .succeeded, at: 1))
+        #expect(outcome == (left == 0 ? .changed : .unchanged))
+    }
+
+    @Test func `the report of a former primary finishes no slot, and its deletions count`() {
+        var cluster = Cluster(.delete)
+        let late = cluster.report(.all)
+        cluster.promote(2)
+        cluster.journal.expectChange(late)
+        #expect(cluster.record.pending == .all && cluster.record.result.matchedCount == 1)
+    }
+
+    @Test func `a count has each slot once, also after a failover`() {
+        var cluster = Cluster(.count)
+        cluster.journal.expectChange(cluster.report(slots(0, 9)))
+        cluster.journal.expect(.unchanged, of: cluster.report(slots(9, 20)))
+        cluster.promote(3)
+        #expect(cluster.record.pending == slots(10, 16_383))
+        #expect(cluster.record.result.matchedCount == 1)
+    }
+
+    @Test func `a job does not wait for slots without an owner`() {
+        var cluster = Cluster(.delete)
+        cluster.journal.expectChange(cluster.report(slots(0, 9)))
+        cluster.journal.expectChange(.unassignSlots(slots(10, 16_383), from: nil))
+        cluster.journal.expectChange(.endJob(cluster.job, .succeeded, at: 1))
+    }
+
+    @Test func `running jobs and kept results are limited`() {
+        var cluster = Cluster(.count)
+        cluster.journal.expectChange(cluster.report(.all))
+        let ids = (1...ClusterState.keyJobResultLimit).map { JobID(high: 2, low: UInt64($0)) }
+        for id in ids.prefix(ClusterState.runningKeyJobLimit - 1) {
+            #expect(cluster.create(id, .count) == .job(id))
+        }
+        #expect(cluster.create(ids.last!, .count) == .refused(.conflictingJob(cluster.job)))
+        cluster.journal.expectChange(.endJob(cluster.job, .succeeded, at: 1))
+        for id in ids {
+            #expect(cluster.record.result.samples.count == 1)
+            _ = cluster.create(id, .count)
+            cluster.journal.expectChange(.endJob(id, .cancelled, at: 1))
+        }
+        #expect(cluster.record.result.samples.isEmpty && cluster.record.result.matchedCount == 1)
+    }
+}
