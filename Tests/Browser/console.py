@@ -149,6 +149,25 @@ def check_pages(page, cluster):
         page.portraits(name)
 
 
+def check_keys(page, cluster):
+    assert cluster.write(f"page:{number}" for number in range(150))
+    page.open("/keys?pattern=page:*", "page:")
+    assert page.run("$$('tbody tr').length") == 100
+    page.portraits("keys")
+    page.run("$('.pager a').click()")
+    page.wait("$$('tbody tr').length === 50")
+    page.open("/keys?pattern=page:*&type=hash", "No key matches")
+    page.open("/keys?view=hot", "user:")
+    page.portraits("keys-hot")
+    page.open("/keys?view=memory", "An analysis finds")
+    page.click("Analyze keys")
+    page.click("Analyze keys", "dialog")
+    page.see("succeeded")
+    page.see("Memory by prefix")
+    page.open("/keys?view=memory", "page:")
+    page.portraits("keys-memory")
+
+
 def check_keyboard(page, cluster):
     page.press("g", "n")
     page.see("Nodes", "h1")

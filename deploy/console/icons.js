@@ -7,6 +7,7 @@ const PATHS = {
   overview: "M2 2h5v7H2zM9.5 2H14v3.5H9.5zM2 11.5h5V14H2zM9.5 8H14v6H9.5z",
   nodes: "M2 2.5h12V7H2zM2 9h12v4.5H2zM4.5 4.75h.1M4.5 11.25h.1",
   shards: "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3",
+  keys: "M5 8a3 3 0 1 0 0 6a3 3 0 1 0 0-6M7.2 8.8L13.5 2.5M11.5 4.5l2 2M9.5 6.5L11 8",
   operations: "M2 5h11l-2.5-2.5M14 11H3l2.5 2.5",
   functions: "M12 2.5c-3-1-3.5 1-4 5.5s-1 6.5-4 5.5M5 6.5h6",
   events: "M1.5 8h3l2-5 3 10 2-5h3",

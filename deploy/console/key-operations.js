@@ -3,11 +3,12 @@
 import { field, select } from "./change-dialog.js";
 import { el } from "./dom.js";
 import { bytes, count, plural } from "./format.js";
+import { analysisCards } from "./keys.js";
 import { read } from "./live.js";
 import { hasRole } from "./session.js";
 import { card, facts, muted, pending } from "./widgets.js";
 
-const TYPES = ["string", "list", "set", "zset", "hash", "stream"];
+export const TYPES = ["string", "list", "set", "zset", "hash", "stream"];
 const RATES = [
   ["", "100,000 keys/s"],
   ["10000", "10,000 keys/s"],
@@ -26,7 +27,7 @@ const option = (name, value) => (value ? [name, value] : []);
 
 /** A description as in actions.js. `more` has the fields, the body and the flags of one action. */
 function keyOperation(action, label, about, { pattern = "", type = "" } = {}, more = {}) {
-  const changesKeys = action !== "count";
+  const changesKeys = action === "delete" || action === "expire";
   return {
     label,
     about,
@@ -80,6 +81,28 @@ function keyOperation(action, label, about, { pattern = "", type = "" } = {}, mo
 export const countKeys = (filter) =>
   keyOperation("count", "Count keys", "Counts the keys that match, in all shards.", filter);
 
+export const analyzeKeys = () =>
+  keyOperation(
+    "analyze",
+    "Analyze keys",
+    "Finds the largest keys, and memory by prefix. It changes nothing.",
+    { pattern: "*" },
+    {
+      fields: () => [
+        field("Delimiter", el("input", { name: "delimiter", value: ":", required: true })),
+        field(
+          "Parts in a prefix",
+          select(
+            "depth",
+            ["1", "2", "3", "4"].map((depth) => [depth, depth]),
+          ),
+        ),
+      ],
+      body: ({ delimiter, depth }) => ({ analysis: { delimiter, depth: Number(depth) } }),
+      flags: ({ delimiter, depth }) => [`--delimiter=${delimiter}`, "--depth", depth],
+    },
+  );
+
 export const deleteKeys = (filter) =>
   keyOperation(
     "delete",
@@ -132,7 +155,7 @@ export function keyOperationCard({ id, state, request, key_operation: keys }) {
   const result =
     hasRole("admin") &&
     read(`/v1/key_operations/${id}/result`, { every: state === "running" ? 1_000 : 5_000 });
-  return card(
+  const counts = card(
     "Keys",
     {},
     facts(
@@ -146,4 +169,5 @@ export function keyOperationCard({ id, state, request, key_operation: keys }) {
     ),
     result && (result.value ? found(result.value) : pending(result)),
   );
+  return [counts, result?.value?.analysis && analysisCards(result.value.analysis)];
 }

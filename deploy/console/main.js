@@ -6,6 +6,7 @@ import { capitalized, clock, count, shortID } from "./format.js";
 import { functionsPage } from "./functions.js";
 import { icon } from "./icons.js";
 import { onShortcut, openHelp, openSearch } from "./keyboard.js";
+import { keysPage } from "./keys.js";
 import { live, readSummary, redraw, start } from "./live.js";
 import { cluster, readCluster } from "./model.js";
 import { nodePage, nodesPage } from "./nodes.js";
@@ -23,6 +24,7 @@ const SECTIONS = [
   { name: "overview", letter: "o", page: overviewPage },
   { name: "nodes", letter: "n", page: nodesPage, item: nodePage },
   { name: "shards", letter: "s", page: shardsPage, item: shardPage },
+  { name: "keys", letter: "k", page: keysPage, role: "admin" },
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
   { name: "functions", letter: "f", page: functionsPage },
   { name: "events", letter: "e", page: eventsPage },

@@ -4,6 +4,7 @@ import { actionButton, moveSlots } from "./actions.js";
 import { withQuery } from "./api.js";
 import { el } from "./dom.js";
 import { bytes, plural } from "./format.js";
+import { valueSize } from "./keys.js";
 import { read } from "./live.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
@@ -52,10 +53,6 @@ function details({ slot, shard_id, primary_id }, key) {
   ];
 }
 
-/** What the `length` of a value counts. */
-const UNITS = { string: "byte", hash: "field", set: "member", zset: "member" };
-const size = ({ type, length }) => plural(length, UNITS[type] ?? "item");
-
 function valueFact(slot, key) {
   if (!hasRole("admin")) return null;
   const list = read(`/v1/slots/${slot}/keys?key=${encodeURIComponent(key)}`, { every: 10_000 });
@@ -64,7 +61,7 @@ function valueFact(slot, key) {
   return [
     "Value",
     found
-      ? `${found.type}, ${size(found)}, ${bytes(found.memory_bytes)} of memory`
+      ? `${found.type}, ${valueSize(found)}, ${bytes(found.memory_bytes)} of memory`
       : muted("The key does not exist."),
   ];
 }
@@ -82,7 +79,7 @@ function keysCard(slot) {
   const columns = [
     { title: "Name", kind: "text", cell },
     { title: "Type", cell: (row) => row.type },
-    { title: "Size", kind: "number", cell: size },
+    { title: "Size", kind: "number", cell: valueSize },
     { title: "Memory", kind: "number.minor", cell: (row) => bytes(row.memory_bytes) },
   ];
   return card(

@@ -83,6 +83,9 @@ static const struct ember_static_file files[] = {
     {"console/keyboard.js", (text){
 #embed "../../../deploy/console/keyboard.js" suffix(, 0)
     }},
+    {"console/keys.js", (text){
+#embed "../../../deploy/console/keys.js" suffix(, 0)
+    }},
     {"console/live.js", (text){
 #embed "../../../deploy/console/live.js" suffix(, 0)
     }},

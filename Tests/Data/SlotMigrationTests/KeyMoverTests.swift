@@ -118,6 +118,18 @@ private final class OpenSlotPair {
         exchange()
     }
 
+    /// The keys that one step of a scan shows at a node, and why it stops.
+    func scan(from cursor: inout ScanCursor?, at node: Int) -> (keys: [String], stop: ScanStop?) {
+        var scan = KeyScan(
+            KeyFilter(), from: cursor, only: slot, budget: KeyScan.Budget(visits: 10), now: 0)
+        var keys: [String] = []
+        let stop = world.movers[node].store.keyspace.advance(&scan, opening: opening) {
+            keys.append(String(decoding: $0.name, as: UTF8.self))
+        }
+        cursor = scan.cursor
+        return (keys, stop)
+    }
+
     /// Of a request after `ASKING`; node 0 is the source. Several keys are a transaction.
     func verdict(on keys: String..., isWrite: Bool, at node: Int) -> OpenSlotVerdict {
         var request = OpenSlotRequest(
@@ -143,6 +155,23 @@ private final class OpenSlotPair {
         pair.secure(pair.source)
         #expect(pair.verdict(on: "{a}1", isWrite: false, at: 0) == .ask)
         #expect(pair.outcomes == [.done])
+    }
+
+    @Test func `a scan reads the source and then the target, and neither while keys return`() {
+        var cursor: ScanCursor? = ScanCursor(pair.slot)
+        pair.migrate("{a}1")
+        pair.secure(pair.target)
+        #expect(pair.scan(from: &cursor, at: 0).stop == .wait)
+        pair.secure(pair.source)
+        #expect(pair.scan(from: &cursor, at: 1).stop == .elsewhere)
+        #expect(pair.scan(from: &cursor, at: 0).keys == ["{a}2"])
+        #expect(pair.scan(from: &cursor, at: 0).stop == .atTarget)
+        var other = cursor
+        #expect(pair.scan(from: &other, at: 1).keys == ["{a}1"])
+        #expect(other == nil)
+        pair.cancel()
+        #expect(pair.scan(from: &cursor, at: 1).stop == .elsewhere)
+        #expect(pair.scan(from: &cursor, at: 0).stop == .wait)
     }
 
     /// The source answers `ASK` to the first command, and never sees the second.

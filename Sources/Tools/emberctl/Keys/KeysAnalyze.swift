@@ -1,0 +1,88 @@
+import APIDocuments
+import ArgumentParser
+
+struct KeysAnalyze: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "analyze", abstract: "Finds the largest keys, and memory by type and prefix.",
+        discussion: "It visits all keys at a limited rate, and changes none.")
+
+    enum Ranking: String, ExpressibleByArgument, CaseIterable {
+        case memory, length
+    }
+
+    @Argument(help: "A glob as in SCAN MATCH. Without one, all keys count.") var pattern: String?
+    @Option(help: ArgumentHelp("The largest keys of each type, up to 20.", valueName: "number"))
+    var top = 5
+    @Option(help: "What makes a key large.") var by = Ranking.memory
+    @Option(help: ArgumentHelp("Stands between the parts of a name.", valueName: "text"))
+    var delimiter = ":"
+    @Option(help: ArgumentHelp("The parts that make a prefix.", valueName: "number")) var depth = 1
+    @OptionGroup var selection: KeySelection
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        var body = selection.request(.analyze, pattern: pattern)
+        body.analysis = AnalysisOptionsDocument(top_count: top, delimiter: delimiter, depth: depth)
+        let result = try body.inspect(with: options.client(), output: options.output)
+        try options.output.print(result) {
+            guard let analysis = result.analysis, analysis.total.key_count > 0 else {
+                return ["No key matches."]
+            }
+            let tables = [analysis.typeTable, analysis.prefixTable, analysis.keyTable(by: by)]
+            return Array(tables.map(\.lines).joined(separator: [""]))
+        }
+    }
+}
+
+extension KeyAnalysisDocument {
+    fileprivate var typeTable: Table {
+        let rows = types.sorted { $0.usage.memory_bytes > $1.usage.memory_bytes }
+            .map { (name: StyledText($0.type), usage: $0.usage) }
+        return usageTable("TYPE", rows + [(StyledText("all", .bold), total)])
+    }
+
+    fileprivate var prefixTable: Table {
+        var rows = prefixes.map { (name: $0.label, usage: $0.usage) }
+        if unlisted.key_count > 0 { rows.append((StyledText("(all others)", .dim), unlisted)) }
+        return usageTable("PREFIX", rows)
+    }
+
+    private func usageTable(
+        _ title: String, _ rows: [(name: StyledText, usage: KeyUsageDocument)]
+    ) -> Table {
+        let numbers = ["KEYS", "MEMORY", "SHARE", "EXPIRING"]
+        var table = Table(numbers + [title], rightAligned: Set(numbers))
+        for (name, usage) in rows {
+            let share = Format.share(Double(usage.memory_bytes), of: Double(total.memory_bytes))
+            let expiring = Format.share(
+                Double(usage.expiring_key_count), of: Double(usage.key_count))
+            table.add([
+                "\(Format.count(usage.key_count))", "\(Format.bytes(usage.memory_bytes))",
+                "\(share)", "\(expiring)", name,
+            ])
+        }
+        return table
+    }
+
+    fileprivate func keyTable(by ranking: KeysAnalyze.Ranking) -> Table {
+        let numbers = ["MEMORY", "SIZE", "SLOT"]
+        var table = Table(["TYPE"] + numbers + ["KEY"], rightAligned: Set(numbers))
+        for one in types {
+            for key in ranking == .memory ? one.largest : one.longest {
+                table.add([
+                    "\(one.type)", "\(Format.bytes(key.memory_bytes))",
+                    "\(Format.length(key.length, of: one.type))", "\(key.slot)", key.name.text,
+                ])
+            }
+        }
+        return table
+    }
+}
+
+extension PrefixUsageDocument {
+    fileprivate var label: StyledText {
+        let name = prefix.key.isEmpty ? StyledText("(no prefix)", .dim) : prefix.text
+        guard uncertain_bytes > 0 else { return name }
+        return "\(name) \("(up to \(Format.bytes(uncertain_bytes)) more)", .dim)"
+    }
+}
