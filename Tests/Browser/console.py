@@ -147,6 +147,12 @@ def check_pages(page, cluster):
             ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
         page.open(path, text)
         page.portraits(name)
+    page.open("/settings", "None is set")
+    page.act("Set a parameter", "Configure", parameter="maxmemory-samples", value="7")
+    page.see("maxmemory-samples")
+    page.portraits("settings")
+    page.act("Unset", "Configure")
+    page.see("None is set")
 
 
 def check_keys(page, cluster):

@@ -63,6 +63,20 @@ import Testing
         #expect(journal.state.settings.replicaMigrationBarrier == 2)
     }
 
+    @Test func `parameters need level 6, and change one by one`() {
+        var journal = Journal(membersAtSecondLevel: 1)
+        let both = ClusterCommand.configure(SettingsChange(parameters: ["a": "1", "b": ""]))
+        #expect(both.level == .sixth)
+        journal.expect(.refused(.needs(.sixth)), of: both)
+        journal.expectChange(.raiseLevel(.sixth, seen: journal.index))
+        journal.expectChange(both)
+        journal.expect(.unchanged, of: both)
+        journal.expectChange(.configure(SettingsChange(parameters: ["a": nil, "c": "3"])))
+        let long = String(repeating: "v", count: ClusterSettings.parameterByteLimit + 1)
+        _ = journal.apply(.configure(SettingsChange(parameters: ["d": long])))
+        #expect(journal.state.settings.parameters == ["b": "", "c": "3"])
+    }
+
     @Test func `a pause has a reason and an end`() {
         var journal = Journal(membersAtSecondLevel: 1)
         let long = String(repeating: "r", count: AutomationPause.reasonByteLimit + 1)

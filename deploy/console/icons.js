@@ -11,6 +11,7 @@ const PATHS = {
   operations: "M2 5h11l-2.5-2.5M14 11H3l2.5 2.5",
   functions: "M12 2.5c-3-1-3.5 1-4 5.5s-1 6.5-4 5.5M5 6.5h6",
   events: "M1.5 8h3l2-5 3 10 2-5h3",
+  settings: "M2 4.5h12M2 11.5h12M5.5 2.5v4M10.5 9.5v4",
   audit: "M3.5 1.75h9v12.5h-9zM6 5h4M6 8h4M6 11h2",
   api: "M5 4L1.5 8 5 12M11 4l3.5 4-3.5 4",
   keyboard: "M1.5 4h13v8h-13zM5 9.5h6M4.5 6.75h.1M8 6.75h.1M11.5 6.75h.1",

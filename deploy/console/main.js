@@ -14,6 +14,7 @@ import { operationPage, operationsPage } from "./operations.js";
 import { overviewPage } from "./overview.js";
 import { route } from "./route.js";
 import { hasRole, logIn, logOut, loginPage, session } from "./session.js";
+import { settingsPage } from "./settings.js";
 import { shardPage, shardsPage } from "./shards.js";
 import { keyPage, slotPage } from "./slots.js";
 import { toggleTheme } from "./theme.js";
@@ -28,6 +29,7 @@ const SECTIONS = [
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
   { name: "functions", letter: "f", page: functionsPage },
   { name: "events", letter: "e", page: eventsPage },
+  { name: "settings", letter: "c", page: settingsPage },
   { name: "audit", letter: "a", page: auditPage, role: "admin" },
   { name: "slots", item: slotPage },
   { name: "key", page: keyPage },

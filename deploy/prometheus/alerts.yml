@@ -223,7 +223,9 @@ groups:
             The condition writes_accepted of GET /v1/cluster says why. The shard takes writes again
             by itself when its disk has room, or a replica is in sync.
       - alert: MemoryAlmostFull
-        expr: ember_keyspace_memory_bytes > 0.9 * (ember_keyspace_memory_limit_bytes > 0)
+        expr: >
+          ember_keyspace_memory_bytes > 0.9 * (ember_keyspace_memory_limit_bytes > 0)
+          unless ember_keyspace_is_cache == 1
         for: 5m
         labels: { severity: ticket }
         annotations:

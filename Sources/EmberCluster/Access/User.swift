@@ -64,7 +64,7 @@ public struct User: Identifiable, Hashable, Sendable {
         user.isEnabled = true
         user.rules = [
             "~*", "+@write", "-migrate", "+exists", "+dbsize", "+info", "+wait",
-            "+cluster|getkeysinslot", "+client|setname", "+client|kill",
+            "+cluster|getkeysinslot", "+client|setname", "+client|kill", "+pexpiretime",
         ]
         return user
     }

@@ -113,6 +113,9 @@ static const struct ember_static_file files[] = {
     {"console/session.js", (text){
 #embed "../../../deploy/console/session.js" suffix(, 0)
     }},
+    {"console/settings.js", (text){
+#embed "../../../deploy/console/settings.js" suffix(, 0)
+    }},
     {"console/shards.js", (text){
 #embed "../../../deploy/console/shards.js" suffix(, 0)
     }},

@@ -51,6 +51,9 @@ extension Node {
                 page.gauge(
                     "ember_keyspace_memory_limit_bytes", "The setting --max-memory; 0: no limit.",
                     keyspace.memoryLimit ?? 0)
+                page.gauge(
+                    "ember_keyspace_is_cache", "1 if the eviction policy allows to evict some key.",
+                    keyspace.isCache ? 1 : 0)
             },
             { page in Self.write(runtime.busCounters, to: &page) },
             { page in Self.write(runtime.diskMetrics.metrics, to: &page) },

@@ -74,7 +74,14 @@ import Testing
         #expect(writer.reset("closed").count == 1)
     }
 
-    @Test func `an error that follows from a refused piece does not end the import`() throws {
+    /// The replies are those to DEL, APPEND, PEXPIREAT and twice PERSIST.
+    @Test(arguments: [
+        ("-TRYAGAIN later\r\n-ERR too long\r\n:0\r\n:0\r\n:0\r\n", "TRYAGAIN later"),
+        (":0\r\n:200000\r\n:1\r\n:0\r\n:0\r\n", "a large value was evicted between its pieces"),
+    ])
+    func `a large value is sent again if a piece is refused or evicted`(
+        replies: String, expected: String
+    ) throws {
         let value = [UInt8](repeating: 120, count: 200_000)
         let payload = value.withUnsafeBytes { ValuePayload.dump($0) }
         var writer = KeyWriter(to: NodeID(high: 1, middle: 0, low: 0))
@@ -82,13 +89,14 @@ import Testing
         writer.receive(Array("+OK\r\n:0\r\n".utf8))
         #expect(try writer.next() == nil)
         _ = try writer.takeRequests()
-        // The replies to DEL, APPEND and PERSIST.
-        writer.receive(Array("-TRYAGAIN later\r\n-ERR too long\r\n:0\r\n".utf8))
-        guard case .returned(_, let reason)? = try writer.next() else {
+        writer.receive(Array(replies.utf8))
+        var answer = try writer.next()
+        for _ in 0..<5 { if case .advanced? = answer { answer = try writer.next() } }
+        guard case .returned(_, let reason)? = answer else {
             Issue.record("the key was not returned")
             return
         }
-        #expect(reason == "TRYAGAIN later")
+        #expect(reason == expected)
     }
 
     @Test func `a file that ends too early is damaged`() throws {

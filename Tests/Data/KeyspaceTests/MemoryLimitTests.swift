@@ -79,6 +79,23 @@ import Testing
         #expect(fill(replica) { _ in "{\(other)}" } == 0)
     }
 
+    @Test(arguments: ["XREADGROUP GROUP g # STREAMS s 0", "XCLAIM s g # 0 1-1 FORCE JUSTID"])
+    func `the readers of a stream pass the limit by a tenth`(command: String) {
+        let store = StoreHarness()
+        _ = store.send(line: "XADD s 1-1 f v")
+        _ = store.send(line: "XGROUP CREATE s g 0")
+        let limit = store.keyspace.bytesUsed()
+        store.keyspace.limitMemory(to: limit)
+        var replies: [String] = []
+        for number in 0..<30 {
+            let consumer = "\(number)" + String(repeating: "c", count: 10_000)
+            replies.append(store.send(line: command.replacing("#", with: consumer)))
+        }
+        #expect(replies.first != refusal && replies.last == refusal)
+        #expect((limit / 10...limit / 10 + 11_000).contains(store.keyspace.bytesUsed() - limit))
+        #expect(store.send(line: "XGROUP DESTROY s g") == ":1\r\n")
+    }
+
     /// Each stores about a megabyte, if `{a}` has that size.
     private static let growing = [
         "SETRANGE {a}new 1000000 x", "SETBIT {a}new 8000000 1", "BITOP NOT {a}new {a}",

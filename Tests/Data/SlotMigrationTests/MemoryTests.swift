@@ -74,6 +74,21 @@ import Testing
         #expect(target.makeRoom(for: limit / 10) == .enough)
     }
 
+    @Test func `a cache evicts for the keys that arrive`() throws {
+        target.setEviction(EvictionSettings(policy: .allKeysLRU))
+        world.movers[1].evictionScope = { EvictionScope(now: 0) { _ in true } }
+        // Together the slots have more than the limit, and each alone has much less.
+        let tags = (0..<8).map { "tag\($0)" }
+        for tag in tags { fill(tag, 25) }
+        for tag in tags {
+            _ = try #require(world.move(SlotSet(keySlot(tag)), from: 0))
+            #expect(run() <= limit + limit / 32)
+        }
+        #expect(world.state.slots.slots(of: world.shard(1)).count == tags.count)
+        #expect(target.counters().evictedKeys > 0)
+        #expect(target.bytesUsed() > limit * 9 / 10)
+    }
+
     @Test func `keys of a broken attempt make room for the next one`() throws {
         fill("a", 80)
         _ = try #require(world.move(slot, from: 0))

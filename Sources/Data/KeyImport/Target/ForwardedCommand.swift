@@ -4,7 +4,8 @@ import RESPCodec
 /// A command of a source's stream that this cluster executes on its copy of a large key.
 ///
 /// The cluster executes it later than the source did, and the key or a field may have expired in
-/// between. So the expiry of each key is read behind the command, and the replies are checked.
+/// between. So the expiry of each key is read behind the command, and the replies are checked. A
+/// cache may have evicted a key, so `EXISTS` stands before the command.
 struct ForwardedCommand: Sendable {
     private(set) var words: [[UInt8]]
     /// The keys that it changes, with their copies as they are after it.
@@ -102,26 +103,28 @@ struct ForwardedCommand: Sendable {
 
     // MARK: Requests and replies
 
-    var replyCount: Int { 1 + keys.count }
+    var replyCount: Int { 2 + keys.count }
 
     /// About what it takes until it is answered.
     var byteCount: Int { words.reduce(200) { $0 + $1.count + 48 } }
 
     func write(to bytes: inout [UInt8]) {
+        appendRequest([Array("EXISTS".utf8)] + keys.map(\.name), to: &bytes)
         appendRequest(words, to: &bytes)
         for key in keys { appendRequest([Array("PEXPIRETIME".utf8), key.name], to: &bytes) }
     }
 
     /// Whether the command has done here what it did at the source.
     func isConfirmed(by replies: [Reply]) -> Bool {
-        switch (name, replies[0]) {
+        guard replies[0] == .integer(Int64(keys.count)) else { return false }
+        switch (name, replies[1]) {
         case (_, .error), ("hsetex", .integer(0)), ("hsetnx", .integer(0)): return false
         case ("hpexpireat", .list(let results)), ("hpersist", .list(let results)):
             // The field is missing.
             if results.contains(.integer(-2)) { return false }
         default: break
         }
-        return zip(keys, replies.dropFirst()).allSatisfy { key, reply in
+        return zip(keys, replies.dropFirst(2)).allSatisfy { key, reply in
             reply == .integer(key.copy.expiry == 0 ? -1 : key.copy.expiry)
         }
     }

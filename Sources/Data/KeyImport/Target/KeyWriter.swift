@@ -24,6 +24,8 @@ struct KeyWriter {
         case write(ImportedKey)
         /// One command of the large value with this number. Its last command counts as `write`.
         case piece(of: Int, byteCount: Int)
+        /// The command that removes the mark of the large value with this number.
+        case unmark(of: Int)
         case forward(ForwardedCommand)
         case listing(HashSlot)
         case confirmation(replicaCount: Int)
@@ -146,6 +148,7 @@ struct KeyWriter {
     ) throws(ImportError) -> Bool {
         while large.hasRoom {
             guard let commands = try large.nextCommands(of: key) else {
+                if large.unmark(key, in: &bytes) { asked.append(.unmark(of: large.number)) }
                 let last = key.expiry == 0 ? ["PERSIST"] : ["PEXPIREAT", "\(key.expiry)"]
                 var words = last.map { Array($0.utf8) }
                 words.insert(key.name, at: 1)
@@ -181,6 +184,11 @@ struct KeyWriter {
                 // A piece that follows a refused one may get any error.
                 let refusal = try large.hasFailed ? nil : Self.refusal(in: reply)
                 if large.answer(of: number, byteCount: byteCount, refusal) { return .advanced }
+            case .unmark(let number)?:
+                _ = asked.popFirst()
+                var refusal = try large.hasFailed ? nil : Self.refusal(in: reply)
+                if reply == .integer(0) { refusal = "a large value was evicted between its pieces" }
+                _ = large.answer(of: number, byteCount: 0, refusal)
             case .forward(let command)?:
                 parts.append(reply)
                 guard parts.count == command.replyCount else { continue }
@@ -222,7 +230,7 @@ struct KeyWriter {
         while let request = asked.popFirst() ?? unsent.popFirst() {
             switch request {
             case .write(let key): answers.append(.returned(key, reason: reason))
-            case .piece: break
+            case .piece, .unmark: break
             case .forward(let command): answers.append(.forwarded(command, isConfirmed: false))
             case .listing(let slot): answers.append(.listed(slot, nil))
             case .confirmation: answers.append(.unconfirmed(reason: reason))

@@ -3,12 +3,19 @@ import RESPCodec
 
 /// The large values of one connection, while their pieces are sent and answered. Values are
 /// numbered in the order in which they begin.
+///
+/// A cache may evict a value between two of its pieces, and the later ones would make a part of it.
+/// So the first piece gives the key a far expiry time as a mark, which must be there at the end.
 struct LargeWrites {
     /// `RESTORE` of a larger value would hold its partition for more than a few milliseconds.
     private static let wholeByteLimit = 128 << 10
     /// Bytes of pieces that are not answered. Lower: the primary waits for this node.
     private static let pendingByteLimit = 1 << 20
+    /// The year 9000, in Unix milliseconds.
+    private static let markTime = Array("221845392000000".utf8)
 
+    /// Whether the value that began last has got its mark.
+    private var isMarked = false
     /// Of the value that began last.
     private(set) var number = 0
     private(set) var pendingCommandCount = 0
@@ -42,9 +49,12 @@ struct LargeWrites {
             if pieces == nil {
                 pieces = try ValuePieces(of: key.name, payload: key.payload ?? [])
                 number += 1
+                isMarked = false
                 appendRequest([Array("DEL".utf8), key.name], to: &bytes)
             } else if failure?.number != number, let commands = try pieces?.next() {
                 bytes = commands
+                // A hash also loses its mark if the fields of its first pieces have expired.
+                if !isMarked, pieces?.hasExpiringFields == false { mark(key, in: &bytes) }
             } else {
                 pieces = nil
                 return nil
@@ -56,6 +66,23 @@ struct LargeWrites {
         pendingCommandCount += sizes.count
         pendingByteCount += bytes.count
         return (bytes, sizes)
+    }
+
+    private mutating func mark(_ key: ImportedKey, in commands: inout [UInt8]) {
+        var request: [UInt8] = []
+        appendRequest([Array("PEXPIREAT".utf8), key.name, Self.markTime], to: &request)
+        commands.insert(contentsOf: request, at: Self.sizes(ofCommands: commands)[0])
+        isMarked = true
+    }
+
+    /// Appends the command that removes the mark. It answers 0 if the mark is gone.
+    ///
+    /// - Returns: False if the value has no mark.
+    mutating func unmark(_ key: ImportedKey, in commands: inout [UInt8]) -> Bool {
+        guard isMarked else { return false }
+        appendRequest([Array("PERSIST".utf8), key.name], to: &commands)
+        pendingCommandCount += 1
+        return true
     }
 
     private static func sizes(ofCommands bytes: [UInt8]) -> [Int] {

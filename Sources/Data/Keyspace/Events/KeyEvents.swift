@@ -5,18 +5,21 @@
 
 package import EmberCluster
 
-/// The part that the sender of a command has in client-side caching.
+/// The part that the sender of a command has in client-side caching and in eviction.
 public struct Tracker: Hashable, Sendable {
     /// The id of a connection with `CLIENT TRACKING`; 0 for any other sender.
     public var client: UInt64
     /// Whether the client may cache the keys that the command reads.
     public var cachesReads: Bool
+    /// False after `CLIENT NO-TOUCH ON`: only `TOUCH` counts as an access to a key.
+    public var touchesKeys: Bool
 
     /// The defaults describe a sender without tracking.
     @inlinable @inline(__always)
-    public init(client: UInt64 = 0, cachesReads: Bool = false) {
+    public init(client: UInt64 = 0, cachesReads: Bool = false, touchesKeys: Bool = true) {
         self.client = client
         self.cachesReads = cachesReads
+        self.touchesKeys = touchesKeys
     }
 }
 

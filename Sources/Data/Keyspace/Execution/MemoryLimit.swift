@@ -41,6 +41,8 @@ struct MemoryShare {
     /// The share, and all memory that was free for other partitions at the last division, or that
     /// eviction can free. It is the limit for a command that runs after a division.
     var ceiling = Int.max
+    /// By so many bytes the readers of streams may pass the ceiling; see `admitDelivery`.
+    fileprivate var tolerance = 0
     /// Set while a command must stay within the share.
     fileprivate var isStrict = false
     /// Whether such a command has needed more, and has changed nothing.
@@ -104,6 +106,23 @@ extension StorePartition {
         }
         return false
     }
+
+    /// Whether a consumer group may get more pending entries and consumers. Otherwise writes the
+    /// error, as ``admitGrowth(_:_:into:)`` does.
+    ///
+    /// Redis never refuses that, so that a full queue can be drained. Here it is refused when the
+    /// store is a tenth above its limit, or above its size when the limit was set.
+    mutating func admitDelivery(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
+        // A waiter may be served within the command of another client, which must not run again.
+        guard memory.byteCount != .max, !call.isEffect, !call.isRetry else { return true }
+        let used = countedByteCount
+        if memory.isStrict ? used <= memory.byteCount : used - memory.tolerance <= memory.ceiling {
+            return true
+        }
+        memory.isExceeded = true
+        reply.refuseForFullMemory()
+        return false
+    }
 }
 
 extension EmbeddedKeyspace {
@@ -144,8 +163,13 @@ extension EmbeddedKeyspace {
     /// of another store or of the disk. Those are in no partition's share.
     func resetMemoryShares() {
         guard let limit = memoryLimit else { return }
-        partitions.withPartition(0) { $0.memory.lowWater = .max }
-        divide(limit, usage())
+        let usage = usage()
+        let size = max(limit, usage.used)
+        forEachPartition {
+            $0.memory.lowWater = .max
+            $0.memory.tolerance = size + size / 10 - limit
+        }
+        divide(limit, usage)
     }
 
     /// Divides the free memory among the partitions.
@@ -201,15 +225,17 @@ extension EmbeddedKeyspace {
         return used <= lowWater + limit / 32 ? .enough : .afterEviction
     }
 
-    /// Evicts for one step if the store is above its limit.
+    /// Evicts for one step if the store is above its limit. Then divides the free memory.
     ///
     /// - Returns: Whether it still is, and can evict more.
     package func evictExcess(in scope: EvictionScope) -> Bool {
-        guard let limit = memoryLimit, eviction.policy.evicts,
-            partitions.withPartition(0, { $0.mayEvict })
-        else { return false }
-        let hasMore = evict(toward: limit, in: scope)
+        guard let limit = memoryLimit else { return false }
+        let mayEvict = partitions.withPartition(0) {
+            $0.clock.eviction.policy.evicts && $0.mayEvict
+        }
+        let hasMore = mayEvict && evict(toward: limit, in: scope)
         let usage = usage()
+        divide(limit, usage)
         if usage.used <= limit { partitions.withPartition(0) { $0.memory.lowWater = limit } }
         return hasMore && usage.used > limit
     }
@@ -244,6 +270,8 @@ extension EmbeddedKeyspace {
         _ call: KeyspaceCall, in scope: EvictionScope?, into reply: inout ReplyWriter
     ) -> MemoryVerdict {
         var verdict = makeRoom(for: call.neededByteCount, in: scope)
+        // Such a command checks the memory itself, against the ceiling.
+        if !call.command.mayNeedMemory { verdict = .enough }
         if Mutant.memoryLimitIgnored.isPlanted { verdict = .enough }
         if verdict == .enough { executeKeyed(call, into: &reply) }
         if verdict == .exhausted { reply.refuseForFullMemory() }

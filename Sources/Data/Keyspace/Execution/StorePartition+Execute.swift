@@ -26,7 +26,7 @@ extension StorePartition {
     @inline(__always)
     mutating func find(_ call: KeyspaceCall, _ position: Int) -> Place {
         let place = peek(call, position)
-        if let entry = place.entry { touch(entry) }
+        if call.tracker.touchesKeys, let entry = place.entry { touch(entry) }
         return place
     }
 

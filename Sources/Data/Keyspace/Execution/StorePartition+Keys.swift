@@ -17,7 +17,8 @@ extension StorePartition {
     ) {
         var present = 0
         for position in 1..<call.arguments.count {
-            let place = touches ? find(call, position) : peek(call, position)
+            let place = peek(call, position)
+            if touches, let entry = place.entry { touch(entry) }
             if place.entry != nil { present += 1 }
         }
         reply.integer(present)

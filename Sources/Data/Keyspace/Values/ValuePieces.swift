@@ -14,6 +14,8 @@ package struct ValuePieces {
     /// A partition is held for about a millisecond by so many bytes of short elements.
     private static let byteLimit = 32 << 10
 
+    /// Whether the value is a hash with fields that expire.
+    package let hasExpiringFields: Bool
     private let payload: [UInt8]
     private let output: ValueOutput
     private var source = Source.end
@@ -23,15 +25,18 @@ package struct ValuePieces {
         self.payload = payload
         let output = key.withUnsafeBytes { ValueOutput(.commands, key: $0) }
         self.output = output
+        let type = try payload.withUnsafeBufferPointer { bytes throws(ValuePayloadError) in
+            try ValuePayload.validatedType(of: UnsafeRawBufferPointer(bytes))
+        }
+        hasExpiringFields = type.hasExpiringFields
         source = try payload.withUnsafeBufferPointer { bytes throws(ValuePayloadError) in
-            try Self.source(of: UnsafeRawBufferPointer(bytes), for: output)
+            try Self.source(of: UnsafeRawBufferPointer(bytes), type, for: output)
         }
     }
 
     private static func source(
-        of payload: UnsafeRawBufferPointer, for output: ValueOutput
+        of payload: UnsafeRawBufferPointer, _ type: RDBType, for output: ValueOutput
     ) throws(ValuePayloadError) -> Source {
-        let type = try ValuePayload.validatedType(of: payload)
         guard type.valueType == .string || type.valueType == .stream else {
             var reader = RDBReader(valueOf: payload)
             let decoder = try ElementDecoder(type, &reader)

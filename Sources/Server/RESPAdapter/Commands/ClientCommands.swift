@@ -1,5 +1,6 @@
 import EmberCluster
 import HostSystem
+import Keyspace
 import RESPCodec
 import Synchronization
 
@@ -63,9 +64,12 @@ enum ClientCommands {
         reply.ok()
     }
 
-    /// `NO-TOUCH`: `ON` and `OFF` change nothing.
-    static func toggle(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+    /// `CLIENT NO-TOUCH ON|OFF`
+    static func setNoTouch(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
         guard request.has("on", at: 2) || request.has("off", at: 2) else { throw .syntax }
+        client.options.tracker.touchesKeys = request.has("off", at: 2)
         reply.ok()
     }
 
@@ -144,7 +148,7 @@ private let clientHelp = [
     "LIST [TYPE type] [ID id ...]", "    One line per connection.",
     "NO-EVICT (ON|OFF)",
     "    Keeps this connection open when all clients together take too much memory.",
-    "NO-TOUCH (ON|OFF)", "    Accepted; no access time is kept.",
+    "NO-TOUCH (ON|OFF)", "    Keeps this client's commands from counting as accesses.",
     "PAUSE milliseconds [WRITE|ALL]", "    Makes writes, or all commands, wait for so long.",
     "REPLY (ON|OFF|SKIP)", "    Which replies are sent.",
     "SETINFO (LIB-NAME|LIB-VER) value", "    What the client library says of itself.",

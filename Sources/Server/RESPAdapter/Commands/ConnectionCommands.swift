@@ -2,6 +2,7 @@ import ClusterEngine
 import ClusterService
 import EmberCluster
 import HostSystem
+import Keyspace
 import RESPCodec
 import Synchronization
 
@@ -34,6 +35,7 @@ enum ConnectionCommands {
         client.logOut()
         client.options.replyMode = .on
         client.options.readsCopies = false
+        client.options.tracker.touchesKeys = true
         setVersion(.two, request, client, &reply)
         request.sender.details.withLock { $0.name = "" }
         request.sender.pushes.isProtected = false

@@ -173,7 +173,7 @@ extension ServerCommand {
             .client(ClientControlCommands.pause)),
         Row(
             "no-touch", 3, [.noScript, .always], .slowConnection, isListed: false,
-            .now(ClientCommands.toggle)),
+            .client(ClientCommands.setNoTouch)),
         Row(
             "reply", 3, [.noScript, .always], .slowConnection, inTransaction: .refused,
             .client(ClientCommands.setReplyMode)),

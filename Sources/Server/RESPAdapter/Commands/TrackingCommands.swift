@@ -47,7 +47,8 @@ enum TrackingCommands {
         }
         guard hasRoom else { throw .line("ERR the clients of this node track too many prefixes") }
         client.options.tracker = Tracker(
-            client: sender.id, cachesReads: !options.isBroadcast && !options.isOptIn)
+            client: sender.id, cachesReads: !options.isBroadcast && !options.isOptIn,
+            touchesKeys: client.options.tracker.touchesKeys)
         client.options.isCachingReversed = false
         client.thread.watchLease(in: server)
         // The commands on keys of this transaction have run already, without tracking.
@@ -58,7 +59,7 @@ enum TrackingCommands {
     /// Does nothing unless the client tracks.
     static func endTracking(of client: Client, _ info: ClientInfo, in server: ServerContext) {
         guard client.options.tracker.client != 0 else { return }
-        client.options.tracker = Tracker()
+        client.options.tracker = Tracker(touchesKeys: client.options.tracker.touchesKeys)
         client.options.isCachingReversed = false
         server.keyEvents.changeTable(in: server) { $0.disable(info.id) }
         info.details.withLock { $0.tracking = nil }

@@ -34,6 +34,7 @@ struct ClusterFixture {
     var jobs: [Job] = []
     var seal: ClusterSeal?
     var topologyHash: UInt64 = 0
+    var parameters: [String: String] = [:]
     /// Revision at which the first node became a primary; nil is 11.
     var primarySince: Revision?
 
@@ -85,11 +86,13 @@ struct ClusterFixture {
                 configEpoch: position == 0 ? primarySince ?? 11 : UInt64(11 + position),
                 revision: 20)
         }
-        return ClusterState(
+        var state = ClusterState(
             id: ClusterID(high: 1, middle: 2, low: 3), revision: revision,
             featureLevel: level ?? (isInSync == nil ? .first : .second), nodes: records,
             shards: shards, slots: map, quarantine: [],
             tombstones: tombstones.map { Tombstone(id: $0, revision: 5) }, jobs: jobs, seal: seal)
+        state.settings.parameters = parameters
+        return state
     }
 
     var view: ClusterView { view(of: state) }

@@ -144,7 +144,8 @@ extension StorePartition {
         let ids = 5..<((5..<frame.count).first { StreamID(frame[$0]) == nil } ?? frame.count)
         guard let place = existingGroup(call, into: &reply),
             var claim = Claim(call, name: "XCLAIM", into: &reply),
-            claim.readOptions(frame, from: ids.upperBound, into: &reply)
+            claim.readOptions(frame, from: ids.upperBound, into: &reply),
+            admitDelivery(call, into: &reply)
         else { return }
         let movesGroup = claim.lastDeliveredID > place.group.lastDeliveredID
         deliver(in: place) { group, entries in
@@ -163,7 +164,7 @@ extension StorePartition {
         guard var claim = Claim(call, name: "XAUTOCLAIM", into: &reply),
             let start = StreamID.start(call.arguments[5], into: &reply),
             let count = claim.readScanOptions(call.arguments, into: &reply),
-            let place = existingGroup(call, into: &reply)
+            let place = existingGroup(call, into: &reply), admitDelivery(call, into: &reply)
         else { return }
         reply.array(3)
         let mark = reply.count

@@ -161,6 +161,7 @@ extension StorePartition {
             else { return }
             sources.append((place, after))
         }
+        guard admitDelivery(call, into: &reply) else { return }
         var streams = StreamsReply(reply)
         for (place, after) in sources {
             guard after != .max || place.hasUndeliveredEntries else { continue }
