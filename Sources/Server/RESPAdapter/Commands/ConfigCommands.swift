@@ -129,9 +129,9 @@ private func lowercase(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20
 private let configHelp = [
     "GET pattern [pattern ...]", "    Parameters and their values.",
     "SET name value [name value ...]",
-    "    Changes maxmemory, the limits of encodings, cluster-require-full-coverage,",
-    "    cluster-allow-reads-when-down, slowlog-* or latency-monitor-threshold until the node",
-    "    restarts, or requirepass on all nodes. Any other parameter must have this value already.",
+    "    Changes parameters such as maxmemory on this node until it restarts, or requirepass on all",
+    "    nodes. A parameter that cannot change must have this value already. 'emberctl config set'",
+    "    changes parameters on all nodes, and keeps them.",
     "RESETSTAT", "    Starts the totals of INFO again.",
     "REWRITE", "    Refused: settings come from the command line.",
 ]

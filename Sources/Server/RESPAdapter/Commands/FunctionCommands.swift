@@ -84,7 +84,7 @@ enum FunctionCommands {
     }
 
     private static func checkMemory(_ request: Request) throws(CommandError) {
-        guard request.server.keyspace.hasMemory(for: 0) else {
+        guard request.server.keyspace.makeRoom(for: 0) != .exhausted else {
             throw .line("OOM command not allowed when used memory > 'maxmemory'.")
         }
     }
