@@ -190,7 +190,8 @@ let data: [Target] = [
 
 /// One node, as the server and the simulator both run it: it reaches the world through ports.
 let node: [Target] = [
-    Layer.node.target("DataPath", ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine"]),
+    Layer.node.target(
+        "DataPath", ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "LuaSandbox"]),
     Layer.node.target(
         "ClusterService",
         [
@@ -231,7 +232,7 @@ let server: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", nioCore, nioPosix,
-            logging, "CCycles", "TransportSecurity",
+            logging, "CCycles", "TransportSecurity", "LuaSandbox",
             "AccessControl", "SecretHashing",
         ]),
     Layer.server.target(
@@ -293,7 +294,7 @@ let simulation: [Target] = [
         [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "Keyspace",
             "ShardReplication", "SlotMigration", "WireCodec", "DurableLog", "ClusterEngine",
-            "ClusterService", "DataPath", "NodeDriver", "KeyStorage",
+            "ClusterService", "DataPath", "NodeDriver", "KeyStorage", "LuaSandbox",
         ]),
     Layer.simulation.executable("ember-sim", ["EmberCluster", "Simulator", argumentParser]),
 

@@ -48,7 +48,10 @@ enum ImportRules {
             "SecretHashing", "KeyBackup", "LuaSandbox",
         ],
         // What an I/O thread decides, without the thread.
-        "DataPath": ["EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization"],
+        "DataPath": [
+            "EmberCluster", "RESPCodec", "Keyspace", "ClusterEngine", "Synchronization",
+            "LuaSandbox",
+        ],
         "Simulator": sansIO.union(["ClusterService"]),
         "ember-sim": ["EmberCluster", "Simulator", "ArgumentParser", "Glibc"],
 
@@ -79,7 +82,7 @@ enum ImportRules {
         "RESPAdapter": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
-            "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles",
+            "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles", "LuaSandbox",
             "TransportSecurity",
             "AccessControl", "SecretHashing",
         ],

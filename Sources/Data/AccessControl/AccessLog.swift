@@ -5,21 +5,22 @@ package struct AccessLog: Sendable {
     /// A refused request. The raw values are the words of Redis.
     package struct Refusal: Hashable, Sendable {
         package enum Reason: String, Sendable { case auth, command, key, channel }
+        package enum Context: String, Sendable { case toplevel, multi, lua }
 
         package let reason: Reason
         /// The command, key or channel, shortened.
         package let object: [UInt8]
         package let username: String
-        package let isInTransaction: Bool
+        package let context: Context
 
         package init(
             _ reason: Reason, object: some Collection<UInt8>, username: String,
-            isInTransaction: Bool
+            context: Context
         ) {
             self.reason = reason
             self.object = Array(object.prefix(AccessLog.objectByteLimit))
             self.username = username
-            self.isInTransaction = isInTransaction
+            self.context = context
         }
     }
 

@@ -34,6 +34,8 @@ package final class ClientSession {
     /// Memory of the transaction and the watches.
     package var byteCount: Int { (transaction?.byteCount ?? 0) + watchedBytes }
 
+    package var isWatching: Bool { !watched.isEmpty }
+
     // MARK: Transactions
 
     /// `MULTI`
@@ -78,6 +80,9 @@ package final class ClientSession {
             if isWatchBroken { return }
         }
         self.transaction?.append(spec, frame, route)
+        if let traits = thread.scriptThread?.scriptRunner.traits(of: spec, frame) {
+            self.transaction?.noteScript(traits)
+        }
         guard let size = self.transaction?.expandedByteCount, size > byteLimit else { return }
         reply.truncate(to: mark)
         reply.error(text: "ERR the transaction takes \(size) bytes, of which \(byteLimit) are left")
@@ -141,6 +146,7 @@ package final class ClientSession {
         let copied = open == nil ? copiedSlot(of: transaction, thread) : nil
         let now = thread.wallMilliseconds
         var run = TransactionRun(transaction, reply)
+        guard run.admitScripts(thread) else { return .postponed }
         defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
         return thread.keyspace.withUnit(transaction.scope, watching: watched) { unit in
             if let copied, !unit.isCopy(of: copied), !thread.gate.mayReadWhenDown(copied) {
@@ -358,11 +364,14 @@ package protocol CommandThread {
     var isAsking: Bool { get }
     /// The client's part in client-side caching, for its present command.
     var tracker: Tracker { get }
+    /// This thread, if its table has the commands that run scripts.
+    var scriptThread: (any ScriptThread)? { get }
 
     /// The present command has no reply yet, and is to be executed again in a moment.
     func postpone()
 
-    /// Executes a command of a transaction that is not the keyspace's. No partition is locked then.
+    /// Executes a command of a transaction that is not the keyspace's. No partition is locked then,
+    /// unless its rule is ``TransactionRule/inUnit``.
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter)
 
     /// A transaction has come to a command that ``executeOther(_:_:into:)`` gets later. Partitions
@@ -387,6 +396,8 @@ extension CommandThread {
     package var commands: CommandTable { .standard }
 
     package var tracker: Tracker { Tracker() }
+
+    package var scriptThread: (any ScriptThread)? { nil }
 
     package func didSkip(_: CommandID, _: CommandFrame) {}
 

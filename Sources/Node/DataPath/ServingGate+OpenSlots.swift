@@ -111,7 +111,7 @@ extension OpenSlotRequest {
 }
 
 extension CommandSpec {
-    fileprivate func keyNames(in frame: CommandFrame) -> [[UInt8]] {
+    func keyNames(in frame: CommandFrame) -> [[UInt8]] {
         guard namesKeys else { return [] }
         return keyPositions(in: frame)?.map { Array(frame[$0]) } ?? []
     }

@@ -28,16 +28,23 @@ package struct Transaction {
     package private(set) var hasWrites = false
     /// Whether all its writes are deletions.
     private var onlyDeletes = true
-    /// Whether a command writes keys without naming them.
-    package private(set) var writesAllKeys = false
+    private var flushes = false
+    /// Whether a command may write keys of slots that it does not name.
+    package var writesAllKeys: Bool { flushes || scriptsSpanSlots }
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
     private(set) var mayOutgrowRequest = false
     /// Bytes of the compressed values that the commands restore.
     private(set) var uncompressedByteCount = 0
 
+    /// Whether a command runs a script.
+    private(set) var hasScripts = false
+    private var hasCrossSlotScripts = false
+    /// Whether a script may touch keys of any slot.
+    private var scriptsSpanSlots: Bool { hasCrossSlotScripts || hasScripts && routing == .anywhere }
+
     /// Whether a command reads or writes keys, so that this node must be able to serve them.
-    package var needsKeys: Bool { routing != .anywhere || touchesAllKeys }
+    package var needsKeys: Bool { routing != .anywhere || touchesAllKeys || hasScripts }
 
     /// Whether a command of the keyspace reads other slots too.
     private var spansSlots = false
@@ -72,7 +79,7 @@ package struct Transaction {
 
     /// The slots that the commands touch.
     var scope: UnitScope {
-        if spansSlots { return .allSlots }
+        if spansSlots || scriptsSpanSlots { return .allSlots }
         // Without keys it does not matter which slot is held.
         guard case .slot(let slot) = routing else { return .slot(HashSlot(0)!) }
         return .slot(slot)
@@ -116,13 +123,20 @@ package struct Transaction {
         }
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
         if spec.isCostly { costlyCount += 1 }
-        writesAllKeys = writesAllKeys || id.touchesAllKeys && id.isWrite
+        flushes = flushes || id.touchesAllKeys && id.isWrite
         hasWrites = hasWrites || id.isWrite
         if id.isWrite, !id.isDeletion { onlyDeletes = false }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
         mayOutgrowRequest = mayOutgrowRequest || id.mayOutgrowRequest
         uncompressedByteCount += frame.uncompressedByteCount
         spansSlots = spansSlots || id.isExecutedByKeyspace && !id.isKeyed
+    }
+
+    /// The last command runs a script.
+    mutating func noteScript(_ traits: ScriptTraits) {
+        hasScripts = true
+        if traits.has(.allowCrossSlotKeys) { hasCrossSlotScripts = true }
+        if traits.mayWrite { (hasWrites, onlyDeletes) = (true, false) }
     }
 
     /// Frees the commands. As in Redis, their slots still count at `EXEC`.

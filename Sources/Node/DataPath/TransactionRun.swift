@@ -1,6 +1,7 @@
 // `EXEC` in two passes. The commands on keys run first, under the locks of their partitions. The
 // commands of the server run after the locks are released, and their replies are put in between. So
 // none of them can wait for a lock that its own thread holds, or keep others from their keys.
+// Scripts belong to the first pass.
 
 import EmberCluster
 import Keyspace
@@ -17,11 +18,23 @@ struct TransactionRun {
     private let byteLimit: Int
     /// Where the replies of the server's commands belong, as positions in the writer.
     private var gaps: [Int] = []
+    private var scriptsLackMemory = false
 
     init(_ transaction: Transaction, _ reply: borrowing ReplyWriter) {
         self.transaction = transaction
         version = reply.version
         byteLimit = reply.byteLimit
+    }
+
+    /// Makes room in the memory for the scripts. Each of them decides what a lack of it means.
+    ///
+    /// - Returns: False if the transaction must wait for eviction.
+    mutating func admitScripts(_ thread: some CommandThread) -> Bool {
+        guard transaction.hasScripts, transaction.hasWrites else { return true }
+        let admission = thread.admitGrowth(
+            of: transaction.byteCount, in: transaction.routing.slot, mayNeedMore: false)
+        scriptsLackMemory = admission == .refused
+        return admission != .postponed
     }
 
     mutating func executeOnKeys(
@@ -32,9 +45,10 @@ struct TransactionRun {
         let (now, routing) = (thread.wallMilliseconds, transaction.routing)
         let diskByteLimit = thread.gate.mayServe ? thread.gate.writeByteLimit : 0
         var gaps: [Int] = []
+        thread.scriptThread?.scriptRunner.beginTransaction(in: unit, lacksMemory: scriptsLackMemory)
         reply.array(transaction.count)
         transaction.forEach { id, frame in
-            guard id.isExecutedByKeyspace else {
+            guard Self.isInUnit(id, thread) else {
                 if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
                 thread.didSkip(id, frame)
                 return gaps.append(reply.count)
@@ -42,20 +56,24 @@ struct TransactionRun {
             let mark = reply.count
             defer { thread.didExecute(id, frame, reply: .init(rebasing: reply.bytes[mark...])) }
             guard Self.admits(id, frame, thread, isOverdue, into: &reply) else { return }
+            defer { Self.checkSize(of: id, since: mark, &reply) }
+            guard id.isExecutedByKeyspace else {
+                return thread.executeOther(id, frame, into: &reply)
+            }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
             var call = KeyspaceCall(id, frame, slot: slot, now: now, diskByteLimit: diskByteLimit)
             call.tracker = thread.tracker
             unit.execute(call, into: &reply)
-            Self.checkSize(of: id, since: mark, &reply)
         }
         self.gaps = gaps
     }
 
-    /// Does nothing unless ``executeOnKeys(in:_:isOverdue:into:)`` has left gaps.
+    /// Sends the messages of scripts, and fills the gaps that the first pass has left.
     func executeOthers(
         _ thread: some CommandThread, isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) {
+        if let scripts = thread.scriptThread { scripts.scriptRunner.endTransaction(scripts) }
         guard let start = gaps.first else { return }
         defer { reply.byteLimit = byteLimit }
         let rest = Array(reply.bytes[start...])
@@ -63,7 +81,7 @@ struct TransactionRun {
         reply.version = version
         var gap = 0
         transaction.forEach { id, frame in
-            guard !id.isExecutedByKeyspace else { return }
+            guard !Self.isInUnit(id, thread) else { return }
             let mark = reply.count
             if Self.admits(id, frame, thread, isOverdue, into: &reply) {
                 thread.executeOther(id, frame, into: &reply)
@@ -74,6 +92,10 @@ struct TransactionRun {
             rest[(gaps[gap] - start)..<end].withUnsafeBytes { reply.raw($0) }
             gap += 1
         }
+    }
+
+    private static func isInUnit(_ id: CommandID, _ thread: some CommandThread) -> Bool {
+        id.isExecutedByKeyspace || thread.commands[id].inTransaction == .inUnit
     }
 
     /// Writes an error and returns false if the client has lost its right to the command, or
@@ -87,6 +109,8 @@ struct TransactionRun {
             return false
         }
         if id.isWrite || thread.commands[id].flags.contains(.fast) { return true }
+        // A script may write, and has a time limit of its own.
+        if thread.commands.script(of: id) != nil { return true }
         if reply.count > reply.byteLimit {
             reply.replaceOverflow(since: reply.count, isOfWrite: false)
             return false

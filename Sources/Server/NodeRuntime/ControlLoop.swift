@@ -375,9 +375,10 @@ extension ControlLoop: NodePorts {
 
     func probe(_ thread: WatchedThread) {
         let bound = NIOLoopBound(self, eventLoop: loop)
-        let answer: @Sendable () -> Void = {
+        let threadAnswered: @Sendable () -> Void = {
             bound.eventLoop.execute { bound.value.engine.threadAnswered(thread) }
         }
+        let answer = published.serving.scripts.slow.sharing(threadAnswered, of: thread)
         switch thread {
         case .io: published.readers.whenAllHaveRefreshed(answer)
         case .data: data.probe(answer)

@@ -281,6 +281,12 @@ struct Node: Service {
         resp.connectionLimit = descriptors.clients
         resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, resp.memoryLimit ?? .max))
         resp.version = Self.version
+        resp.restart = { [witness, logQueue] in
+            // The process keeps its id, so the witness would never see its end.
+            witness?.dismiss()
+            logQueue.drain()
+            ProcessImage.restart()
+        }
         return resp
     }
 }

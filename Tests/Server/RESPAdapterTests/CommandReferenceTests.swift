@@ -56,7 +56,7 @@ import Testing
     private func transactionRule(of spec: CommandSpec) -> String {
         guard spec.isListed, !spec.flags.contains(.noMulti) else { return "no" }
         return switch spec.inTransaction {
-        case .queued: "yes"
+        case .queued, .inUnit: "yes"
         case .immediate: "at once"
         case .refused: "no"
         case .slotChange: "slot change"

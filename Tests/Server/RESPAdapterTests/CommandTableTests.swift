@@ -167,7 +167,8 @@ import Testing
         #expect(own.map(\.fullName) == ServerCommand.all.map(\.spec.fullName))
         for spec in table.all {
             // These name keys, but the connection executes them.
-            let hasKeys = !spec.keys.isEmpty && !["watch", "migrate"].contains(spec.fullName)
+            let isOwn = ["watch", "migrate"].contains(spec.fullName) || spec.script != nil
+            let hasKeys = spec.namesKeys && !isOwn
             #expect(spec.id.isKeyed == hasKeys, "\(spec.fullName)")
             #expect(spec.id.isWrite == spec.flags.contains(.write), "\(spec.fullName)")
             guard spec.id.isExecutedByKeyspace else { continue }

@@ -23,6 +23,8 @@ package struct CommandSpec: Sendable {
     package var isListed = true
     /// The channels that the sender must be allowed to use.
     package var channels = ChannelSpec.none
+    /// How the command names the script that it runs; nil if it runs none.
+    package var script: ScriptNaming?
 
     /// The table gives the command its id.
     package init(
@@ -92,10 +94,22 @@ package enum ChannelSpec: Sendable {
     case patterns
 }
 
+/// The first argument of a command that runs a script.
+package enum ScriptNaming: UInt8, Sendable {
+    /// As in `EVAL`.
+    case source
+    /// As in `EVALSHA`.
+    case digest
+    /// As in `FCALL`.
+    case function
+}
+
 /// What a command does between `MULTI` and `EXEC`.
 package enum TransactionRule: Hashable, Sendable {
     /// `EXEC` executes it.
     case queued
+    /// `EXEC` executes it in order with the commands on keys, while their partitions are locked.
+    case inUnit
     /// It is executed at once, as `DISCARD` is.
     case immediate
     /// It aborts the transaction: it answers later, or reads slots that the transaction does not
@@ -131,21 +145,23 @@ package struct CommandFlags: NamedOptions {
     package static let blocking = Self(rawValue: 1 << 6)
     package static let loading = Self(rawValue: 1 << 7)
     package static let stale = Self(rawValue: 1 << 8)
-    package static let fast = Self(rawValue: 1 << 9)
-    package static let noAuth = Self(rawValue: 1 << 10)
-    package static let noAsyncLoading = Self(rawValue: 1 << 11)
+    /// `MONITOR` shows the command when it begins, and not when it has ended.
+    package static let skipMonitor = Self(rawValue: 1 << 9)
+    package static let fast = Self(rawValue: 1 << 10)
+    package static let noAuth = Self(rawValue: 1 << 11)
+    package static let noMandatoryKeys = Self(rawValue: 1 << 12)
+    package static let noAsyncLoading = Self(rawValue: 1 << 13)
     /// The table sets it: see ``CommandSpec/hasMovableKeys``.
-    static let movableKeys = Self(rawValue: 1 << 12)
-    package static let allowBusy = Self(rawValue: 1 << 13)
-    package static let skipSlowlog = Self(rawValue: 1 << 14)
-    package static let noMulti = Self(rawValue: 1 << 15)
-    package static let asking = Self(rawValue: 1 << 16)
+    static let movableKeys = Self(rawValue: 1 << 14)
+    package static let allowBusy = Self(rawValue: 1 << 15)
+    package static let skipSlowlog = Self(rawValue: 1 << 16)
+    package static let noMulti = Self(rawValue: 1 << 17)
+    package static let asking = Self(rawValue: 1 << 18)
 
     static let names: [StaticString] = [
         "write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading",
-        "stale", "fast",
-        "no_auth", "no_async_loading", "movablekeys", "allow_busy", "skip_slowlog", "no_multi",
-        "asking",
+        "stale", "skip_monitor", "fast", "no_auth", "no_mandatory_keys", "no_async_loading",
+        "movablekeys", "allow_busy", "skip_slowlog", "no_multi", "asking",
     ]
 }
 
@@ -206,12 +222,15 @@ package struct CommandTips: NamedOptions {
     package static let responseSpecial = Self(rawValue: 1 << 7)
     package static let nondeterministicOrder = Self(rawValue: 1 << 8)
     package static let responseLeast = Self(rawValue: 1 << 9)
+    package static let responseAnd = Self(rawValue: 1 << 10)
+    package static let responseOneSucceeded = Self(rawValue: 1 << 11)
 
     static let names: [StaticString] = [
         "nondeterministic_output", "request_policy:multi_shard", "request_policy:all_shards",
         "request_policy:all_nodes", "request_policy:special", "response_policy:agg_sum",
         "response_policy:all_succeeded", "response_policy:special",
         "nondeterministic_output_order", "response_policy:agg_min",
+        "response_policy:agg_logical_and", "response_policy:one_succeeded",
     ]
 }
 

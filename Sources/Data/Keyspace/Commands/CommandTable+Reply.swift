@@ -1,6 +1,11 @@
 package import RESPCodec
 
 extension CommandTable {
+    /// The flags of one key, as `COMMAND GETKEYSANDFLAGS` shows them.
+    package func describe(access: KeyAccess, into reply: inout ReplyWriter) {
+        access.describe(into: &reply)
+    }
+
     /// The reply to `COMMAND`: a description of every top-level command.
     package func describeAll(into reply: inout ReplyWriter) {
         reply.array(topLevel.count)

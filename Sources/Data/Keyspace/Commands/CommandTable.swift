@@ -112,6 +112,12 @@ package struct CommandTable: @unchecked Sendable {
     /// Whether the command has subcommands.
     package func isContainer(_ id: CommandID) -> Bool { facts[id.place].isContainer }
 
+    /// ``CommandSpec/script``, without a copy of the row.
+    package func script(of id: CommandID) -> ScriptNaming? { facts[id.place].script }
+
+    /// ``CommandSpec/flags``, without a copy of the row.
+    package func flags(of id: CommandID) -> CommandFlags { all[id.place].flags }
+
     /// The subcommand of this name, in either case.
     package func subcommand(
         named name: UnsafeRawBufferPointer, of container: CommandID
@@ -221,6 +227,7 @@ struct CommandFacts {
     let lastKey: Int8
     let keyStep: Int8
     let isContainer: Bool
+    let script: ScriptNaming?
 
     fileprivate init(_ spec: CommandSpec, among all: [CommandSpec]) {
         id = spec.id
@@ -230,6 +237,7 @@ struct CommandFacts {
         lastKey = Int8(range?.last ?? 0)
         keyStep = Int8(range?.step ?? 1)
         isContainer = all.contains { $0.isSubcommand(of: spec) }
+        script = spec.script
     }
 
     @inline(__always)

@@ -14,9 +14,22 @@ extension CommandTable {
     /// The slot of a request that ``resolve(_:into:)`` accepted.
     package func routing(of frame: CommandFrame, for id: CommandID) -> KeyRouting {
         let facts = facts[id.place]
-        guard facts.firstKey > 0 else { return id.isKeyed ? search(frame, id) : .anywhere }
+        guard facts.firstKey > 0 else {
+            if facts.script != nil { return Self.routing(ofScript: frame) }
+            return id.isKeyed ? search(frame, id) : .anywhere
+        }
         let slot = keySlot(frame[Int(facts.firstKey)])
         return facts.firstKey == facts.lastKey || haveSlot(slot, frame, facts)
+            ? .slot(slot) : .crossSlot
+    }
+
+    /// The keys of a script follow their number, which is its second argument.
+    private static func routing(ofScript frame: CommandFrame) -> KeyRouting {
+        guard let count = parseDecimal(frame[2]), count > 0, count <= frame.count - 3 else {
+            return .anywhere
+        }
+        let slot = keySlot(frame[3])
+        return (4..<3 + Int(count)).allSatisfy { keySlot(frame[$0]) == slot }
             ? .slot(slot) : .crossSlot
     }
 
@@ -47,5 +60,23 @@ extension CommandSpec {
             positions += found
         }
         return positions
+    }
+
+    /// What a request does with its keys, by their positions.
+    package func keyAccesses(in frame: CommandFrame) -> [Int: KeyAccess] {
+        var accesses: [Int: KeyAccess] = [:]
+        for spec in keys {
+            let found = spec.finder?(frame)
+            var access = spec.access.subtracting([.incomplete, .variableFlags])
+            if let used = found?.access, spec.access.contains(.variableFlags) {
+                let reads = used.contains(.access)
+                let writes = !used.isDisjoint(with: [.update, .insert, .delete])
+                access = used.union(writes ? (reads ? .readWrite : .overwrite) : .readOnly)
+            }
+            let positions =
+                found.map { Array($0.positions) } ?? spec.positions(in: frame).map(Array.init)
+            for position in positions ?? [] { accesses[position] = access }
+        }
+        return accesses
     }
 }

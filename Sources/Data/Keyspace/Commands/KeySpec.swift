@@ -61,8 +61,10 @@ package struct KeySpec: Sendable {
     }
 
     /// Keys behind the argument at this position, which says how many they are.
-    static func counted(at position: Int, _ access: KeyAccess) -> KeySpec {
-        KeySpec(.index(position), .counted(count: 0, first: 1, step: 1), access)
+    package static func counted(
+        at position: Int, _ access: KeyAccess, notes: StaticString? = nil
+    ) -> KeySpec {
+        KeySpec(.index(position), .counted(count: 0, first: 1, step: 1), access, notes: notes)
     }
 
     /// The same specification with a ``finder``.

@@ -42,6 +42,15 @@ final class EffectOutput {
         handOver(slot: slot)
     }
 
+    /// The size of the unit's effects, between two of its commands.
+    var composedByteCount: Int { composed.count }
+
+    /// Drops the effects since ``composedByteCount`` was `mark`, between two commands of a unit.
+    func truncate(to mark: Int) {
+        composed.truncate(to: mark)
+        commandStart = mark
+    }
+
     /// The effects of the present command.
     var ofCommand: (UnsafeRawBufferPointer, UnsafeRawBufferPointer) {
         (

@@ -43,6 +43,12 @@ struct CatchUp {
     fileprivate var appended: Set<[UInt8]> = []
 
     var byteCount: Int { effects.byteCount }
+
+    /// Forgets the effects that have come since ``byteCount`` was `mark`.
+    mutating func truncate(to mark: Int) {
+        newByteCount -= byteCount - mark
+        effects.truncate(to: mark)
+    }
 }
 
 extension EmbeddedKeyspace {

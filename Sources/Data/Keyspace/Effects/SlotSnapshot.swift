@@ -104,6 +104,17 @@ struct PieceQueue {
         pieces[last].keyCount += 1
     }
 
+    /// Takes back the bytes that were appended since ``byteCount`` was `mark`.
+    mutating func truncate(to mark: Int) {
+        while byteCount > mark {
+            let last = pieces.count - 1
+            let count = min(byteCount - mark, pieces[last].bytes.count)
+            pieces[last].bytes.removeLast(count)
+            byteCount -= count
+            if pieces[last].bytes.isEmpty { pieces.removeLast() }
+        }
+    }
+
     mutating func popFirst() -> SlotSnapshot.Piece? {
         guard !isEmpty else { return nil }
         var piece = SlotSnapshot.Piece()
@@ -171,11 +182,12 @@ extension StorePartition {
     /// Must be called before a key changes. The lookup of a write command does that.
     @inline(__always)
     mutating func willChange(_ entry: Entry) {
-        if !snapshots.isEmpty { preserve(entry, isNew: false) }
+        if savesKeys { preserve(entry, isNew: false) }
     }
 
     @inline(never)
     mutating func preserve(_ entry: Entry, isNew: Bool) {
+        undoLog?.save(entry, isNew: isNew, expiry: contents.expiries.when(entry))
         if Mutant.newKeysCopied.isPlanted, isNew { return }
         if Mutant.keysNotSaved.isPlanted, !isNew { return }
         sweepSnapshots()

@@ -83,6 +83,17 @@ package struct KeyEvents: Sendable {
         droppedCount += other.droppedCount
     }
 
+    /// The end of the list, for ``truncate(to:)``.
+    typealias Mark = (records: Int, keyBytes: Int, dropped: Int)
+
+    var mark: Mark { (records.count, keys.count, droppedCount) }
+
+    mutating func truncate(to mark: Mark) {
+        records.removeLast(records.count - mark.records)
+        keys.removeLast(keys.count - mark.keyBytes)
+        droppedCount = mark.dropped
+    }
+
     package mutating func removeAll() {
         let keepsCapacity = byteCount <= Self.retainedByteLimit
         records.removeAll(keepingCapacity: keepsCapacity)

@@ -6,7 +6,7 @@ import RESPCodec
 /// Owner: the partition, or all partitions together during a unit of all slots.
 final class KeyEventOutput {
     private let sink: any KeyEventSink
-    private var pending = KeyEvents()
+    var pending = KeyEvents()
     /// Units that have begun and not ended.
     private var depth = 0
     /// ``Tracker/client`` of the present command.
@@ -34,8 +34,6 @@ final class KeyEventOutput {
         sink.append(pending)
         pending.removeAll()
     }
-
-    fileprivate func discard() { pending.removeAll() }
 }
 
 extension StorePartition {
@@ -149,9 +147,6 @@ extension KeyspaceUnit {
         let held = keyspace.partitions.held
         for index in held.indices { held[index].partition!.pointee.events = held[index].events }
     }
-
-    /// Drops the events of the commands so far.
-    package func discardEvents() { events?.discard() }
 
     /// Records that the client may cache a key which no command of the unit has read.
     package func trackRead(of key: UnsafeRawBufferPointer, in slot: HashSlot, by tracker: Tracker) {

@@ -290,13 +290,7 @@ extension EmbeddedKeyspace {
                     matching: call.arguments[1], by: &matcher, now: call.time, into: &reply)
             }
         }
-        guard !matcher.isExhausted else {
-            reply.truncate(to: mark)
-            return GlobMatcher.refuse(into: &reply)
-        }
-        let end = reply.count
-        reply.array(count)
-        reply.bringForward(from: end, to: mark)
+        matcher.finishArray(of: count, since: mark, into: &reply)
     }
 
     /// A key drawn from a partition that is drawn by its share of all keys.

@@ -85,7 +85,7 @@ package struct KeyspaceUnit: ~Copyable {
     let scope: UnitScope
     let keyspace: EmbeddedKeyspace<HeldPartitions>
 
-    fileprivate init(_ scope: UnitScope, _ held: HeldPartitions) {
+    init(_ scope: UnitScope, _ held: HeldPartitions) {
         self.scope = scope
         keyspace = EmbeddedKeyspace(held)
     }

@@ -14,8 +14,16 @@ public protocol PartitionAccess {
     ) -> sending Result
 }
 
+/// Partitions that a script can hold from one of its commands until its end.
+package protocol LockablePartitions: AnyObject, PartitionAccess {
+    /// Gives exclusive access until ``unlock(_:)``. Several are locked in ascending order.
+    func lock(_ index: Int) -> UnsafeMutablePointer<StorePartition>
+
+    func unlock(_ index: Int)
+}
+
 /// Partitions without locks, for an owner with one thread: the simulator, tools, tests.
-package final class UnguardedPartitions: PartitionAccess {
+package final class UnguardedPartitions: LockablePartitions {
     package let layout: PartitionLayout
     private let partitions: UnsafeMutablePointer<StorePartition>
 
@@ -38,4 +46,8 @@ package final class UnguardedPartitions: PartitionAccess {
     ) -> sending Result {
         body(&partitions[index])
     }
+
+    package func lock(_ index: Int) -> UnsafeMutablePointer<StorePartition> { partitions + index }
+
+    package func unlock(_: Int) {}
 }

@@ -63,7 +63,7 @@ package struct OpenSlotRules: Sendable {
         case .drained: return .serve
         case .importing:
             guard request.isAsking else { return .moved }
-            let hasSeveral = request.keys.contains { $0 != request.keys[0] }
+            let hasSeveral = request.isUndeclared || request.keys.contains { $0 != request.keys[0] }
             guard hasSeveral else { return .serve }
             guard missing.isEmpty else { return .mixed }
             guard request.isTransaction, request.keys.contains(where: isPinned) else {
@@ -83,7 +83,9 @@ package struct OpenSlotRules: Sendable {
         if Mutant.pinnedKeyWritten.isPlanted { touched = missing }
         if touched.contains(where: isPinned) { return .wait }
         if missing.isEmpty || mode == .returned { return .serve }
-        if mode == .migrating { return missing.count == request.keys.count ? .ask : .mixed }
+        if mode == .migrating {
+            return missing.count == request.keys.count && !request.isUndeclared ? .ask : .mixed
+        }
         guard mode == .returning else { return .wait }
         let unknown = missing.filter { !fetched.contains($0) }
         if Mutant.returnServesAbsentKeys.isPlanted { return .serve }
@@ -103,6 +105,8 @@ package struct OpenSlotRequest {
     package let isAsking: Bool
     /// Whether the keys are those of all commands between `MULTI` and `EXEC`.
     package var isTransaction = false
+    /// Whether a script uses these keys beside those that it was admitted for. They must be here.
+    package var isUndeclared = false
 
     package init(_ slot: HashSlot, keys: [[UInt8]], isWrite: Bool, isAsking: Bool) {
         self.slot = slot

@@ -181,7 +181,7 @@ extension StorePartition {
     func place(of entry: Entry) -> Int { Int(entry.slot) &>> Int(layout.exponent) }
 
     private mutating func insert(_ entry: Entry, into place: Int) {
-        if !snapshots.isEmpty { preserve(entry, isNew: true) }
+        if savesKeys { preserve(entry, isNew: true) }
         clock.stamp(entry)
         contents.insert(entry, into: place)
         notify(.newKey, "new", entry.key)

@@ -37,7 +37,12 @@ public struct StorePartition: ~Copyable, @unchecked Sendable {
     var samplers: [HotKeySampler] = []
     var isSampled = false { didSet { isObserved = mustBeObserved } }
     /// Slots that are being read in pieces. Almost always empty.
-    var snapshots: [SlotSnapshot] = []
+    var snapshots: [SlotSnapshot] = [] { didSet { savesKeys = mustSaveKeys } }
+    /// Set while a script that has written holds the partition.
+    var undoLog: UndoLog? { didSet { savesKeys = mustSaveKeys } }
+    private var mustSaveKeys: Bool { !snapshots.isEmpty || undoLog != nil }
+    /// Whether a key is saved before it changes.
+    private(set) var savesKeys = false
     /// The slot whose copy has come in part. Effects of the stream on it are skipped.
     var partialSlot: HashSlot?
     /// Holds one command at a time.

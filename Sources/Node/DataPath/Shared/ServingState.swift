@@ -37,6 +37,7 @@ package final class ServingState: Sendable {
     package let effects = EffectProgress()
     /// The messages of Pub/Sub to and from other nodes.
     package let messages = MessageRelay()
+    package let scripts = ScriptRegistry()
     /// Which topology each I/O thread uses.
     package let readers: TopologyReaders
 

@@ -190,7 +190,7 @@ enum ACLCommands {
             reply.map(7)
             reply.field("count", entry.count)
             reply.field("reason", entry.refusal.reason.rawValue)
-            reply.field("context", entry.refusal.isInTransaction ? "multi" : "toplevel")
+            reply.field("context", entry.refusal.context.rawValue)
             reply.bulk("object")
             entry.refusal.object.withUnsafeBytes { reply.bulk($0) }
             reply.field("username", entry.refusal.username)

@@ -30,7 +30,9 @@ struct ConfigParameter: Sendable {
     /// Only the hash of `requirepass` is kept. A tool that writes this back changes nothing.
     static let hiddenPassword = "(redacted)"
 
-    static let all = (node + connections + encodings).sorted { "\($0.names[0])" < "\($1.names[0])" }
+    static let all = (node + connections + encodings + ScriptCommands.parameters).sorted {
+        "\($0.names[0])" < "\($1.names[0])"
+    }
 
     /// In either case.
     static func named(_ name: UnsafeRawBufferPointer) -> ConfigParameter? {

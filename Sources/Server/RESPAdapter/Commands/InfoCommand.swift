@@ -28,6 +28,9 @@ private enum InfoSection: String, CaseIterable {
 
     /// Whether `INFO` without arguments has the section.
     var isDefault: Bool { self != .commandstats && self != .latencystats }
+
+    /// Whether the section locks the partitions of the store.
+    var readsKeys: Bool { [.memory, .persistence, .stats, .keyspace].contains(self) }
 }
 
 struct InfoCommand {
@@ -41,6 +44,7 @@ struct InfoCommand {
         var info = InfoText()
         for section in InfoSection.allCases
         where isAll || isDefault && section.isDefault || asked.contains(section.rawValue) {
+            if request.holdsKeys, section.readsKeys { continue }
             InfoCommand(server: request.server).write(section, to: &info)
         }
         info.bytes.withUnsafeBytes { reply.verbatim($0) }
@@ -51,7 +55,9 @@ struct InfoCommand {
         case .server: writeServer(to: &info)
         case .tls: writeTLS(server.settings.tls?.context.status, to: &info)
         case .clients: writeClients(to: &info)
-        case .memory: MemoryReport(server).write(to: &info)
+        case .memory:
+            MemoryReport(server).write(to: &info)
+            ScriptCommands.writeMemory(of: server, to: &info)
         case .persistence:
             info.section("Persistence")
             // Clients wait for this.

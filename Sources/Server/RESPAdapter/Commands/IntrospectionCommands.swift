@@ -69,6 +69,29 @@ enum IntrospectionCommands {
     /// `COMMAND GETKEYS command [arg ...]`
     static func getKeys(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         let inner = request.frame.dropFirst(2)
+        let positions = try keys(in: inner).positions
+        reply.array(positions.count)
+        for position in positions { reply.bulk(inner[position]) }
+    }
+
+    /// `COMMAND GETKEYSANDFLAGS command [arg ...]`
+    static func getKeysAndFlags(
+        _ request: Request, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        let inner = request.frame.dropFirst(2)
+        let (spec, positions) = try keys(in: inner)
+        let accesses = spec.keyAccesses(in: inner)
+        reply.array(positions.count)
+        for position in positions {
+            reply.array(2)
+            reply.bulk(inner[position])
+            table.describe(access: accesses[position] ?? [], into: &reply)
+        }
+    }
+
+    private static func keys(
+        in inner: CommandFrame
+    ) throws(CommandError) -> (spec: CommandSpec, positions: [Int]) {
         guard let spec = table.command(for: inner), spec.isListed else {
             throw .line("ERR Invalid command specified")
         }
@@ -79,11 +102,11 @@ enum IntrospectionCommands {
         guard spec.arity < 0 ? count >= -spec.arity : count == spec.arity else {
             throw .line("ERR Invalid number of arguments specified for command")
         }
-        guard let positions = spec.keyPositions(in: inner), !positions.isEmpty else {
+        let positions = spec.keyPositions(in: inner) ?? []
+        guard !positions.isEmpty || spec.flags.contains(.noMandatoryKeys) else {
             throw .line("ERR Invalid arguments specified for command")
         }
-        reply.array(positions.count)
-        for position in positions { reply.bulk(inner[position]) }
+        return (spec, positions)
     }
 }
 
@@ -92,6 +115,7 @@ private let commandHelp = [
     "COUNT", "    The number of commands.",
     "DOCS [command ...]", "    Empty: see the documentation of Redis.",
     "GETKEYS command [arg ...]", "    The keys among the arguments.",
+    "GETKEYSANDFLAGS command [arg ...]", "    The same, with what the command does to each key.",
     "INFO [command ...]", "    Describes these commands.",
     "LIST [FILTERBY (MODULE name|ACLCAT category|PATTERN pattern)]", "    Names of commands.",
 ]

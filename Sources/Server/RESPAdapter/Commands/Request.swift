@@ -11,6 +11,8 @@ struct Request {
     let frame: CommandFrame
     let server: ServerContext
     let sender: ClientInfo
+    /// Whether a script sends the command while it holds partitions. The handler must lock none.
+    var holdsKeys = false
 
     /// Number of arguments with the name of the command.
     var count: Int { frame.count }

@@ -43,13 +43,14 @@ struct ServerCommand: Sendable {
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec] = [],
         _ categories: CommandCategories, tips: CommandTips = [], channels: ChannelSpec = .none,
+        script: ScriptNaming? = nil,
         inTransaction: TransactionRule = .queued, isListed: Bool = true, carriesData: Bool = false,
         slotChange: SlotChangeParser? = nil, _ handler: Handler
     ) {
         spec = CommandSpec(name, arity, flags, keys: keys, categories, tips: tips)
         spec.inTransaction = slotChange == nil ? inTransaction : .slotChange
         spec.isListed = isListed
-        spec.channels = channels
+        (spec.channels, spec.script) = (channels, script)
         (self.handler, self.slotChange, self.carriesData) = (handler, slotChange, carriesData)
     }
 

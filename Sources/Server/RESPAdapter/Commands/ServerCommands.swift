@@ -17,9 +17,10 @@ extension ServerCommand {
             ("slowlog", slowLog), ("latency", latency), ("memory", memory), ("acl", acl),
             ("function", function), ("object", object),
             ("xgroup", streamGroup), ("xinfo", streamInfo),
-            ("pubsub", PubSubCommands.subcommands),
+            ("pubsub", PubSubCommands.subcommands), ("script", ScriptCommands.subcommands),
+            ("function", ScriptCommands.functionSubcommands),
         ]
-        return topLevel + PubSubCommands.rows
+        return topLevel + PubSubCommands.rows + ScriptCommands.rows
             + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
 
@@ -236,6 +237,9 @@ extension ServerCommand {
         Row(
             "getkeys", -4, .always, .slowConnection, carriesData: true,
             .now(IntrospectionCommands.getKeys)),
+        Row(
+            "getkeysandflags", -4, .always, .slowConnection, carriesData: true,
+            .now(IntrospectionCommands.getKeysAndFlags)),
         Row("help", 2, .always, .slowConnection, .now(IntrospectionCommands.help)),
         Row(
             "info", -2, .always, .slowConnection, tips: [.nondeterministicOrder],

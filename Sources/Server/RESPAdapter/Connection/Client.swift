@@ -37,7 +37,8 @@ struct ClientOptions {
 ///
 /// Valid on the event loop of the connection only.
 struct Client {
-    private let connection: RESPConnection
+    /// Only for the extensions of this type.
+    let connection: RESPConnection
     private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
 
     init(_ connection: RESPConnection) { self.connection = connection }
@@ -62,10 +63,12 @@ struct Client {
     func execute(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         // The notifications of earlier commands come before the messages of this one.
         connection.server.keyEvents.deliver(in: connection.server)
+        // Scripts are frequent, and need neither a request nor a copy of their row.
+        if commands.script(of: id) != nil { return runScript(id, frame, into: &reply) }
         ServerCommand.all[id.serverIndex].execute(request(id, frame), for: self, into: &reply)
     }
 
-    private func request(_ id: CommandID, _ frame: CommandFrame) -> Request {
+    func request(_ id: CommandID, _ frame: CommandFrame) -> Request {
         Request(id: id, frame: frame, server: connection.server, sender: connection.info)
     }
 

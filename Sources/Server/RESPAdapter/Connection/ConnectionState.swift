@@ -73,6 +73,10 @@ struct ConnectionState: ~Copyable {
     var stall: Stall?
     /// Set while requests are being executed, when NIO may call back from within a write.
     var isBusy = false
+    /// Set while the connection has no request in hand, so that ``BusyResponder`` may read on.
+    var isIdle = true
+    /// Whether the error of the present script is one that its command has counted.
+    var isErrorCounted = false
     /// Set while no input is taken from the socket.
     var isReadingPaused = false
     /// Set while complete requests wait because the client does not read its replies.

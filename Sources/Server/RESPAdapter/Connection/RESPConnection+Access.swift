@@ -224,7 +224,7 @@ extension RESPConnection {
     }
 
     /// As in Redis, the transaction is aborted, and a refused `EXEC` ends it.
-    private func refuse(_ id: CommandID, _ line: String) {
+    func refuse(_ id: CommandID, _ line: String) {
         let (shared, client) = (thread.state, Client(self))
         if id == .exec {
             client.withSession { $0.refuseExec(because: line, client, into: &shared.pointee.reply) }
@@ -258,6 +258,23 @@ extension RESPConnection {
             """
     }
 
+    /// The error for a command that a script of this client may not send; nil if there is none.
+    func refusal(ofScripted id: CommandID, _ frame: CommandFrame) -> String? {
+        guard !state.pointee.access.isUnrestricted else { return nil }
+        guard let permissions = state.pointee.access.permissions else {
+            return RESPErrorTable.line(for: .unauthenticated)
+        }
+        guard let denial = permissions.denial(of: id, frame) else { return nil }
+        record(denial, of: id, frame, isInScript: true)
+        let reason =
+            switch denial {
+            case .command: "run this command or subcommand"
+            case .key: "access at least one of the keys mentioned in the command arguments"
+            case .channel: "publish to the channel mentioned in the command"
+            }
+        return "ERR The user executing the script can't \(reason)"
+    }
+
     // MARK: Records
 
     /// The service has refused the present command for the role of its user.
@@ -265,11 +282,14 @@ extension RESPConnection {
         record(.command, of: ServerCommand.table[state.pointee.lastCommand].fullName.utf8)
     }
 
-    private func record(_ denial: Denial, of id: CommandID, _ frame: CommandFrame) {
+    private func record(
+        _ denial: Denial, of id: CommandID, _ frame: CommandFrame, isInScript: Bool = false
+    ) {
         switch denial {
-        case .command: record(.command, of: ServerCommand.table[id].fullName.utf8)
-        case .key(let position): record(.key, of: frame[position])
-        case .channel(let position): record(.channel, of: frame[position])
+        case .command:
+            record(.command, of: ServerCommand.table[id].fullName.utf8, isInScript: isInScript)
+        case .key(let position): record(.key, of: frame[position], isInScript: isInScript)
+        case .channel(let position): record(.channel, of: frame[position], isInScript: isInScript)
         }
         // The audit is for operators, who need not know the names of keys.
         audit("no permission to \(denial.text(for: id))")
@@ -283,12 +303,12 @@ extension RESPConnection {
 
     private func record(
         _ reason: AccessLog.Refusal.Reason, of object: some Collection<UInt8>,
-        by name: String? = nil
+        by name: String? = nil, isInScript: Bool = false
     ) {
         let refusal = AccessLog.Refusal(
             reason, object: object,
             username: name ?? state.pointee.access.login?.principal.name ?? User.defaultName,
-            isInTransaction: state.pointee.isInTransaction)
+            context: isInScript ? .lua : state.pointee.isInTransaction ? .multi : .toplevel)
         let now = NodeClock.now()
         info.touch(state.pointee.lastCommand, at: now)
         server.access.log.withLock { _ = $0.record(refusal, at: now) { info.line(at: now) } }

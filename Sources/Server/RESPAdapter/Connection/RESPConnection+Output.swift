@@ -125,6 +125,7 @@ extension RESPConnection {
     func finishBatch(_ context: ChannelHandlerContext) {
         let isWritable = canWrite(context)
         if isWritable, !state.pointee.isReadingPaused, state.pointee.phase == .serving {
+            state.pointee.isIdle = true
             return countUnread(0)
         }
         finishUnusualBatch(context, isWritable: isWritable)

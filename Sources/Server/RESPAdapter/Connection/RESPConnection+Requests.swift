@@ -85,7 +85,7 @@ extension RESPConnection {
 
     /// The command of a request. Nil after an error, which is written from `mark` on.
     @inline(__always)
-    private func resolve(_ frame: CommandFrame, since mark: Int) -> CommandID? {
+    func resolve(_ frame: CommandFrame, since mark: Int) -> CommandID? {
         let shared = thread.state
         guard let id = shared.pointee.commands.resolve(frame, into: &shared.pointee.reply) else {
             return resolveUnlisted(frame, since: mark)
@@ -142,7 +142,7 @@ extension RESPConnection {
     /// command passes again. A queued one passes when it is queued; `EXEC` checks its permissions
     /// again.
     @inline(__always)
-    private func dispatch(_ id: CommandID, _ frame: CommandFrame) {
+    func dispatch(_ id: CommandID, _ frame: CommandFrame) {
         guard state.pointee.access.isUnrestricted || permits(id, frame) else {
             return releaseWaiter()
         }
@@ -359,7 +359,7 @@ extension RESPConnection {
     }
 
     @inline(never)
-    private func refuse(_ error: ProtocolError) {
+    func refuse(_ error: ProtocolError) {
         thread.state.pointee.reply.error(text: error.text)
         server.statistics.countError(code: "ERR")
         state.pointee.phase = .closing

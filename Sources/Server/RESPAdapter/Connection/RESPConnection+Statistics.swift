@@ -83,7 +83,11 @@ extension RESPConnection {
     func countCall(
         _ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer, nanoseconds: Int64
     ) {
-        let code = Self.errorCode(of: reply)
+        var code = Self.errorCode(of: reply)
+        if code != nil, exchange(&state.pointee.isErrorCounted, with: false) {
+            thread.state.pointee.counters.increment(.failed, of: id)
+            code = nil
+        }
         if let code, Self.isRejection(code, reply) {
             // Monitors have seen `MULTI`, so they see the end of the transaction too.
             if id == .exec, code != "NOAUTH" { showToMonitors(id, frame) }
@@ -92,7 +96,21 @@ extension RESPConnection {
         }
         showToMonitors(id, frame)
         countExecution(of: id, nanoseconds: nanoseconds, errorCode: code)
+        if nanoseconds >= thread.state.pointee.slowNanoseconds {
+            countSlowCall(id, frame, nanoseconds: nanoseconds)
+        }
+    }
+
+    /// Counts a command that a script has executed.
+    func countScripted(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
+        let nanoseconds = thread.state.pointee.timer.endCall()
+        countExecution(of: id, nanoseconds: nanoseconds, errorCode: Self.errorCode(of: reply))
         guard nanoseconds >= thread.state.pointee.slowNanoseconds else { return }
+        server.monitors.show(id, frame, from: "lua")
+        countSlowCall(id, frame, nanoseconds: nanoseconds)
+    }
+
+    private func countSlowCall(_ id: CommandID, _ frame: CommandFrame, nanoseconds: Int64) {
         let isFast = ServerCommand.table[id].flags.contains(.fast)
         server.latency.add(isFast ? .fastCommand : .command, nanoseconds: nanoseconds)
         server.slowLog.add(id, nanoseconds: nanoseconds, from: info) {
@@ -102,7 +120,10 @@ extension RESPConnection {
 
     private func showToMonitors(_ id: CommandID, _ frame: CommandFrame) {
         let isShown = exchange(&state.pointee.isMonitoredEarly, with: false) && id.mayBlock
-        if !isShown { server.monitors.show(id, frame, from: info.address) }
+        guard !isShown, !thread.state.pointee.commands.flags(of: id).contains(.skipMonitor) else {
+            return
+        }
+        server.monitors.show(id, frame, from: info.address)
     }
 
     private func countExecution(of id: CommandID, nanoseconds: Int64, errorCode: String?) {
@@ -113,7 +134,7 @@ extension RESPConnection {
     }
 
     /// Does nothing unless the reply is an error.
-    private func countRejection(of id: CommandID?, _ reply: UnsafeRawBufferPointer) {
+    func countRejection(of id: CommandID?, _ reply: UnsafeRawBufferPointer) {
         guard let code = Self.errorCode(of: reply) else { return }
         server.statistics.countError(code: code)
         if let id { thread.state.pointee.counters.increment(.rejected, of: id) }
@@ -160,7 +181,8 @@ extension RESPConnection {
 
     /// The errors of the checks before an execution: routing, access, memory, disk and replicas.
     private static let rejectionCodes: Set<String> = [
-        "ASK", "CLUSTERDOWN", "CROSSSLOT", "LOADING", "MISCONF", "MOVED", "NOAUTH", "NOPERM",
+        "ASK", "BUSY", "CLUSTERDOWN", "CROSSSLOT", "LOADING", "MISCONF", "MOVED", "NOAUTH",
+        "NOPERM",
         "NOREPLICAS", "OOM", "TRYAGAIN",
     ]
 

@@ -202,6 +202,7 @@ final class RESPConnection: ChannelInboundHandler {
         precondition(
             thread.state.pointee.reply.isEmpty,
             "\(thread.state.pointee.reply.count) bytes of another connection are left")
+        state.pointee.isIdle = false
         thread.state.pointee.refresh(server, at: 0)
         thread.state.pointee.gate.isClientTLS = state.pointee.isTLS
         state.pointee.isBusy = true
@@ -233,11 +234,12 @@ final class RESPConnection: ChannelInboundHandler {
         if thread.state.pointee.gate.refreshedAt >= end { thread.refresh() }
         state.pointee.isBusy = false
         endIfServed()
+        state.pointee.isIdle = state.pointee.phase == .serving
     }
 
     /// The rest of the input waits until other connections have had their turn.
     @inline(never)
-    private func giveWay() {
+    func giveWay() {
         state.pointee.phase = .yielding
         thread.waits.resumeLater(self)
     }

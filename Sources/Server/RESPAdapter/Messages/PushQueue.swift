@@ -22,7 +22,7 @@ final class PushQueue: @unchecked Sendable {
     private let eventLoop: any EventLoop
     private let executor: EventLoopExecutor
     private let due = Mutex<[UInt64]>([])
-    private var connections: [UInt64: RESPConnection] = [:]
+    private(set) var connections: [UInt64: RESPConnection] = [:]
     private var nextRound = Instant.zero
     /// The number of the topology at the last check of the sharded channels.
     private var checkedTopology: UInt64 = 0

@@ -5,6 +5,7 @@ import EmberCluster
 import HostSystem
 import Keyspace
 import NIOCore
+import NIOPosix
 import RESPCodec
 import Synchronization
 
@@ -88,6 +89,10 @@ final class IOThread: @unchecked Sendable {
     private static let outputCountLimit = 128
     private static let retainedOutputCapacity = 16 << 10
 
+    private static let own = ThreadSpecificVariable<IOThread>()
+    /// Nil on a thread that serves no clients.
+    static var current: IOThread? { own.currentValue }
+
     let eventLoop: any EventLoop
     /// For commands that answer later.
     let executor: EventLoopExecutor
@@ -95,6 +100,8 @@ final class IOThread: @unchecked Sendable {
     let waits: WaitQueues
     let held: HeldOutput
     let pushes: PushQueue
+    let scripts: ScriptRunner
+    let busy: BusyResponder
     private let server: ServerContext
 
     init(_ server: ServerContext, on eventLoop: any EventLoop) {
@@ -108,9 +115,13 @@ final class IOThread: @unchecked Sendable {
             server.settings.outputPauseBytes + server.settings.replyByteLimit
         waits = WaitQueues(server, on: eventLoop, state: state)
         pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)
+        scripts = ScriptRunner(
+            server.serving, server.keyspace.partitions, seed: .random(in: 0...UInt64.max))
+        busy = BusyResponder(server)
         let held = HeldOutput(server, on: eventLoop, executor: executor, state: state)
         self.held = held
         server.serving.effects.onRelease { [weak held] in held?.wake() }
+        eventLoop.execute { Self.own.currentValue = self }
     }
 
     deinit {

@@ -57,10 +57,12 @@ package final class RESPServer: Sendable {
         if let limit = settings.memoryLimit { keyspace.limitMemory(to: limit) }
         let context = ServerContext(
             settings, service: service, keyspace: keyspace, logger: logger)
+        context.scripts.settings = settings.scripts
         service.published.parseParameters(with: ClusterParameters.parse)
         let group = MultiThreadedEventLoopGroup(numberOfThreads: settings.threads)
         let threads = group.makeIterator().map { IOThread(context, on: $0) }
         context.keyEvents.start(in: context, waking: threads[0].executor)
+        context.acceptors.withLock { $0.loops = threads.map(\.eventLoop) }
         for thread in threads {
             thread.followTopology()
             thread.expireKeys()
@@ -70,9 +72,12 @@ package final class RESPServer: Sendable {
         do {
             for port in ports {
                 let tls = listeners.count == ports.count - 1 ? settings.tls?.context : nil
-                listeners.append(
-                    try await bootstrap(context, group, threads, tls)
-                        .bind(host: settings.host, port: Int(port)).get())
+                let listener = try await bootstrap(context, group, threads, tls)
+                    .bind(host: settings.host, port: Int(port)).get()
+                listeners.append(listener)
+                if let socket = try await listener.eventLoop.submit({ RawSocket(listener) }).get() {
+                    context.acceptors.withLock { $0.listeners.append((socket, tls)) }
+                }
             }
             return RESPServer(
                 context, group: group, executors: threads.map(\.executor), listeners: listeners)
@@ -140,6 +145,7 @@ package final class RESPServer: Sendable {
         guard isFirst else { return }
         upkeep.cancel()
         context.access.stop()
+        context.acceptors.withLock { $0 = Acceptors() }
         for listener in listeners { try? await listener.close().get() }
         let clients = context.registry.stopAdmitting()
         for info in clients {
@@ -183,6 +189,23 @@ package final class RESPServer: Sendable {
                     try accept(channel, context, thread, tls)
                 }
             }
+    }
+
+    /// Makes a connection of a socket that the thread has accepted by itself, with the options of
+    /// all others. It is ready when this returns.
+    static func adopt(
+        _ socket: NIOBSDSocket.Handle, _ context: ServerContext, _ thread: IOThread,
+        _ tls: TLSContext?
+    ) {
+        let pause = context.settings.outputPauseBytes
+        _ = ClientBootstrap(group: thread.eventLoop)
+            .channelOption(.socketOption(.so_keepalive), value: 1)
+            .channelOption(.allowRemoteHalfClosure, value: true)
+            .channelOption(.writeBufferWaterMark, value: .init(low: pause / 4, high: pause))
+            .channelInitializer { channel in
+                channel.eventLoop.makeCompletedFuture { try accept(channel, context, thread, tls) }
+            }
+            .withConnectedSocket(socket)
     }
 
     private static func accept(

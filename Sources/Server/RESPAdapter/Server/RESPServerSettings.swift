@@ -1,4 +1,5 @@
 package import Keyspace
+package import DataPath
 package import RESPCodec
 package import TransportSecurity
 
@@ -75,6 +76,10 @@ package struct RESPServerSettings: Sendable {
     /// Whether `INFO stats` shows the longest hold of a partition of the store. That costs each
     /// command two system calls.
     package var measuresPartitionHolds = false
+    package var scripts = ScriptSettings()
+    /// Ends the process as a crash does, and starts it again. It follows a script that was stopped
+    /// and cannot be undone.
+    package var restart: @Sendable () -> Void = { fatalError("a stopped script cannot be undone") }
     /// The product's version, for `INFO`.
     package var version = "dev"
     /// Connections that wait to be accepted; Redis' `tcp-backlog`.

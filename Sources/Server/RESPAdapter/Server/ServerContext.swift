@@ -25,6 +25,7 @@ final class ServerContext: Sendable {
     let pause = ClientPause()
     let keyEvents = KeyEventDispatcher()
     let monitors = Monitors()
+    let acceptors = Mutex(Acceptors())
     let pushLimits: PushLimits
     let broker: Broker
     let parameters = ClusterParameters()
@@ -68,6 +69,8 @@ final class ServerContext: Sendable {
         access = ServerAccess(service.published.access)
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }
+
+    var scripts: ScriptRegistry { serving.scripts }
 
     /// Resident memory. It is read from the kernel at most ten times a second, as in Redis.
     func residentBytes() -> Int {

@@ -18,6 +18,7 @@ struct CommandTimer {
     private let scale: Int64
     private var lapStart: Int64 = 0
     private var innerLapStart: Int64 = 0
+    private var callStart: Int64 = 0
 
     init(usesCycles: Bool = true) {
         let rate = usesCycles ? Self.nanosecondsPerCycle : nil
@@ -42,6 +43,12 @@ struct CommandTimer {
         innerLapStart = ticks()
         return nanoseconds(innerLapStart &- start)
     }
+
+    /// A script begins a command. The time in Lua belongs to the script alone.
+    mutating func beginCall() { callStart = ticks() }
+
+    /// Nanoseconds since ``beginCall()``.
+    func endCall() -> Int64 { nanoseconds(ticks() &- callStart) }
 
     @inline(__always)
     private func ticks() -> Int64 { usesCycles ? ember_cycles() : NodeClock.now().nanoseconds }

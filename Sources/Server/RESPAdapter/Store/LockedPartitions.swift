@@ -4,16 +4,17 @@ package import Keyspace
 import NIOPosix
 import Synchronization
 
-/// The partitions of the node's store, each behind its own mutex.
+/// The partitions of the node's store, each behind its own lock.
 ///
 /// The lock of a partition is held for one command. With one I/O thread it is never contended and
 /// costs two uncontended atomic operations; maintenance (counts, expiry) takes it in turn.
-package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
+package final class LockedPartitions: LockablePartitions, @unchecked Sendable {
     /// Which partition has which slots.
     package let layout: PartitionLayout
-    /// Immutable after `init`; what each cell holds is guarded by the cell. (Unchecked only because
-    /// a raw pointer says nothing about that.)
-    private let cells: UnsafeMutablePointer<Mutex<StorePartition>>
+    /// Each partition is guarded by the lock at its index. (Unchecked only because a raw pointer
+    /// says nothing about that.)
+    private let partitions: UnsafeMutablePointer<StorePartition>
+    private let locks: UnsafeMutablePointer<PartitionLock>
     let measuresHolds: Bool
     /// In nanoseconds of the holding thread's processor time.
     private let longestHold = Atomic<Int64>(0)
@@ -25,11 +26,13 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
     package init(partitionCount: Int = 16, seed: HashSeed, measuresHolds: Bool = false) {
         self.measuresHolds = measuresHolds
         layout = PartitionLayout(partitionCount: partitionCount)
-        cells = .allocate(capacity: partitionCount)
+        partitions = .allocate(capacity: partitionCount)
+        locks = .allocate(capacity: partitionCount)
         for index in 0..<partitionCount {
-            (cells + index).initialize(
-                to: Mutex(StorePartition(layout: layout, index: index, seed: seed)))
-            cells[index].withLock { $0.lazyFree = Self.free }
+            (locks + index).initialize(to: PartitionLock())
+            (partitions + index).initialize(
+                to: StorePartition(layout: layout, index: index, seed: seed))
+            partitions[index].lazyFree = Self.free
         }
     }
 
@@ -45,18 +48,39 @@ package final class LockedPartitions: PartitionAccess, @unchecked Sendable {
     static let pendingKeyCount = Atomic<Int>(0)
 
     deinit {
-        cells.deinitialize(count: layout.partitionCount)
-        cells.deallocate()
+        partitions.deinitialize(count: layout.partitionCount)
+        partitions.deallocate()
+        locks.deinitialize(count: layout.partitionCount)
+        locks.deallocate()
     }
 
     @inline(__always)
     package func withPartition<Result: ~Copyable>(
         _ index: Int, _ body: (inout StorePartition) -> sending Result
     ) -> sending Result {
-        cells[index].withLock { partition in
-            let start = _slowPath(measuresHolds) ? NodeClock.threadNanoseconds() : nil
-            defer { if let start { noteHold(since: start) } }
-            return body(&partition)
+        let partition = lock(index)
+        let start = _slowPath(measuresHolds) ? NodeClock.threadNanoseconds() : nil
+        defer {
+            if let start { noteHold(since: start) }
+            unlock(index)
+        }
+        return body(&partition.pointee)
+    }
+
+    @inline(__always)
+    package func lock(_ index: Int) -> UnsafeMutablePointer<StorePartition> {
+        if _slowPath(!locks[index].tryLock()) { waitForLock(index) }
+        return partitions + index
+    }
+
+    @inline(__always)
+    package func unlock(_ index: Int) { locks[index].unlock() }
+
+    /// A script may hold the partition for seconds. An I/O thread answers `-BUSY` meanwhile.
+    @inline(never)
+    private func waitForLock(_ index: Int) {
+        locks[index].lock {
+            if let thread = IOThread.current { thread.busy.poll(on: thread) }
         }
     }
 

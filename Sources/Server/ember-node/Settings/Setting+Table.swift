@@ -6,6 +6,7 @@
 
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import GossipProtocol
 import HTTPServer
@@ -22,7 +23,7 @@ extension Setting {
     static var groups: [(title: String, rows: [Setting])] {
         [
             ("Storage", storage), ("Network", network), ("Forming", forming), ("TLS", tls),
-            ("Clients", clients),
+            ("Clients", clients), ("Scripts", scripts),
             ("Failures and elections", failures), ("Slow commands", slowCommands), ("Log", log),
         ]
     }
@@ -125,6 +126,27 @@ extension Setting {
                 .number(0...FormationStep.founderLimit - 1),
                 help: "replicas of each shard that the founders make; later nodes fill shards up "
                     + "to this number"),
+        ]
+    }
+
+    private static var scripts: [Setting] {
+        [
+            Setting(
+                "scripts", \.resp.scripts.isEnabled,
+                .choice([("on", true), ("off", false)], refusal: "is neither on nor off"),
+                help: "off refuses EVAL, FCALL and all else that compiles or runs Lua"),
+            Setting(
+                "busy-reply-threshold-ms", \.resp.scripts.busyMilliseconds,
+                .number(0...3_600_000, unit: "MILLISECONDS"),
+                help: "how long a script runs before other clients get BUSY and can kill it; 0 for "
+                    + "never"),
+            Setting(
+                "script-time-limit-ms", \.resp.scripts.limitMilliseconds,
+                .number(ScriptSettings.limitRange, unit: "MILLISECONDS"),
+                help: "how long a script runs before it is stopped, and has no effect"),
+            Setting(
+                "script-memory-mb", \.resp.scripts.memoryLimit, .mebibytes(8...16_384),
+                help: "memory of one Lua state; a script that needs more ends with an error"),
         ]
     }
 

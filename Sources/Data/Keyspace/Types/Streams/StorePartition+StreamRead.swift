@@ -1,4 +1,4 @@
-import RESPCodec
+package import RESPCodec
 
 /// The options of `XREAD` and `XREADGROUP`.
 struct StreamReadOptions {
@@ -302,5 +302,17 @@ private struct StreamsReply {
         if reply.version == .two { reply.array(count) } else { reply.map(count) }
         reply.bringForward(from: start, to: mark)
         return true
+    }
+}
+
+extension CommandFrame {
+    /// Whether a request of `XREAD` or `XREADGROUP` has the option `BLOCK`.
+    package var hasBlockOption: Bool {
+        var position = 1
+        while position < count, !equalsIgnoringCase(self[position], "streams") {
+            if equalsIgnoringCase(self[position], "block") { return true }
+            position += equalsIgnoringCase(self[position], "group") ? 3 : 1
+        }
+        return false
     }
 }

@@ -1,0 +1,200 @@
+import EmberCluster
+import Keyspace
+import LuaSandbox
+import RESPCodec
+
+/// The scripts and functions as one I/O thread has them: found without a lock, and compiled in a
+/// Lua state for each user. Scripts and functions have separate states, as in Redis.
+final class ScriptCatalog {
+    /// A script or a function that a request names.
+    enum Target {
+        case script(ScriptDigest, ScriptFlags?)
+        case function(FunctionIndex.Location)
+        /// The error for the client.
+        case missing(String)
+
+        var flags: ScriptFlags? {
+            switch self {
+            case .script(_, let flags): flags
+            case .function(let location): location.flags
+            case .missing: nil
+            }
+        }
+    }
+
+    private final class Interpreter {
+        let state: LuaState
+        /// By their positions in the table of functions.
+        var libraries: [Int: LuaLibrary] = [:]
+        /// The memory that the registry knows of.
+        private var reportedBytes = 0
+        private let registry: ScriptRegistry
+        private let isOfFunctions: Bool
+
+        init(_ registry: ScriptRegistry, isOfFunctions: Bool, seed: UInt64) {
+            state = LuaState(memoryLimit: registry.settings.memoryLimit, seed: seed)
+            (self.registry, self.isOfFunctions) = (registry, isOfFunctions)
+        }
+
+        deinit { registry.addLuaMemory(-reportedBytes, isOfFunctions: isOfFunctions) }
+
+        /// Small changes wait, so that a script writes no shared memory.
+        func reportMemory() {
+            let change = state.usedMemory - reportedBytes
+            guard abs(change) >= 16 << 10 else { return }
+            registry.addLuaMemory(change, isOfFunctions: isOfFunctions)
+            reportedBytes += change
+        }
+    }
+
+    /// A thread keeps states for so many users. Beyond that it begins again.
+    private static let userLimit = 256
+    /// A state that is larger after a script is closed. That frees its garbage at once.
+    private static let idleByteLimit = 64 << 20
+
+    private let serving: ServingState
+    private let registry: ScriptRegistry
+    private var scripts: [ScriptDigest: ScriptCache.Script] = [:]
+    private var cacheGeneration: UInt64 = 0
+    private var functions: FunctionIndex
+    private var functionGeneration: UInt64 = 0
+    private var scriptStates: [String: Interpreter] = [:]
+    private var functionStates: [String: Interpreter] = [:]
+    /// The state of the present script.
+    private var current: Interpreter?
+    /// Each state draws other numbers in `math.random`.
+    private var seeds: SplitMix64
+
+    init(_ serving: ServingState, seed: UInt64) {
+        seeds = SplitMix64(seed: seed)
+        self.serving = serving
+        registry = serving.scripts
+        functions = serving.functions
+    }
+
+    // MARK: Finding
+
+    /// - Parameter name: The first argument of the request.
+    func find(_ name: UnsafeRawBufferPointer, as naming: ScriptNaming) -> Target {
+        switch naming {
+        case .source:
+            followCache()
+            do {
+                return .script(ScriptDigest(of: name), try ScriptHeader(of: name).flags)
+            } catch {
+                return .missing(error.text)
+            }
+        case .digest:
+            followCache()
+            guard let digest = ScriptDigest(digits: name), let script = script(digest) else {
+                return .missing("NOSCRIPT No matching script. Please use EVAL.")
+            }
+            return .script(digest, script.flags)
+        case .function:
+            followFunctions()
+            return functions.find(name).map(Target.function) ?? .missing("ERR Function not found")
+        }
+    }
+
+    /// Forgets all scripts if the node's cache has lost some.
+    func followCache() {
+        let generation = registry.cache.generation
+        guard generation != cacheGeneration else { return }
+        (cacheGeneration, scripts, scriptStates) = (generation, [:], [:])
+    }
+
+    private func followFunctions() {
+        let generation = serving.functionGeneration
+        guard generation != functionGeneration else { return }
+        (functionGeneration, functions, functionStates) = (generation, serving.functions, [:])
+    }
+
+    private func script(_ digest: ScriptDigest) -> ScriptCache.Script? {
+        if let known = scripts[digest] { return known }
+        scripts[digest] = registry.cache[digest]
+        return scripts[digest]
+    }
+
+    // MARK: Running
+
+    /// Compiles the target in the user's state, unless it is there. A new script enters the cache.
+    ///
+    /// - Parameters:
+    ///   - name: As for ``find(_:as:)``.
+    ///   - isLoaded: Whether the request is `SCRIPT LOAD`.
+    /// - Returns: The error for the client, if the target cannot run.
+    func prepare(
+        _ target: Target, named name: UnsafeRawBufferPointer, isLoaded: Bool = false,
+        for user: String, _ watch: ScriptWatch
+    ) -> String? {
+        do throws(ScriptError) {
+            switch target {
+            case .missing(let error): return error
+            case .function(let location): try load(library: location.library, for: user, watch)
+            case .script(let digest, let flags):
+                let state = select(user, isOfFunctions: false).state
+                let known = scripts[digest]
+                let script = known ?? ScriptCache.Script(source: Array(name), flags: flags)
+                try script.source.withUnsafeBufferPointer { source throws(ScriptError) in
+                    try state.compile(UnsafeRawBufferPointer(source), as: digest, supervisor: watch)
+                }
+                guard known == nil || isLoaded else { return nil }
+                registry.cache.insert(script, as: digest, isLoaded: isLoaded)
+                scripts[digest] = script
+            }
+            return nil
+        } catch {
+            return error.text
+        }
+    }
+
+    /// Runs the target that was prepared last. The outcome is valid until ``finish(for:)``.
+    func run(_ target: Target, _ request: ScriptRequest, host: any ScriptHost) -> ScriptOutcome? {
+        guard let current else { return nil }
+        switch target {
+        case .missing: return nil
+        case .script(let digest, _): return current.state.run(digest, request, host: host)
+        case .function(let location):
+            // A library may register other functions each time, as by `math.random`.
+            let name = functions.table.libraries[location.library]
+                .functions[location.function].name
+            let loaded = current.libraries[location.library]?.functions ?? []
+            let isInPlace =
+                loaded.indices.contains(location.function) && loaded[location.function].name == name
+            let function = isInPlace ? loaded[location.function] : loaded.first { $0.name == name }
+            return function.map { current.state.run($0, request, host: host) }
+        }
+    }
+
+    func finish(for user: String) {
+        guard let current = current.take() else { return }
+        current.reportMemory()
+        guard current.state.usedMemory > Self.idleByteLimit else { return }
+        if scriptStates[user] === current { scriptStates[user] = nil }
+        if functionStates[user] === current { functionStates[user] = nil }
+    }
+
+    private func load(library: Int, for user: String, _ watch: ScriptWatch) throws(ScriptError) {
+        let interpreter = select(user, isOfFunctions: true)
+        guard interpreter.libraries[library] == nil else { return }
+        let code = functions.table.libraries[library].code
+        interpreter.libraries[library] = try code.withUnsafeBufferPointer {
+            code throws(ScriptError) in
+            try interpreter.state.loadLibrary(UnsafeRawBufferPointer(code), supervisor: watch)
+        }
+    }
+
+    private func select(_ user: String, isOfFunctions: Bool) -> Interpreter {
+        if let known = isOfFunctions ? functionStates[user] : scriptStates[user] {
+            current = known
+            return known
+        }
+        if scriptStates.count + functionStates.count >= Self.userLimit {
+            (scriptStates, functionStates) = ([:], [:])
+        }
+        let new = Interpreter(registry, isOfFunctions: isOfFunctions, seed: seeds.next())
+        if isOfFunctions { functionStates[user] = new } else { scriptStates[user] = new }
+        current = new
+        return new
+    }
+}

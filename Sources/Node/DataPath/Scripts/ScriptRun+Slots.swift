@@ -1,0 +1,230 @@
+// The slot of a script (DESIGN D21). It is that of the declared keys, or else of the first key that
+// the script touches. There the script meets lease, pause and redirect, as any command does.
+//
+// If the node cannot go on with a script, it undoes the script and answers for the whole request.
+// So a client may follow `MOVED`, `ASK` and `TRYAGAIN` without doing anything twice.
+
+import ClusterEngine
+@_spi(Mutants) import EmberCluster
+import Keyspace
+import RESPCodec
+
+/// This node's part in a slot, for one script.
+enum SlotAccess {
+    /// It is the primary, and holds the lease.
+    case own
+    case open(OpenRoute)
+    /// It is a replica, and the client has said `READONLY`.
+    case copy
+    /// It has no lease, but `cluster-allow-reads-when-down` is set.
+    case readWhenDown
+    /// It will soon know who serves the slot.
+    case undecided
+    case refused
+}
+
+extension ScriptRun {
+    private static let crossSlotError: StaticString =
+        "ERR Script attempted to access keys that do not hash to the same slot"
+
+    // MARK: The request
+
+    /// Whether the declared keys are served here. It locks nothing.
+    func admitRequest(at routing: KeyRouting, into reply: inout ReplyWriter) -> Bool {
+        guard routing != .crossSlot else {
+            reply.error("CROSSSLOT Keys in request don't hash to the same slot")
+            return false
+        }
+        guard let slot = routing.slot else { return true }
+        switch access(to: slot, isWrite: traits.declaresWrites) {
+        case .own, .open, .copy, .readWhenDown: return true
+        case .undecided: return wait(for: .service, into: &reply)
+        case .refused: return redirect(slot, into: &reply)
+        }
+    }
+
+    /// Takes the slot of the declared keys.
+    func enter(
+        _ slot: HashSlot, declaring frame: CommandFrame, _ keyCount: Int,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let access = access(to: slot, isWrite: traits.declaresWrites)
+        guard enter(slot, with: access, into: &reply) else { return false }
+        if case .open(let route) = access {
+            let keys = (3..<3 + keyCount).map { Array(frame[$0]) }
+            // `EXEC` has checked the declared keys of all its commands.
+            if isInTransaction { admittedKeys.formUnion(keys) }
+            guard admit(keys, by: route, into: &reply) else { return false }
+        }
+        guard traits.declaresWrites, unit.withUnit({ $0.lacksReplicas }) else { return true }
+        reply.error("NOREPLICAS Not enough good replicas to write.")
+        return false
+    }
+
+    // MARK: Commands
+
+    /// Whether this node may execute a command of the script now. If not, the script gets the error
+    /// that is written, or it is interrupted.
+    func admit(
+        _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        switch routing {
+        case .crossSlot:
+            reply.error(Self.crossSlotError)
+            return false
+        case .anywhere:
+            guard !id.touchesAllKeys || admitAllKeys(isWrite: id.isWrite, into: &reply) else {
+                return false
+            }
+        case .slot(let slot):
+            guard slot == current?.slot || move(to: slot, isWrite: id.isWrite, into: &reply),
+                admit(id, frame, in: slot, into: &reply)
+            else { return false }
+        }
+        return !id.isWrite
+            || admitGrowth(of: frame.byteCount, mayNeedMemory: id.mayNeedMemory, into: &reply)
+    }
+
+    /// A replica sends a script that turns out to write to its primary.
+    private func admit(
+        _ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, into reply: inout ReplyWriter
+    ) -> Bool {
+        switch current?.access {
+        case .own: return true
+        case .open(let route) where !id.isWrite || route.role != .replica:
+            guard id.isKeyed else { return true }
+            return admit(thread.commands[id].keyNames(in: frame), by: route, into: &reply)
+        default: return !id.isWrite || redirect(slot, into: &reply)
+        }
+    }
+
+    /// Each key of an open slot is judged at its first use. The verdict holds until the unit ends.
+    private func admit(
+        _ keys: [[UInt8]], by route: OpenRoute, into reply: inout ReplyWriter
+    ) -> Bool {
+        let new = keys.filter { !admittedKeys.contains($0) }
+        guard !new.isEmpty else { return true }
+        var request = OpenSlotRequest(
+            route.id, keys: new, isWrite: traits.mayWrite, isAsking: thread.isAsking)
+        request.isUndeclared = !admittedKeys.isEmpty || hasWritten || isInTransaction
+        request.isTransaction = request.isUndeclared
+        let mark = reply.count
+        switch unit.withUnit({ gate.admit(request, by: route, in: $0, now: now, into: &reply) }) {
+        case .admitted:
+            admittedKeys.formUnion(new)
+            return true
+        case .postponed: return wait(for: .service, into: &reply)
+        case .refused: return interrupt(since: mark, &reply)
+        }
+    }
+
+    /// `KEYS`, `SCAN`, `RANDOMKEY` and `FLUSHALL`. With one slot held they see only that slot.
+    private func admitAllKeys(isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
+        if case .slot = unit.scope {
+            if isWrite { reply.error(Self.crossSlotError) }
+            return !isWrite
+        }
+        if gate.isPaused(.anywhere, writesAllKeys: isWrite) {
+            return wait(for: .service, into: &reply)
+        }
+        if gate.admitsAnySlot(isWrite: isWrite) {
+            thread.dependOnKeys()
+            if isWrite, unit.scope == nil { unit.hold(.allSlots) }
+            return true
+        }
+        // As in Redis, a replica answers reads. Its store refuses them while it is not whole.
+        if !isWrite, gate.routing.isReplica, !gate.routing.isSealed { return true }
+        if gate.mustWait { return wait(for: .service, into: &reply) }
+        let mark = reply.count
+        gate.refuseAnySlot(into: &reply)
+        return interrupt(since: mark, &reply)
+    }
+
+    // MARK: Slots
+
+    /// The script touches its first slot, or another one than before.
+    private func move(to slot: HashSlot, isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
+        let isFirst = current == nil
+        guard isFirst || traits.has(.allowCrossSlotKeys),
+            unit.scope == nil || unit.scope == .allSlots || unit.scope == .slot(slot)
+        else {
+            reply.error(Self.crossSlotError)
+            return false
+        }
+        var access = access(to: slot, isWrite: isWrite)
+        if Mutant.keylessScriptNotRouted.isPlanted { access = .own }
+        // The owner of this slot would send the client back for the first one.
+        if case .refused = access, !isFirst {
+            reply.error("ERR Script attempted to access a non local key in a cluster node")
+            return false
+        }
+        return enter(slot, with: access, into: &reply)
+    }
+
+    private func enter(
+        _ slot: HashSlot, with access: SlotAccess, into reply: inout ReplyWriter
+    ) -> Bool {
+        switch access {
+        case .undecided: return wait(for: .service, into: &reply)
+        case .refused: return redirect(slot, into: &reply)
+        case .own: thread.dependOnKeys()
+        case .open(let route):
+            if route.role != .replica { thread.dependOnKeys() }
+            // Any further key may be on the other side, and the script is undone then.
+            unit.saveLargeValues()
+        case .copy, .readWhenDown: break
+        }
+        if unit.scope == nil {
+            unit.hold(traits.has(.allowCrossSlotKeys) ? .allSlots : .slot(slot))
+        }
+        if case .copy = access, !unit.withUnit({ $0.isCopy(of: slot) }) {
+            return redirect(slot, into: &reply)
+        }
+        current = (slot, access)
+        return true
+    }
+
+    private func access(to slot: HashSlot, isWrite: Bool) -> SlotAccess {
+        // A full disk refuses only the writes of a script.
+        if gate.admits(slot, isWrite: false) { return .own }
+        if gate.isPaused(slot) { return .undecided }
+        let readsCopy = !isWrite && thread.readsCopies
+        if let route = gate.openRoute(slot, readsCopy: readsCopy) { return .open(route) }
+        if readsCopy, gate.mayReadCopy(of: slot) { return .copy }
+        if gate.mustWait { return .undecided }
+        return !isWrite && gate.mayReadWhenDown(slot) ? .readWhenDown : .refused
+    }
+
+    // MARK: Interruptions
+
+    // These return false, so that a check can end with them.
+
+    /// The request is executed again later. Within `EXEC` it cannot wait, and gets an error.
+    func wait(for reason: ScriptWait, into reply: inout ReplyWriter) -> Bool {
+        guard isInTransaction || !unit.canUndo else {
+            interruption = .waits(reason)
+            return false
+        }
+        let mark = reply.count
+        reply.error("TRYAGAIN The node cannot serve the keys of the script at the moment")
+        return interrupt(since: mark, &reply)
+    }
+
+    private func redirect(_ slot: HashSlot, into reply: inout ReplyWriter) -> Bool {
+        let mark = reply.count
+        gate.refuse(slot, into: &reply)
+        return interrupt(since: mark, &reply)
+    }
+
+    /// Makes the error at `mark` the reply of the whole request. If the script cannot be undone, a
+    /// client must not repeat it, so its command gets a plain error.
+    private func interrupt(since mark: Int, _ reply: inout ReplyWriter) -> Bool {
+        if unit.canUndo { interruption = .refused(Array(reply.bytes[mark...])) }
+        reply.truncate(to: mark)
+        if !unit.canUndo {
+            reply.error("ERR Script attempted to access a non local key in a cluster node")
+        }
+        return false
+    }
+}

@@ -1,0 +1,202 @@
+// The commands of one script. Each is checked as a client's command is, and executed in the unit of
+// the script. All of them see the same time, so no key expires while the script runs.
+
+import ClusterEngine
+import EmberCluster
+import Keyspace
+import LuaSandbox
+import RESPCodec
+
+/// One execution of a script. `ScriptRun+Slots.swift` has the rules of the cluster.
+final class ScriptRun: ScriptHost {
+    /// The reason why a script ends early. All that it has done is undone then.
+    enum Interruption {
+        /// The request is executed again later.
+        case waits(ScriptWait)
+        /// This error is the reply.
+        case refused([UInt8])
+    }
+
+    /// A `PUBLISH` or `SPUBLISH` that waits for the end of the unit.
+    struct Message {
+        let id: CommandID
+        let words: [[UInt8]]
+    }
+
+    /// Memory of a write or a message beside its arguments, in bytes.
+    private static let writeByteCount = 16
+    private static let messageByteCount = 192
+
+    let traits: ScriptTraits
+    let thread: any ScriptThread
+    /// The gate stays as it was at the start, as for any other command that takes long.
+    let gate: ServingGate
+    let unit: ScriptUnit
+    let isInTransaction: Bool
+    /// In Unix milliseconds.
+    let now: Int64
+    private let commands: CommandTable
+    private let watch: ScriptWatch
+    private let tracker: Tracker
+    private let effectByteLimit: Int
+
+    /// Whether memory was short at the start.
+    var lacksMemory = false
+    /// The slot of the last command on keys, and this node's part in it.
+    var current: (slot: HashSlot, access: SlotAccess)?
+    /// The keys of open slots that the script may use.
+    var admittedKeys: Set<[UInt8]> = []
+    var interruption: Interruption?
+    private(set) var hasWritten = false
+    private(set) var messages: [Message] = []
+    /// The size of the writes and messages. It stands for the effects in a store without a sink.
+    private var byteCount = 0
+
+    init(_ traits: ScriptTraits, _ runner: ScriptRunner, _ thread: any ScriptThread) {
+        (self.traits, self.thread) = (traits, thread)
+        (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
+        (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
+        (isInTransaction, effectByteLimit) = (runner.isInTransaction, runner.effectByteLimit)
+    }
+
+    // MARK: Lua's host
+
+    func call(_ frame: CommandFrame, reply: inout ReplyWriter) -> ScriptVerdict {
+        guard let id = commands.resolve(frame, into: &reply) else {
+            refuseUnresolved(frame, into: &reply)
+            return .proceed
+        }
+        let routing = commands.routing(of: frame, for: id)
+        let isMessage = !id.isExecutedByKeyspace && commands[id].channels == .first
+        guard allows(id, frame, isMessage: isMessage, into: &reply),
+            admit(id, frame, at: routing, into: &reply)
+        else {
+            guard interruption == nil else { return .abort }
+            thread.didReject(id, reply: reply.bytes)
+            return .proceed
+        }
+        if id.isWrite, !watch.beginWriting() { return ScriptWatch.killed }
+        thread.willCall()
+        execute(id, frame, at: routing, isMessage: isMessage, into: &reply)
+        thread.didCall(id, frame, reply: reply.bytes)
+        if id.isWrite || isMessage, !count(frame, isMessage: isMessage, into: &reply) {
+            return .abort
+        }
+        // Lua polls only after several commands, however long they take.
+        return id.mayTakeLong || !id.isKeyed ? poll() : .proceed
+    }
+
+    func permits(_ frame: CommandFrame) -> Bool? {
+        var error = ReplyWriter(capacity: 64)
+        if let id = commands.resolve(frame, into: &error) { return thread.permits(id, frame) }
+        // A command with a wrong number of arguments would be refused.
+        return commands.command(for: frame) == nil ? nil : false
+    }
+
+    func poll() -> ScriptVerdict {
+        // A slow script can afford to save large values, and is the one that may be stopped.
+        if watch.isSlow { unit.saveLargeValues() }
+        return watch.poll()
+    }
+
+    func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {
+        thread.log(level, message)
+    }
+
+    // MARK: Checks
+
+    private func refuseUnresolved(_ frame: CommandFrame, into reply: inout ReplyWriter) {
+        let spec = commands.command(for: frame)
+        reply.removeAll()
+        if let spec {
+            reply.error(
+                spec.isListed
+                    ? "ERR Wrong number of args calling Redis command from script"
+                    : "ERR This Redis command is not allowed from script")
+        } else {
+            reply.error("ERR Unknown Redis command called from script")
+        }
+        thread.didReject(spec?.id, reply: reply.bytes)
+    }
+
+    /// Whether this script may call the command at all. If not, the error is written.
+    private func allows(
+        _ id: CommandID, _ frame: CommandFrame, isMessage: Bool, into reply: inout ReplyWriter
+    ) -> Bool {
+        if commands.flags(of: id).contains(.noScript) {
+            reply.error("ERR This Redis command is not allowed from script")
+        } else if let refusal = thread.refusal(ofScripted: id, frame) {
+            reply.error(text: refusal)
+        } else if id.isWrite || isMessage, !traits.mayWrite {
+            reply.error("ERR Write commands are not allowed from read-only scripts.")
+        } else if id.isWrite, !id.isExecutedByKeyspace {
+            reply.error("ERR This Redis command is not allowed from script")
+        } else if id.mayBlock, commands[id].categories.contains(.stream), frame.hasBlockOption {
+            let name = String(decoding: frame[0], as: UTF8.self)
+            reply.error(text: "ERR \(name) command is not allowed with BLOCK option from scripts")
+        } else {
+            return true
+        }
+        return false
+    }
+
+    /// As in Redis, only the first write meets the limits of memory and disk. An error for a later
+    /// one would leave half of the script's work.
+    func admitGrowth(
+        of byteCount: Int, mayNeedMemory: @autoclosure () -> Bool, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard !hasWritten else { return true }
+        switch gate.room(forWriteOf: byteCount, isDeletion: false) {
+        case .afterRewrite: return wait(for: .service, into: &reply)
+        case .exhausted: gate.refuseWrite(into: &reply)
+        case .enough:
+            guard lacksMemory, mayNeedMemory() else { return true }
+            reply.refuseForFullMemory()
+        }
+        return false
+    }
+
+    /// Counts a write or a message that has its reply.
+    ///
+    /// - Returns: False if the script has made too many effects, and is interrupted.
+    private func count(
+        _ frame: CommandFrame, isMessage: Bool, into reply: inout ReplyWriter
+    ) -> Bool {
+        guard reply.bytes.first != UInt8(ascii: "-") else { return true }
+        hasWritten = hasWritten || !isMessage
+        byteCount += frame.byteCount + (isMessage ? Self.messageByteCount : Self.writeByteCount)
+        guard max(byteCount, unit.effectByteCount) > effectByteLimit else { return true }
+        reply.removeAll()
+        reply.error(
+            text: "ERR the script was stopped after writing \(effectByteLimit) bytes, "
+                + "and has no effect")
+        interruption = .refused(Array(reply.bytes))
+        return false
+    }
+
+    // MARK: Executing
+
+    /// A call has no waiter, so no command blocks.
+    private func execute(
+        _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, isMessage: Bool,
+        into reply: inout ReplyWriter
+    ) {
+        if isMessage {
+            messages.append(Message(id: id, words: (0..<frame.count).map { Array(frame[$0]) }))
+            return reply.integer(thread.receiverCount(id, frame))
+        }
+        guard id.isExecutedByKeyspace else {
+            return thread.executeScripted(id, frame, holdsKeys: unit.scope != nil, into: &reply)
+        }
+        // Without a lease a read must store nothing, as `PFCOUNT` would.
+        var call = KeyspaceCall(
+            id, frame, slot: routing.slot ?? HashSlot(0)!, now: now,
+            diskByteLimit: gate.mayServe ? gate.writeByteLimit : 0)
+        call.tracker = tracker
+        if routing == .anywhere {
+            unit.executeWithoutKeys(call, into: &reply)
+        } else {
+            unit.execute(call, into: &reply)
+        }
+    }
+}

@@ -1,0 +1,228 @@
+// `EVAL`, `EVALSHA`, `FCALL` and their `_RO` forms, with the replies and the order of checks of
+// Redis 7.0 in cluster mode (DESIGN D21). `ScriptRun` executes the commands of one script.
+
+import ClusterEngine
+import EmberCluster
+package import Keyspace
+import LuaSandbox
+package import RESPCodec
+
+/// Runs the scripts of one I/O thread, each as one unit of effects.
+///
+/// Owner: that thread.
+package final class ScriptRunner {
+    /// A script whose effects and messages have more bytes is stopped and undone. They are in
+    /// memory several times, and a replica applies them under one hold.
+    package var effectByteLimit = 256 << 20
+
+    let unit: ScriptUnit
+    let watch: ScriptWatch
+    private let registry: ScriptRegistry
+    private let catalog: ScriptCatalog
+    /// Nil outside of `EXEC`. Otherwise whether memory was short before its unit.
+    private var transactionLacksMemory: Bool?
+    /// The messages of scripts that have ended. They leave after their unit.
+    private var messages: [ScriptRun.Message] = []
+
+    /// - Parameter seed: For `math.random`.
+    package init(_ serving: ServingState, _ partitions: any LockablePartitions, seed: UInt64) {
+        registry = serving.scripts
+        unit = ScriptUnit(partitions)
+        watch = ScriptWatch(serving.scripts)
+        catalog = ScriptCatalog(serving, seed: seed)
+    }
+
+    var isInTransaction: Bool { transactionLacksMemory != nil }
+
+    // MARK: Requests
+
+    /// Runs the script of a request and writes its reply, or makes the request wait.
+    package func execute(
+        _ id: CommandID, _ frame: CommandFrame, _ thread: any ScriptThread,
+        into reply: inout ReplyWriter
+    ) {
+        let commands = thread.commands
+        guard let naming = commands.script(of: id) else {
+            preconditionFailure("\(id) runs no script")
+        }
+        guard registry.isEnabled else { return reply.error(text: ScriptRegistry.disabledError) }
+        guard !watch.isOverdue else {
+            return reply.error("ERR an earlier script has used up the time of the transaction")
+        }
+        let target = catalog.find(frame[1], as: naming)
+        let traits = ScriptTraits(
+            flags: target.flags, isReadOnlyCommand: commands.flags(of: id).contains(.readOnly))
+        let run = ScriptRun(traits, self, thread)
+        let routing = commands.routing(of: frame, for: id)
+        watch.begin(frame, isFunction: naming == .function, on: thread)
+        if run.admitRequest(at: routing, into: &reply),
+            let keyCount = Self.keyCount(of: frame, naming, target, into: &reply),
+            admitWrites(of: run, frame, at: routing, into: &reply)
+        {
+            start(target, as: run, id, frame, keyCount: keyCount, at: routing, into: &reply)
+        }
+        finish(run, into: &reply)
+    }
+
+    /// `SCRIPT LOAD script`
+    package func load(
+        _ frame: CommandFrame, _ thread: any ScriptThread, into reply: inout ReplyWriter
+    ) {
+        guard registry.isEnabled else { return reply.error(text: ScriptRegistry.disabledError) }
+        let (target, user) = (catalog.find(frame[2], as: .source), thread.userName)
+        watch.begin(frame, isFunction: false, on: thread)
+        if let error = catalog.prepare(target, named: frame[2], isLoaded: true, for: user, watch) {
+            reply.error(text: error)
+        } else if case .script(let digest, _) = target {
+            digest.withDigits { reply.bulk($0) }
+        }
+        watch.end(keepingTime: isInTransaction)
+        catalog.finish(for: user)
+    }
+
+    /// `SCRIPT FLUSH`. The other threads free their Lua states at their next script.
+    package func flush() {
+        registry.cache.removeAll()
+        catalog.followCache()
+    }
+
+    // MARK: Transactions
+
+    /// What a queued script may do, as far as that is known now.
+    func traits(of spec: CommandSpec, _ frame: CommandFrame) -> ScriptTraits? {
+        spec.script.map {
+            ScriptTraits(
+                flags: catalog.find(frame[1], as: $0).flags,
+                isReadOnlyCommand: spec.flags.contains(.readOnly))
+        }
+    }
+
+    /// The following scripts are part of this unit, until ``endTransaction(_:)``.
+    func beginTransaction(in transaction: borrowing KeyspaceUnit, lacksMemory: Bool) {
+        transactionLacksMemory = lacksMemory
+        unit.join(transaction)
+    }
+
+    /// Call it after the unit of the transaction has ended.
+    func endTransaction(_ thread: any ScriptThread) {
+        guard transactionLacksMemory.take() != nil else { return }
+        unit.leave()
+        watch.end(keepingTime: false)
+        publishMessages(thread)
+    }
+
+    // MARK: Steps
+
+    /// Writes an error and returns nil if the request names its keys wrongly, or no script.
+    private static func keyCount(
+        of frame: CommandFrame, _ naming: ScriptNaming, _ target: ScriptCatalog.Target,
+        into reply: inout ReplyWriter
+    ) -> Int? {
+        let count = parseDecimal(frame[2])
+        let isValid = count.map { $0 >= 0 && $0 <= frame.count - 3 } == true
+        if case .missing(let error) = target, isValid || naming == .function {
+            reply.error(text: error)
+        } else if let count {
+            if isValid { return Int(count) }
+            reply.error(
+                count < 0
+                    ? "ERR Number of keys can't be negative"
+                    : "ERR Number of keys can't be greater than number of args")
+        } else {
+            reply.error(
+                naming == .function
+                    ? "ERR Bad number of keys provided"
+                    : "ERR value is not an integer or out of range")
+        }
+        return nil
+    }
+
+    /// Checks the flags, and makes room in the memory, because nothing is evicted within a unit.
+    private func admitWrites(
+        of run: ScriptRun, _ frame: CommandFrame, at routing: KeyRouting,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let traits = run.traits
+        if traits.has(.noCluster) {
+            reply.error("ERR Can not run script on cluster, 'no-cluster' flag is set.")
+            return false
+        }
+        if traits.declaresWrites, traits.isReadOnlyCommand {
+            reply.error("ERR Can not execute a script with write flag using *_ro command.")
+            return false
+        }
+        guard traits.mayWrite else { return true }
+        var memory: Admission = transactionLacksMemory == true ? .refused : .admitted
+        if !isInTransaction {
+            if run.thread.pausesWrites { return run.wait(for: .pause, into: &reply) }
+            if run.gate.isThrottled { return run.wait(for: .links, into: &reply) }
+            memory = run.thread.admitGrowth(
+                of: frame.byteCount, in: routing.slot, mayNeedMore: false)
+        }
+        if memory == .postponed { return run.wait(for: .service, into: &reply) }
+        run.lacksMemory = memory == .refused && !traits.has(.allowOOM)
+        guard traits.declaresWrites else { return true }
+        if run.gate.routing.isReplica, routing == .anywhere {
+            reply.error("READONLY You can't write against a read only replica.")
+            return false
+        }
+        return run.admitGrowth(of: frame.byteCount, mayNeedMemory: true, into: &reply)
+    }
+
+    /// Compiles the script before any partition is locked, and runs it.
+    private func start(
+        _ target: ScriptCatalog.Target, as run: ScriptRun, _ id: CommandID, _ frame: CommandFrame,
+        keyCount: Int, at routing: KeyRouting, into reply: inout ReplyWriter
+    ) {
+        let user = run.thread.userName
+        defer { catalog.finish(for: user) }
+        if let error = catalog.prepare(target, named: frame[1], for: user, watch) {
+            return reply.error(text: error)
+        }
+        if let slot = routing.slot, !run.enter(slot, declaring: frame, keyCount, into: &reply) {
+            return
+        }
+        run.thread.willRun(id, frame)
+        let request = ScriptRequest(
+            frame, keyCount: keyCount, version: reply.version,
+            replyByteLimit: max(0, reply.byteLimit - reply.count))
+        guard let outcome = catalog.run(target, request, host: run) else {
+            return reply.error("ERR Function not found")
+        }
+        if outcome.status == .commandError { run.thread.repeatError() }
+        reply.raw(outcome.reply)
+    }
+
+    /// Keeps or undoes the writes of the script, and ends its unit.
+    private func finish(_ run: ScriptRun, into reply: inout ReplyWriter) {
+        let thread = run.thread
+        if run.interruption != nil || watch.isOverdue {
+            if !unit.canUndo { thread.discardMemory() }
+            unit.undo()
+        } else {
+            unit.commit()
+            if run.hasWritten { thread.acknowledgeWrite() }
+            if !run.messages.isEmpty { messages += run.messages }
+        }
+        if !isInTransaction { unit.release() }
+        watch.end(keepingTime: isInTransaction)
+        switch run.interruption {
+        case .waits(let reason): thread.wait(for: reason)
+        case .refused(let error): error.withUnsafeBytes { reply.raw($0) }
+        case nil: if !isInTransaction { publishMessages(thread) }
+        }
+    }
+
+    private func publishMessages(_ thread: any ScriptThread) {
+        guard !messages.isEmpty else { return }
+        for message in messages {
+            withCommandFrame(message.words) { thread.publish(message.id, $0) }
+        }
+        messages = []
+    }
+}
+
+extension KeyRouting {
+    /// Nil unless the request has keys of one slot.
+    var slot: HashSlot? { if case .slot(let slot) = self { slot } else { nil } }
+}

@@ -1,0 +1,101 @@
+package import EmberCluster
+package import Keyspace
+package import LuaSandbox
+package import RESPCodec
+
+/// The reason why a script is tried again later.
+package enum ScriptWait: Hashable, Sendable {
+    /// The node expects a lease, a slot, or room in its memory or on its disk.
+    case service
+    /// The links have too much to send.
+    case links
+    /// `CLIENT PAUSE` holds writes back.
+    case pause
+}
+
+/// An I/O thread that runs scripts for its present client.
+package protocol ScriptThread: CommandThread {
+    var scriptRunner: ScriptRunner { get }
+    /// Each user has Lua states of its own.
+    var userName: String { get }
+    /// Whether `CLIENT PAUSE` holds writes back.
+    var pausesWrites: Bool { get }
+
+    /// Reads the lease clock.
+    func now() -> Instant
+
+    // MARK: The reply
+
+    /// The present command has no reply yet, and is to be executed again.
+    func wait(for reason: ScriptWait)
+
+    /// The reply must wait for the lease, and for the effects written so far.
+    func dependOnKeys()
+
+    /// The reply leaves only if the script's writes are kept, even if it is an error.
+    func acknowledgeWrite()
+
+    /// The reply is the error of a command of the script, which is counted already.
+    func repeatError()
+
+    // MARK: Commands of a script
+
+    /// Whether the user may send the command. It records nothing.
+    func permits(_ id: CommandID, _ frame: CommandFrame) -> Bool
+
+    /// The error for a command that the user may not send; nil if it may.
+    func refusal(ofScripted id: CommandID, _ frame: CommandFrame) -> String?
+
+    /// Is called with the request, just before its script begins.
+    func willRun(_ id: CommandID, _ frame: CommandFrame)
+
+    /// Is called before a command is executed.
+    func willCall()
+
+    /// Is called when the command has its reply. Partitions may be locked.
+    func didCall(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer)
+
+    /// A command got an error before its execution. The id is nil for an unknown command.
+    func didReject(_ id: CommandID?, reply: UnsafeRawBufferPointer)
+
+    /// Executes a command that is not the keyspace's.
+    ///
+    /// - Parameter holdsKeys: Whether partitions are locked. The command must not lock one then.
+    func executeScripted(
+        _ id: CommandID, _ frame: CommandFrame, holdsKeys: Bool, into reply: inout ReplyWriter)
+
+    /// The reply that `PUBLISH` or `SPUBLISH` would have now. Partitions may be locked.
+    func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int
+
+    /// Sends the message of such a command, after the script's unit has ended.
+    func publish(_ id: CommandID, _ frame: CommandFrame)
+
+    func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer)
+
+    // MARK: Slow scripts
+
+    /// Is called again and again while the script runs. The thread can answer other clients here.
+    func attend(during script: SlowScript, at now: Instant)
+
+    /// A script was stopped, and cannot be undone. The node must lose its memory as in a crash,
+    /// before anybody sees the store again.
+    func discardMemory()
+}
+
+extension ScriptThread {
+    package var scriptThread: (any ScriptThread)? { self }
+}
+
+/// What a request may do, by its command and by the flags of its script.
+struct ScriptTraits {
+    /// Nil for a script without a shebang, and for an unknown one.
+    let flags: ScriptFlags?
+    /// Whether the command is `EVAL_RO`, `EVALSHA_RO` or `FCALL_RO`.
+    let isReadOnlyCommand: Bool
+
+    var mayWrite: Bool { !isReadOnlyCommand && !has(.noWrites) }
+    /// Such a script is refused before it begins if a write would be refused.
+    var declaresWrites: Bool { flags != nil && !has(.noWrites) }
+
+    func has(_ flag: ScriptFlags) -> Bool { flags?.contains(flag) == true }
+}

@@ -1,0 +1,88 @@
+import EmberCluster
+import LuaSandbox
+import RESPCodec
+
+/// Watches the time of one thread's script from Lua's hook, and ends a script that is killed or
+/// overdue. Most scripts end before the first poll, and cost no reading of the clock.
+final class ScriptWatch: ScriptSupervisor {
+    /// From this time on other threads see the script.
+    private static let slowTime = Duration.milliseconds(1)
+    /// The time between two answers to the watchdog.
+    private static let probeInterval = Duration.milliseconds(100)
+    /// `FUNCTION STATS` shows so many arguments, and so many bytes of each.
+    private static let shownLimit = (arguments: 128, bytes: 1_024)
+
+    private let registry: ScriptRegistry
+    private var request: (thread: any ScriptThread, frame: CommandFrame, isFunction: Bool)?
+    /// The time of the first poll. The scripts of one transaction share it.
+    private var startedAt: Instant?
+    private var nextProbe = Instant.zero
+    private var slow: SlowScript?
+    private var hasWritten = false
+    /// Whether the script has reached the time limit.
+    private(set) var isOverdue = false
+
+    init(_ registry: ScriptRegistry) { self.registry = registry }
+
+    var isSlow: Bool { slow != nil }
+
+    /// The frame must stay valid until ``end(keepingTime:)``.
+    func begin(_ frame: CommandFrame, isFunction: Bool, on thread: any ScriptThread) {
+        request = (thread, frame, isFunction)
+    }
+
+    /// - Parameter keepingTime: Whether the next script goes on with the time of this one.
+    func end(keepingTime: Bool) {
+        if let slow = slow.take() { registry.slow.remove(slow) }
+        (request, hasWritten) = (nil, false)
+        if !keepingTime { (startedAt, isOverdue) = (nil, false) }
+    }
+
+    /// - Returns: False if the script is killed, and must not write.
+    func beginWriting() -> Bool {
+        hasWritten = true
+        return slow?.beginWriting() ?? true
+    }
+
+    func poll() -> ScriptVerdict {
+        guard let request else { return .proceed }
+        let now = request.thread.now()
+        let start = startedAt ?? now
+        startedAt = start
+        let elapsed = start.duration(to: now)
+        guard elapsed >= Self.slowTime else { return .proceed }
+        let limit = registry.settings.limitMilliseconds
+        guard elapsed.wholeMilliseconds < limit else {
+            isOverdue = true
+            return .fail(
+                "ERR the script was stopped after \(limit) ms (script-time-limit), and has no effect"
+            )
+        }
+        let script = slow ?? register(request.frame, isFunction: request.isFunction, since: start)
+        if now >= nextProbe {
+            nextProbe = now.advanced(by: Self.probeInterval)
+            registry.slow.answerProbes()
+        }
+        request.thread.attend(during: script, at: now)
+        return script.isKilled ? Self.killed : .proceed
+    }
+
+    static var killed: ScriptVerdict { .fail("ERR Script killed by user with SCRIPT KILL...") }
+
+    func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {
+        request?.thread.log(level, message)
+    }
+
+    private func register(
+        _ frame: CommandFrame, isFunction: Bool, since start: Instant
+    ) -> SlowScript {
+        let command = (0..<min(frame.count, Self.shownLimit.arguments)).map {
+            Array(frame[$0].prefix(Self.shownLimit.bytes))
+        }
+        let script = SlowScript(
+            isFunction: isFunction, command: command, startedAt: start, hasWritten: hasWritten)
+        registry.slow.add(script)
+        slow = script
+        return script
+    }
+}

@@ -1,0 +1,114 @@
+package import ClusterEngine
+package import EmberCluster
+import Synchronization
+
+/// A script that has run for more than a moment. Other threads can see it, and kill it.
+///
+///     reading → writing    before its first write; it cannot be killed any more
+///     reading → killed     by `SCRIPT KILL` or `FUNCTION KILL`
+package final class SlowScript: Sendable {
+    private enum Phase: UInt8, AtomicRepresentable {
+        case reading, writing, killed
+    }
+
+    package let isFunction: Bool
+    /// The request, shortened.
+    package let command: [[UInt8]]
+    package let startedAt: Instant
+    private let phase: Atomic<Phase>
+
+    init(isFunction: Bool, command: [[UInt8]], startedAt: Instant, hasWritten: Bool) {
+        (self.isFunction, self.command, self.startedAt) = (isFunction, command, startedAt)
+        phase = Atomic(hasWritten ? .writing : .reading)
+    }
+
+    /// The error that other clients get while this script keeps the node busy.
+    package var busyError: String {
+        let kill = isFunction ? "FUNCTION KILL" : "SCRIPT KILL"
+        return "BUSY Redis is busy running a script. You can only call \(kill) or SHUTDOWN NOSAVE."
+    }
+
+    var isKilled: Bool { phase.load(ordering: .acquiring) == .killed }
+    fileprivate var hasWritten: Bool { phase.load(ordering: .acquiring) == .writing }
+
+    /// - Returns: False if the script was killed first.
+    func beginWriting() -> Bool { leaveReading(for: .writing) }
+
+    /// - Returns: False if the script has written.
+    fileprivate func kill() -> Bool { leaveReading(for: .killed) }
+
+    private func leaveReading(for next: Phase) -> Bool {
+        let (isChanged, found) = phase.compareExchange(
+            expected: .reading, desired: next, ordering: .acquiringAndReleasing)
+        return isChanged || found == next
+    }
+}
+
+/// The slow scripts of a node: at most one for each I/O thread. Owner: the mutex.
+package final class SlowScripts: Sendable {
+    private struct State {
+        /// In the order in which they became slow.
+        var scripts: [SlowScript] = []
+        /// The probes of the watchdog that have no answer yet.
+        var probes: [WatchedThread: @Sendable () -> Void] = [:]
+    }
+
+    private let state = Mutex(State())
+
+    /// The script that became slow first.
+    package var oldest: SlowScript? { state.withLock { $0.scripts.first } }
+
+    package func isRunning(_ script: SlowScript) -> Bool {
+        state.withLock { $0.scripts.contains { $0 === script } }
+    }
+
+    /// The script for which clients get `-BUSY` now, if there is one.
+    package func busy(at now: Instant, _ settings: ScriptSettings) -> SlowScript? {
+        guard settings.busyMilliseconds > 0, let oldest else { return nil }
+        let elapsed = oldest.startedAt.duration(to: now).wholeMilliseconds
+        return elapsed >= settings.busyMilliseconds ? oldest : nil
+    }
+
+    /// Kills the slow scripts, or the slow functions, that have not written.
+    ///
+    /// - Returns: The error for the client if none was killed.
+    package func kill(functions: Bool) -> String? {
+        let scripts = state.withLock { $0.scripts }
+        guard let oldest = scripts.first else {
+            return "NOTBUSY No scripts in execution right now."
+        }
+        let killed = scripts.filter { $0.isFunction == functions && $0.kill() }
+        guard killed.isEmpty else { return nil }
+        guard scripts.contains(where: \.hasWritten) else { return oldest.busyError }
+        return """
+            UNKILLABLE Sorry the script already executed write commands against the dataset. You \
+            can either wait the script termination or kill the server in a hard way using the \
+            SHUTDOWN NOSAVE command.
+            """
+    }
+
+    // MARK: The watchdog
+
+    /// Every thread may have to wait for the partition of a slow script. That is no reason for a
+    /// failover, because the script has a time limit. So the script answers probes, too.
+    ///
+    /// - Returns: The answer that the probed thread gives. Only the first of the two counts.
+    package func sharing(
+        _ answer: @escaping @Sendable () -> Void, of thread: WatchedThread
+    ) -> @Sendable () -> Void {
+        state.withLock { $0.probes[thread] = answer }
+        return { [self] in state.withLock { $0.probes.removeValue(forKey: thread) }?() }
+    }
+
+    func answerProbes() {
+        for thread in WatchedThread.allCases {
+            state.withLock { $0.probes.removeValue(forKey: thread) }?()
+        }
+    }
+
+    // MARK: The thread of a script
+
+    func add(_ script: SlowScript) { state.withLock { $0.scripts.append(script) } }
+
+    func remove(_ script: SlowScript) { state.withLock { $0.scripts.removeAll { $0 === script } } }
+}

@@ -1,0 +1,127 @@
+// A connection as the scripts of its client see it.
+
+import AccessControl
+import ClusterService
+import DataPath
+import EmberCluster
+import HostSystem
+import Keyspace
+import Logging
+import LuaSandbox
+import RESPCodec
+
+extension Client: ScriptThread {
+    private var server: ServerContext { connection.server }
+
+    var scriptRunner: ScriptRunner { thread.scripts }
+    var userName: String { connection.state.pointee.access.login?.principal.name ?? "" }
+    var pausesWrites: Bool { thread.state.pointee.pause != nil }
+
+    func now() -> Instant { NodeClock.now() }
+
+    func runScript(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        scriptRunner.execute(id, frame, self, into: &reply)
+    }
+
+    // MARK: The reply
+
+    func wait(for reason: ScriptWait) {
+        switch reason {
+        case .service: connection.postpone()
+        case .links: connection.throttle()
+        case .pause: connection.pause()
+        }
+    }
+
+    func acknowledgeWrite() { thread.state.pointee.acknowledgesWrite = true }
+
+    func repeatError() { connection.state.pointee.isErrorCounted = true }
+
+    // MARK: Commands of a script
+
+    func permits(_ id: CommandID, _ frame: CommandFrame) -> Bool {
+        connection.state.pointee.access.permissions.map { $0.denial(of: id, frame) == nil } == true
+    }
+
+    func refusal(ofScripted id: CommandID, _ frame: CommandFrame) -> String? {
+        connection.refusal(ofScripted: id, frame)
+    }
+
+    func willRun(_ id: CommandID, _ frame: CommandFrame) {
+        server.monitors.show(id, frame, from: connection.info.address)
+    }
+
+    func willCall() { thread.state.pointee.timer.beginCall() }
+
+    func didCall(_ id: CommandID, _ frame: CommandFrame, reply: UnsafeRawBufferPointer) {
+        connection.countScripted(id, frame, reply: reply)
+    }
+
+    func didReject(_ id: CommandID?, reply: UnsafeRawBufferPointer) {
+        connection.countRejection(of: id, reply)
+    }
+
+    func executeScripted(
+        _ id: CommandID, _ frame: CommandFrame, holdsKeys: Bool, into reply: inout ReplyWriter
+    ) {
+        let command = ServerCommand.all[id.serverIndex]
+        guard command.spec.inTransaction == .queued, !holdsKeys || Self.locksNoKeys(command.spec)
+        else { return reply.error("ERR This Redis command is not allowed from script") }
+        var request = request(id, frame)
+        request.holdsKeys = holdsKeys
+        // As in Redis, `READONLY` and `ASKING` do not outlast the call.
+        let (state, saved) = (connection.state, options)
+        let wasInExec = exchange(&state.pointee.isInExec, with: true)
+        command.execute(request, for: self, into: &reply)
+        (state.pointee.isInExec, options) = (wasInExec, saved)
+        if reply.isEmpty, !reply.hasOverflowed {
+            reply.error("ERR This Redis command is not allowed from script")
+        }
+    }
+
+    /// A command that locks a partition would wait for its own script. So a new command of the
+    /// server is refused there until it fits this rule.
+    private static func locksNoKeys(_ spec: CommandSpec) -> Bool {
+        if !spec.categories.isDisjoint(with: [.fast, .connection, .pubSub]) { return true }
+        let family = (spec.container ?? spec.name).description
+        return ["cluster", "info", "slowlog"].contains(family) || spec.name.description == "help"
+    }
+
+    func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int {
+        server.broker.receiverCount(on: frame[1], to: id == .publish ? .cluster : .shard)
+    }
+
+    func publish(_ id: CommandID, _ frame: CommandFrame) {
+        // The notifications of the script's writes come first.
+        server.keyEvents.deliver(in: server)
+        _ = server.broker.publish(frame[2], on: frame[1], to: id == .publish ? .cluster : .shard)
+    }
+
+    func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {
+        let severity: Logger.Level =
+            switch level {
+            case .debug: .trace
+            case .verbose: .debug
+            case .notice: .notice
+            case .warning: .warning
+            }
+        server.logger.log(
+            level: severity, "message of a script",
+            metadata: [
+                "text": "\(String(decoding: message, as: UTF8.self))", "user": "\(userName)",
+            ])
+    }
+
+    // MARK: Slow scripts
+
+    func attend(during script: SlowScript, at now: Instant) {
+        thread.busy.attend(during: script, at: now, on: thread)
+    }
+
+    func discardMemory() {
+        server.logger.critical(
+            "a script was stopped after it had changed large values; the node starts again",
+            metadata: ["client": "\(connection.info.address)", "user": "\(userName)"])
+        server.settings.restart()
+    }
+}
