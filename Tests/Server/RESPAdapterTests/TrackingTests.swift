@@ -87,6 +87,17 @@ import Testing
         }
     }
 
+    @Test func `a script that reads tracks its declared keys, and those that it reads`()
+        async throws
+    {
+        try await withReader { _, reader, writer in
+            try await run("EVAL 'return 1' 1 {t}a", on: reader)
+            try await run(#"EVAL "return redis.call('get', '{t}c')" 1 {t}b"#, on: reader)
+            try await run("MSET {t}a 1 {t}b 1 {t}c 1", on: writer)
+            #expect(try await pushes(of: reader) == "bc".map { invalidation("{t}\($0)") })
+        }
+    }
+
     @Test func `OPTOUT skips one command, even one that is refused`() async throws {
         try await withReader("OPTOUT") { _, reader, writer in
             try await run("CLIENT CACHING NO", "GET {t}a", "GET {t}b", on: reader)

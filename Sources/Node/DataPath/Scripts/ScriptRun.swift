@@ -48,6 +48,7 @@ final class ScriptRun: ScriptHost {
     var admittedKeys: Set<[UInt8]> = []
     var interruption: Interruption?
     private(set) var hasWritten = false
+    private var hasRead = false
     private(set) var messages: [Message] = []
     /// The size of the writes and messages. It stands for the effects in a store without a sink.
     private var byteCount = 0
@@ -174,6 +175,16 @@ final class ScriptRun: ScriptHost {
         return false
     }
 
+    /// As in Redis, a client may cache all declared keys of a script that has read something.
+    func trackKeys(of frame: CommandFrame, count: Int, in slot: HashSlot) {
+        guard tracker.cachesReads, hasRead else { return }
+        unit.withUnit { unit in
+            for position in 3..<3 + count {
+                unit.trackRead(of: frame[position], in: slot, by: tracker)
+            }
+        }
+    }
+
     // MARK: Executing
 
     /// A call has no waiter, so no command blocks.
@@ -193,6 +204,7 @@ final class ScriptRun: ScriptHost {
             id, frame, slot: routing.slot ?? HashSlot(0)!, now: now,
             diskByteLimit: gate.mayServe ? gate.writeByteLimit : 0)
         call.tracker = tracker
+        if !id.isWrite { hasRead = true }
         if routing == .anywhere {
             unit.executeWithoutKeys(call, into: &reply)
         } else {

@@ -189,6 +189,7 @@ package final class ScriptRunner {
         guard let outcome = catalog.run(target, request, host: run) else {
             return reply.error("ERR Function not found")
         }
+        if let slot = routing.slot { run.trackKeys(of: frame, count: keyCount, in: slot) }
         if outcome.status == .commandError { run.thread.repeatError() }
         reply.raw(outcome.reply)
     }
