@@ -91,6 +91,7 @@ extension RESPConnection {
         }
         guard !state.pointee.isPostponed else { return }
         countCall(id, frame, since: mark, state, shared)
+        endReversedCaching(after: id)
         if state.pointee.options.replyMode != .on { keepOrDropReply(since: mark) }
     }
 }
