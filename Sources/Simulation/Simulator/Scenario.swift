@@ -318,6 +318,15 @@ package struct Scenario: Sendable {
             plan.workload.blockingShare = $0.pick([0, 200])
             return plan
         },
+        Scenario(name: "scripts", summary: "scripts meet copies, moves, open slots and their limit")
+        {
+            var plan = $0.chance(300) ? Plan.openingSlots(&$0) : .busyCopies(&$0)
+            plan.workload.flushShare = $0.pick([0, 3])
+            plan.workload.collectionShare = $0.pick([0, 700])
+            plan.workload.blockingShare = $0.pick([0, 100])
+            plan.workload.scriptShare = 600
+            return plan
+        },
         Scenario(name: "full-memory", summary: "clients and moves meet the memory limits of nodes")
         {
             .fullMemory(&$0)

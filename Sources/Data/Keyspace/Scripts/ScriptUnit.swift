@@ -138,8 +138,8 @@ package final class ScriptUnit {
         log.removeAll()
     }
 
-    /// Drops the effects and events of the script's writes, and restores their keys if ``canUndo`` holds.
-    /// Otherwise the store is ahead of its effects, and nobody may see it again.
+    /// Drops the effects and events of the script's writes, and restores their keys if ``canUndo``
+    /// holds. Otherwise the store is ahead of its effects, and nobody may see it again.
     package func undo() {
         defer { log.removeAll() }
         guard isLogging else { return }

@@ -170,7 +170,7 @@ final class ScriptRun: ScriptHost {
         reply.removeAll()
         reply.error(
             text: "ERR the script was stopped after writing \(effectByteLimit) bytes, "
-                + "and has no effect")
+                + "and is undone")
         interruption = .refused(Array(reply.bytes))
         return false
     }

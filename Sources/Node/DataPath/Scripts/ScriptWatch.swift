@@ -55,7 +55,7 @@ final class ScriptWatch: ScriptSupervisor {
         guard elapsed.wholeMilliseconds < limit else {
             isOverdue = true
             return .fail(
-                "ERR the script was stopped after \(limit) ms (script-time-limit), and has no effect"
+                "ERR the script was stopped at script-time-limit (\(limit) ms), and is undone"
             )
         }
         let script = slow ?? register(request.frame, isFunction: request.isFunction, since: start)

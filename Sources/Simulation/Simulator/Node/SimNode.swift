@@ -165,8 +165,12 @@ package final class SimProcess {
     var lastWait: UInt64 = 0
     /// `--max-memory`, in bytes.
     var memoryLimit: Int?
-    /// Set by a command that must wait for eviction.
+    /// Set by a command that must wait for eviction, and by a script that must wait.
     var isPostponed = false
+    /// Most runs have no scripts.
+    lazy var scriptRunner = ScriptRunner(published.serving, keyspace.partitions, seed: 0)
+    /// Set by a script that was stopped and cannot be undone.
+    var hasLostMemory = false
     /// The last node that got slots of this one, and how many slots have gone in all.
     var lastTarget: NodeID?
     var movedSlotCount = 0

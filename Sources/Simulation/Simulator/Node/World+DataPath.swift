@@ -102,6 +102,8 @@ extension World {
 
     /// For a lease, for a slot that changes hands, or for links that have too much to send.
     private func mustWait(_ request: DataRequest, _ gate: ServingGate) -> Bool {
+        // Outside of a transaction, the product's runner decides that.
+        if request.script?.isInTransaction == false { return false }
         let isKeyed = request.commands.contains { $0.count > 1 }
         return gate.mustWait && !request.readsCopies
             || gate.isPaused(
@@ -136,6 +138,10 @@ extension World {
         let store = process.replicator.store
         let offset = store.offset
         let slot = execute(request, at: node, process, into: &writer)
+        if process.hasLostMemory {
+            answer(request, .closed)
+            return restartAfterScript(node)
+        }
         if let call = request.openSlotCall, call.isPostponed {
             call.isPostponed = false
             return postpone(request, at: node)
@@ -264,15 +270,21 @@ extension World {
         _ request: DataRequest, at node: SimNode, _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
-        if let call = request.openSlotCall { return execute(call, at: node, process, into: &reply) }
+        if let call = request.openSlotCall {
+            return execute(call, of: request, at: node, process, into: &reply)
+        }
         let offset = process.replicator.store.offset
         let watch = continueWatch(of: request, at: node, process)
         let slot =
-            request.commands.count > 1
-            ? executeTransaction(
-                request.commands, in: watch?.session, at: node, process, into: &reply)
-            : withCommandFrame(request.commands[0]) { frame in
-                execute(frame, of: request, at: node, process, into: &reply)
+            if let script = request.script {
+                execute(script, of: request, at: node, process, into: &reply)
+            } else if request.commands.count > 1 {
+                executeTransaction(
+                    request.commands, in: watch?.session, at: node, process, into: &reply)
+            } else {
+                withCommandFrame(request.commands[0]) { frame in
+                    execute(frame, of: request, at: node, process, into: &reply)
+                }
             }
         if reply.bytes.first == UInt8(ascii: "-"), DataReply.isOutOfMemory(Array(reply.bytes)) {
             for checker in checkers {

@@ -16,6 +16,8 @@ final class DataRequest {
     var watch: ClientWatch?
     /// Set for the requests of an ``OpenSlotClient``.
     var openSlotCall: OpenSlotCall?
+    /// Set if the commands are sent as a script.
+    var script: SimScript?
     /// Of a blocking command, until it has its reply.
     var wait: SimWait?
     var redirects = 0
@@ -132,8 +134,10 @@ extension World {
             // A transaction is discarded when one of its commands is refused.
             let isRefused = words[0] == "-EXECABORT" && words.contains("NOREPLICAS")
             let isExpected = words.contains("feature") || words.suffix(3) == ["no", "such", "key"]
+            let isOfScript = words[0] == "-TRYAGAIN" || words.contains("stopped")
             guard
                 usual.contains(words[0]) || isRefused || isExpected
+                    || request.script != nil && isOfScript
                     || DataReply.isOutOfMemory(bytes)
             else {
                 return fail("E2", "a data command was answered with \(words)")

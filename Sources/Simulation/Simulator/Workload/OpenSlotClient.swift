@@ -15,6 +15,8 @@ final class OpenSlotCall {
     let commands: [[[UInt8]]]
     /// The opening in which the last node has answered `ASK`; nil if it has not.
     var askedIn: Revision?
+    /// Set if the commands are sent as a script.
+    var script: SimScript?
     var redirects = 0
     var isPostponed = false
 
@@ -56,7 +58,10 @@ final class OpenSlotClient: @unchecked Sendable {
             let place = base.random.below(Self.slotCount)
             let count = base.random.chance(150) ? 2 : 1
             let commands = (0..<count).map { _ in drawCommand(at: place) }
-            send(OpenSlotCall(by: self, place: place, commands), to: base.nodeOfKey[place])
+            let call = OpenSlotCall(by: self, place: place, commands)
+            call.script = SimScript(
+                for: commands, share: world.plan.workload.scriptShare, &base.random)
+            send(call, to: base.nodeOfKey[place])
         }
     }
 
@@ -77,7 +82,7 @@ final class OpenSlotClient: @unchecked Sendable {
     private func send(_ call: OpenSlotCall, to node: Int) {
         let request = DataRequest(
             client: base, operation: nil, key: call.place, commands: call.commands)
-        request.openSlotCall = call
+        (request.openSlotCall, request.script) = (call, call.script)
         world.schedule(
             .request(request, node: node), at: world.time + world.drawClientLatency(base))
     }
@@ -98,6 +103,7 @@ final class OpenSlotClient: @unchecked Sendable {
             if words[0] == "-MOVED" { base.nodeOfKey[call.place] = target }
             return send(call, to: target)
         }
+        if call.script != nil, words.contains("stopped") { return takeTurnLater() }
         guard isRedirect || ["-TRYAGAIN", "-CLUSTERDOWN", "-LOADING"].contains(words[0]) else {
             return world.fail("E2", "a command for an open slot was answered with \(words)")
         }
@@ -133,7 +139,8 @@ extension World {
     ///
     /// - Returns: The slot if the reply depends on keys.
     func execute(
-        _ call: OpenSlotCall, at node: SimNode, _ process: SimProcess, into reply: inout ReplyWriter
+        _ call: OpenSlotCall, of request: DataRequest, at node: SimNode, _ process: SimProcess,
+        into reply: inout ReplyWriter
     ) -> HashSlot? {
         let route = process.gate.openRoute(call.slot)
         // `ASKING` names no opening. No node can protect a client that is late by a whole opening,
@@ -142,12 +149,14 @@ extension World {
         let thread = OpenSlotThread(
             call: call, gate: process.gate, keyspace: process.keyspace,
             wallMilliseconds: node.clock.wallMilliseconds(at: time), isAsking: isAsking)
-        if call.commands.count > 1 {
+        if let script = call.script {
+            _ = run(script, of: request, isAsking: isAsking, at: node, process, into: &reply)
+        } else if call.commands.count > 1 {
             executeTransaction(on: thread, into: &reply)
         } else {
             executeCommand(on: thread, into: &reply)
         }
-        if call.isPostponed { return nil }
+        if call.isPostponed || process.isPostponed { return nil }
         let bytes = Array(reply.bytes)
         trace(.client, node, UInt64(bytes.count)) {
             let words =

@@ -23,6 +23,10 @@ package final class ClientWatch {
 extension World {
     func takeShardTurn(_ client: DataClient) {
         let request = client.finishWatch() ?? client.drawRequest(of: plan.workload)
+        if request.watch == nil {
+            request.script = SimScript(
+                for: request.commands, share: plan.workload.scriptShare, &client.random)
+        }
         let target =
             request.readsCopies ? client.random.below(nodes.count) : client.nodeOfKey[request.key]
         schedule(.request(request, node: target), at: time + drawClientLatency(client))

@@ -19,6 +19,8 @@ package struct Workload: Sendable {
     package var collectionShare = 0
     /// Blocking pops, and the writes that serve them.
     package var blockingShare = 0
+    /// Requests that are sent as a script. Some of these never end.
+    package var scriptShare = 0
     /// Each node has a memory limit that leaves up to so many bytes for keys from other shards.
     /// Clients write values that use it up. Nil: no limits.
     package var memoryByteLimit: Int?
