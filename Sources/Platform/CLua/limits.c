@@ -58,7 +58,13 @@ void ember_lua_set_memory_limit(ember_lua *sandbox, long memory_limit) {
 
 static void hook(lua_State *L, lua_Debug *event) {
     (void)event;
-    poll_host(sandbox_of(L));
+    ember_lua *sandbox = sandbox_of(L);
+    poll_host(sandbox);
+    // Lua 5.1 does not collect when an allocation fails, so garbage must go before that.
+    if (sandbox->used > sandbox->collection_threshold) {
+        lua_gc(L, LUA_GCCOLLECT, 0);
+        sandbox->collection_threshold = sandbox->used / 2 + sandbox->memory_limit / 2;
+    }
 }
 
 void arm_hook(ember_lua *sandbox, lua_State *thread) {

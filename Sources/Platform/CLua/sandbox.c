@@ -17,15 +17,14 @@ enum { ERROR_LIMIT = 1 << 20 };
 
 static int dispatch(lua_State *L) { return sandbox_of(L)->operation(L); }
 
-// Notes the line of the script that raised, or that called the C function that raised.
+// Notes the innermost line of Lua code.
 static void note_error_place(lua_State *L, ember_lua *sandbox) {
     lua_Debug frame;
-    if (!lua_getstack(L, 1, &frame)) return;
-    lua_getinfo(L, "Sl", &frame);
-    if (frame.what[0] == 'C') {
-        if (!lua_getstack(L, 2, &frame)) return;
+    int level = 1;
+    do {
+        if (!lua_getstack(L, level++, &frame)) return;
         lua_getinfo(L, "Sl", &frame);
-    }
+    } while (frame.what[0] == 'C');
     snprintf(
         sandbox->error_place, sizeof sandbox->error_place, "%.100s:%d", frame.source,
         frame.currentline);
@@ -79,6 +78,7 @@ static int perform(ember_lua *sandbox, lua_CFunction operation) {
     sandbox->status = EMBER_LUA_OK;
     sandbox->stop = NOT_STOPPED;
     sandbox->fuel = POLL_STEPS;
+    sandbox->collection_threshold = sandbox->used / 2 + sandbox->memory_limit / 2;
     sandbox->error_place[0] = 0;
     arm_hook(sandbox, sandbox->main);
     lua_pushvalue(sandbox->main, DISPATCHER);

@@ -75,7 +75,10 @@ struct ember_lua {
 
     size_t memory_limit;
     size_t used;
+    // The memory after the last collection between two operations.
     size_t used_after_collection;
+    // The hook collects all garbage above this.
+    size_t collection_threshold;
     size_t used_by_large_blocks;
     // It is false wherever Lua could not handle a refused allocation.
     bool enforces_limit;
