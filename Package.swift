@@ -156,6 +156,9 @@ let data: [Target] = [
 
     Layer.data.tests("RESPCodecTests", ["RESPCodec"]),
     Layer.data.tests(
+        "LuaSandboxTests", ["EmberCluster", "RESPCodec", "LuaSandbox", "RedisTools"],
+        exclude: ["scripts.txt"]),
+    Layer.data.tests(
         "KeyspaceTests",
         ["EmberCluster", "RESPCodec", "Keyspace", "RedisTools", "CommandGrammar", "RDBSpecimens"]),
     // A value in each encoding of RDB files.
@@ -347,7 +350,7 @@ let checks: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "RESPCodec", "WireCodec",
             "DurableLog", "ClusterEngine", "Simulator", "BusSecurity", "HostSystem", "JSONCoding",
             "KeyImport", "Keyspace", "ShardReplication", "SlotMigration", "WireSpecimens",
-            "RDBSpecimens",
+            "RDBSpecimens", "LuaSandbox",
         ], path: "Tests/Fuzzing", swiftSettings: strict),
     .testTarget(
         name: "FuzzingTests",

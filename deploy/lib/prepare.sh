@@ -157,6 +157,8 @@ ensure_build_packages() {
         pc:gnutls=libgnutls28-dev \
         pc:libcurl=libcurl4-gnutls-dev \
         pc:libisal=libisal-dev \
+        pc:lua5.1=liblua5.1-0-dev \
+        pc:lua5.1-bitop=lua-bitop-dev \
         /usr/include/mimalloc.h=libmimalloc-dev
 }
 
