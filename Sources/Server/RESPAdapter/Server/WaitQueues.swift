@@ -1,3 +1,4 @@
+import Keyspace
 import ClusterEngine
 import DataPath
 import EmberCluster
