@@ -120,7 +120,7 @@ struct KeyWriter {
             case .confirmation(let replicaCount):
                 // Only a primary with a lease answers both requests without an error.
                 bytes += request("WAIT", "\(replicaCount)", "500") + request("DBSIZE")
-            case .piece: preconditionFailure("a piece is made when it is sent")
+            case .piece, .unmark: preconditionFailure("a piece is made when it is sent")
             }
             asked.append(next)
             _ = unsent.popFirst()
