@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import Keyspace
 import RedisTools
@@ -144,6 +145,13 @@ import Testing
             bomb += bomb.withUnsafeBytes { withUnsafeBytes(of: CRC64(of: $0).value, Array.init) }
             #expect(try await restore(bomb, "APPEND", at: client).hasPrefix("-ERR"))
             #expect(cluster.index == start)
+        }
+    }
+
+    @Test func `a node whose scripts are off compiles no library`() async throws {
+        try await run { cluster, client in
+            cluster.nodes[0].control.published.serving.scripts.settings.isEnabled = false
+            try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "turned off")
         }
     }
 

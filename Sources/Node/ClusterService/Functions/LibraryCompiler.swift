@@ -1,3 +1,4 @@
+import DataPath
 import EmberCluster
 import LuaSandbox
 
@@ -34,10 +35,13 @@ actor LibraryCompiler {
         }
     }
 
-    /// - Parameter control: Has the clock.
+    /// - Parameter control: Has the clock, and knows whether this node may run Lua.
     func compile(
         _ source: [UInt8], by control: any ControlPlane
     ) throws(ClusterError) -> FunctionLibrary {
+        guard control.published.serving.scripts.isEnabled else {
+            throw .unsupported(String(ScriptRegistry.disabledError.trimmingPrefix("ERR ")))
+        }
         let lua = LuaState(memoryLimit: Self.memoryLimit)
         let library = try Self.withSource(source) { bytes throws(ScriptError) in
             try lua.loadLibrary(bytes, supervisor: Timeout(by: control))
