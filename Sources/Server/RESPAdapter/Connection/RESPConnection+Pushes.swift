@@ -71,12 +71,14 @@ extension RESPConnection {
         state.pointee.unreadPushes = UnreadPushes(byteCount: unread)
         guard unread > 0 else { return }
         let limits = server.pushLimits
-        let isCrowding =
-            unread > server.settings.outputPauseBytes
-            && server.unreadBytes.load(ordering: .relaxed) > server.settings.totalHeldInputLimit
-        guard limits.admits(unread), !isCrowding || isProtected else {
+        let isBehind = unread > server.settings.outputPauseBytes
+        let total = isBehind ? server.unreadBytes.load(ordering: .relaxed) : 0
+        let totalLimit = server.settings.totalHeldInputLimit
+        guard limits.admits(unread), total <= totalLimit || isProtected else {
             return cutOffReader(unread: unread)
         }
+        // Publishers wait only for clients that are reading.
+        if total > totalLimit / 4, unread < before.byteCount { limits.noteCongestion() }
         let soft = limits.softBytes.load(ordering: .relaxed)
         guard soft > 0, unread >= soft else { return }
         let now = NodeClock.now()
