@@ -264,7 +264,7 @@ let server: [Target] = [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "WireCodec", "ClusterEngine",
             "ClusterService", "DataPath", "Keyspace", "RESPCodec", "RESPAdapter", "RedisTools",
             nioCore, nioPosix, logging, "TransportSecurity", "TestCertificates",
-            "NodeDriver", "AccessControl", "SecretHashing",
+            "NodeDriver", "AccessControl", "SecretHashing", "LuaSandbox",
         ]),
     Layer.server.tests(
         "NodeRuntimeTests",

@@ -43,8 +43,27 @@ struct RandomWriter {
                 return next()
             }
             _ = store.unit(.allSlots, requests)
+        case 9, 10, 11, 12: runScript(in: Self.slots[index], on: store)
         default: send(next(), to: store)
         }
+    }
+
+    /// Most of these scripts are undone. No copy and no replica may show a trace of them.
+    private mutating func runScript(in slot: HashSlot, on store: borrowing StoreHarness) {
+        let unit = ScriptUnit(store.keyspace.partitions)
+        let now = store.now
+        var reply = ReplyWriter(capacity: 256)
+        unit.hold(below(4) == 0 ? .allSlots : .slot(slot))
+        unit.saveLargeValues()
+        for request in (0...below(6)).map({ _ in next() })
+        where Self.routing(request) == .slot(slot) {
+            withCommandFrame(request) { frame in
+                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
+                unit.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
+            }
+        }
+        below(4) == 0 ? unit.commit() : unit.undo()
+        unit.release()
     }
 
     private mutating func send(_ request: Request, to store: borrowing StoreHarness) {

@@ -11,9 +11,8 @@ package import RESPCodec
 ///
 /// Owner: that thread.
 package final class ScriptRunner {
-    /// A script whose effects and messages have more bytes is stopped and undone. They are in
-    /// memory several times, and a replica applies them under one hold.
-    package var effectByteLimit = 256 << 20
+    /// A script whose effects and messages have more bytes is stopped and undone.
+    package var effectByteLimit = Int.max
 
     let unit: ScriptUnit
     let watch: ScriptWatch

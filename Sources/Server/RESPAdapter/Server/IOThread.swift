@@ -117,6 +117,7 @@ final class IOThread: @unchecked Sendable {
         pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)
         scripts = ScriptRunner(
             server.serving, server.keyspace.partitions, seed: .random(in: 0...UInt64.max))
+        scripts.effectByteLimit = server.settings.scriptEffectByteLimit
         busy = BusyResponder(server)
         let held = HeldOutput(server, on: eventLoop, executor: executor, state: state)
         self.held = held

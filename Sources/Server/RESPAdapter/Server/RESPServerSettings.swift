@@ -77,6 +77,9 @@ package struct RESPServerSettings: Sendable {
     /// command two system calls.
     package var measuresPartitionHolds = false
     package var scripts = ScriptSettings()
+    /// A script whose effects and messages have more bytes is stopped and undone. Lower: scripts
+    /// that fill a store must be split. Higher: more memory, and longer holds on replicas.
+    package var scriptEffectByteLimit = 256 << 20
     /// Ends the process as a crash does, and starts it again. It follows a script that was stopped
     /// and cannot be undone.
     package var restart: @Sendable () -> Void = { fatalError("a stopped script cannot be undone") }

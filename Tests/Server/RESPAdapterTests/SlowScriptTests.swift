@@ -1,0 +1,198 @@
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Keyspace
+import LuaSandbox
+import RESPAdapter
+import Synchronization
+import TestCertificates
+import Testing
+import TransportSecurity
+
+@testable import DataPath
+
+/// Scripts that do not end, or that are too many or too large.
+@Suite struct SlowScriptTests {
+    private let ok = "+OK\r\n"
+    private let loop = "while true do pcall(function() while true do end end) end"
+    private let stopped = "-ERR the script was stopped"
+
+    /// Starts a script, and returns when it keeps the node busy.
+    private func start(_ words: [String], by client: RESPClient, at node: TestNode) async throws {
+        try await client.send(words: words)
+        let scripts = node.control.published.serving.scripts
+        let end = ContinuousClock.now.advanced(by: .seconds(60))
+        while scripts.slow.busy(at: node.control.now(), scripts.settings) == nil {
+            try #require(ContinuousClock.now < end, "the script does not begin")
+            await Task.yield()
+        }
+    }
+
+    /// The time limit stays far away until a test lowers it.
+    private func soonBusy(_ settings: inout RESPServerSettings) {
+        (settings.scripts.busyMilliseconds, settings.scripts.limitMilliseconds) = (2, 120_000)
+    }
+
+    /// Another thread may answer once more before it learns of the script.
+    private func expectBusy(_ client: RESPClient, _ words: String...) async throws {
+        for _ in 0..<10_000 {
+            try await client.send(words: words)
+            if try await client.reply().hasPrefix("-BUSY") { return }
+        }
+        Issue.record("\(words) is still executed")
+    }
+
+    @Test(arguments: [1, 3])
+    func `clients of every thread get BUSY, and a new one kills the script`(
+        threads: Int
+    ) async throws {
+        try await withNode(configure: {
+            soonBusy(&$0)
+            $0.threads = threads
+        }) { node, client in
+            var others: [RESPClient] = []
+            for _ in 0..<4 { try await others.append(node.client()) }
+            for other in others { try await other.expect("MULTI", is: ok) }
+            for other in others { try await other.expect("DISCARD", is: ok) }
+            try await start(["EVAL", loop, "1", "k"], by: client, at: node)
+            for other in others { try await expectBusy(other, "PING") }
+            try await others[0].expect("GET", "k", begins: "-BUSY")
+            try await others[0].expect("MULTI", is: ok)
+            try await others[0].expect("INCR", "k", begins: "-BUSY")
+            try await others[0].expect("EXEC", begins: "-EXECABORT")
+            try await others[1].expect("FUNCTION", "KILL", shows: "only call SCRIPT KILL")
+            // It would wait for the partition, so it waits for the end of the script.
+            try await others[2].send("WATCH k\r\nGET k\r\n")
+            let late = try await node.client()
+            try await late.expect("HELLO", "3", begins: "%")
+            try await late.expect("SCRIPT", "KILL", is: ok)
+            #expect(try await client.reply().hasPrefix("-ERR Script killed by user"))
+            try await others[2].expectReply(is: ok)
+            try await others[2].expectReply(is: "$-1\r\n")
+            for other in others + [late] { try await other.expect("PING", is: "+PONG\r\n") }
+        }
+    }
+
+    @Test func `a thread that waits for the script's partition answers its other clients`()
+        async throws
+    {
+        try await withNode(configure: {
+            soonBusy(&$0)
+            $0.threads = 2
+        }) { node, _ in
+            // The connections go to the two threads in turn.
+            var clients: [RESPClient] = []
+            for _ in 0..<3 { try await clients.append(node.client()) }
+            for client in clients { try await client.expect("PING", is: "+PONG\r\n") }
+            let slow = node.control.published.serving.scripts.slow
+            let script = SlowScript(
+                isFunction: false, command: [], startedAt: .zero, hasWritten: false)
+            let index = node.keyspace.layout.partition(of: keySlot("k"))
+            _ = node.keyspace.partitions.lock(index)
+            try await clients[0].send(words: ["GET", "k"])
+            slow.add(script)
+            try await expectBusy(clients[2], "PING")
+            slow.remove(script)
+            node.keyspace.partitions.unlock(index)
+            #expect(try await ["$-1", "-BU"].contains(clients[0].reply().prefix(3)))
+        }
+    }
+
+    @Test func `a new client kills a script over TLS`() async throws {
+        let authority = try CertificateAuthority()
+        let server = try TLSContext(TLSSettings(showing: authority.issue("node")))
+        let trust = try TLSContext(TLSSettings(showing: nil, trusting: authority.file))
+        try await withNode(configure: {
+            soonBusy(&$0)
+            $0.tls = TLSListening(server, separatePort: 0)
+        }) { node, client in
+            try await start(["EVAL", loop, "0"], by: client, at: node)
+            let late = try await RESPClient.connect(port: node.server.tlsPort ?? 0) {
+                try $0.addHandler(TLSHandler(connectingTo: ["127.0.0.1"], trust))
+            }
+            try await late.expect("PING", begins: "-BUSY")
+            try await late.expect("SCRIPT", "KILL", is: ok)
+            #expect(try await client.reply().hasPrefix("-ERR Script killed by user"))
+        }
+    }
+
+    @Test func `a script that has written is undone at its time limit`() async throws {
+        try await withNode(configure: soonBusy) { node, client in
+            let (other, subscriber) = try await (node.client(), node.client())
+            try await other.expect("SET", "k", "old", "EX", "1000", is: ok)
+            try await other.expect("CONFIG", "SET", "notify-keyspace-events", "KA", is: ok)
+            _ = try await subscriber.ask("PSUBSCRIBE", "*")
+            let writes = """
+                redis.call('SET', 'k', 'new') redis.call('RPUSH', '{k}list', 1)
+                redis.call('PUBLISH', 'c', 'never')
+                """
+            try await start(["EVAL", writes + loop, "0"], by: client, at: node)
+            try await other.expect("SCRIPT", "KILL", begins: "-UNKILLABLE")
+            // The script answers the watchdog in place of the threads.
+            let scripts = node.control.published.serving.scripts
+            await withCheckedContinuation { continuation in
+                _ = scripts.slow.sharing({ continuation.resume() }, of: .data)
+            }
+            scripts.settings.limitMilliseconds = 1
+            #expect(try await client.reply().hasPrefix(stopped))
+            try await other.expect("GET", "k", is: "$3\r\nold\r\n")
+            try await other.expect("PERSIST", "k", is: ":1\r\n")
+            try await other.expect("DBSIZE", is: ":1\r\n")
+            #expect(try await subscriber.reply().contains("persist"))
+        }
+    }
+
+    @Test func `a stopped script leaves the rest of its transaction`() async throws {
+        try await withNode(configure: { $0.scripts.limitMilliseconds = 10 }) { _, client in
+            let requests = [
+                ["MULTI"], ["INCR", "k"], ["EVAL", "redis.call('INCR', 'k') " + loop, "0"],
+                ["INCR", "k"], ["EVAL", loop, "0"],
+            ]
+            for words in requests {
+                try await client.send(words: words)
+                _ = try await client.reply()
+            }
+            let lines = try await client.ask("EXEC").split(separator: "\r\n")
+            #expect(
+                lines.map { $0.prefix(12) } == ["*4", ":1", "-ERR the scr", ":2", "-ERR an earl"])
+            try await client.expect("EVAL", "return 1", "0", is: ":1\r\n")
+        }
+    }
+
+    @Test func `too many effects stop a script, and a node that cannot undo it restarts`()
+        async throws
+    {
+        let restarts = Counter()
+        try await withNode(configure: {
+            $0.scriptEffectByteLimit = 1_000
+            $0.restart = { restarts.value.add(1, ordering: .relaxed) }
+        }) { _, client in
+            let script = "while true do redis.pcall('APPEND', KEYS[1], 'x') end"
+            try await client.expect("EVAL", script, "1", "new", begins: stopped)
+            try await client.expect("EXISTS", "new", is: ":0\r\n")
+            #expect(restarts.count == 0)
+            try await client.expect("SETRANGE", "large", "99999", "x", is: ":100000\r\n")
+            try await client.expect("EVAL", script, "1", "large", begins: stopped)
+            #expect(restarts.count == 1)
+        }
+    }
+
+    @Test func `a full cache drops the scripts of EVAL first`() {
+        let cache = ScriptCache(byteLimit: 10_000)
+        let digests = (0..<100).map { number in
+            let source = Array("return \(number)".utf8)
+            let digest = source.withUnsafeBytes { ScriptDigest(of: $0) }
+            cache.insert(.init(source: source, flags: nil), as: digest, isLoaded: number < 10)
+            return digest
+        }
+        #expect(cache.usage.byteCount <= 10_000 && cache.generation > 1)
+        #expect((digests.prefix(10) + digests.suffix(1)).allSatisfy { cache[$0] != nil })
+        #expect(cache[digests[10]] == nil)
+    }
+}
+
+private final class Counter: Sendable {
+    let value = Atomic<Int>(0)
+
+    var count: Int { value.load(ordering: .relaxed) }
+}
