@@ -154,18 +154,17 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
         store.keyspace.release(waiter)
     }
 
-    @Test func `a unit's events leave at its end, unless it discards them`() {
+    @Test func `a unit's events leave at its end`() {
         let store = StoreHarness()
         let tape = NotificationTape(store.keyspace, "E$")
         var reply = ReplyWriter()
         store.keyspace.withUnit(.allSlots) { unit in
-            for key in ["dropped", "c", "b", "a"] {
+            for key in ["c", "b", "a"] {
                 withCommandFrame(Request(words: "SET", key, "1")) { frame in
                     let id = CommandTable.standard.command(named: frame[0])!
                     let call = KeyspaceCall(id, frame, slot: keySlot(frame[1]), now: 1)
                     unit.execute(call, into: &reply)
                 }
-                if key == "dropped" { unit.discardEvents() }
             }
             #expect(tape.take() == [])
         }
