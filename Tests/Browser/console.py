@@ -288,6 +288,25 @@ def check_cut_over(page, cluster):
     page.see("succeeded", ".title")
 
 
+def check_deletion_by_pattern(page, cluster):
+    cluster.write(["doomed:1", "doomed:2", "doomed:" + ATTACK])
+    page.open("/keys")
+    page.click("Delete keys")
+    page.type("dialog [name=pattern]", "*")
+    page.see("nothing but wildcards", "dialog")
+    page.type("dialog [name=pattern]", "doomed:*")
+    page.see("Found 3 keys", "dialog")
+    page.see(ATTACK, "dialog")
+    emberctl = page.run("$('dialog pre').textContent")
+    assert page.shell(f"{emberctl} --dry-run -o json")["matches"]["keys_matched"] == 3, emberctl
+    page.screenshot("dialog-delete-keys")
+    page.click("Delete keys", "dialog")
+    page.see("succeeded", ".title")
+    page.see("doomed:1")
+    page.screenshot("key-operation")
+    assert cluster.api("/v1/key_operations")["operations"][0]["key_operation"]["keys_changed"] == 3
+
+
 def check_handovers(page, cluster):
     shard = cluster.shards()[1]
     page.open(f"/shards/{shard['id']}")
