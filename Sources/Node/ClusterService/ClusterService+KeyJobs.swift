@@ -24,7 +24,7 @@ extension ClusterService {
             let slots = state.slots.slots(of: shard.id)
             return slots.isEmpty ? nil : .visitKeys(slots.ranges, at: shard.id)
         }
-        plan.warnings = view.obstacles(toKeysIn: .all).map { .waits("\($0.reason)") }
+        plan.warnings = view.obstacles(of: order, in: .all).map { .waits("\($0.reason)") }
         guard case .primaries(.preview(let found)) = try await control.call(.query(.preview(order)))
         else { throw .internal("the primaries have answered another question") }
         plan.matches = ChangePlan.Matches(found, slotCount: state.slots.assignedCount)

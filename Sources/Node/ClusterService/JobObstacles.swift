@@ -6,8 +6,8 @@ extension ClusterView {
     /// The reasons why a job does not go on. Shards that cannot take part in its moves come first,
     /// because they cause the rest. Then come the obstacles of the job's record.
     package func obstacles(of job: Job) -> [JobObstacle] {
-        if case .keyJob = job.kind, !job.status.isEnded {
-            return obstacles(toKeysIn: state.remainingSlots(ofKeyJob: job.id))
+        if case .keyJob(let order) = job.kind, !job.status.isEnded {
+            return obstacles(of: order, in: state.remainingSlots(ofKeyJob: job.id))
         }
         guard case .migration(let plan) = job.kind, !job.status.isEnded else {
             return job.obstacles
@@ -29,10 +29,12 @@ extension ClusterView {
             .compactMap { state.shards[$0].flatMap { obstacle(in: $0, to: "migration") } }
     }
 
-    /// A key job waits for shards without a working primary, and for open slots.
-    func obstacles(toKeysIn slots: SlotSet) -> [JobObstacle] {
+    /// A key job waits for shards without a working primary or a required replica, and for open
+    /// slots.
+    func obstacles(of order: KeyJobOrder, in slots: SlotSet) -> [JobObstacle] {
         let shards = state.shards.compactMap { shard -> JobObstacle? in
-            guard let found = obstacle(in: shard, to: "operation") else { return nil }
+            let writes = order.changesKeys ? missingReplica(in: shard) : nil
+            guard let found = obstacle(in: shard, to: "operation") ?? writes else { return nil }
             return state.slots.slots(of: shard.id).intersection(slots).isEmpty ? nil : found
         }
         let open = state.openSlots.filter { slots.contains($0.slot) }.map { open in
@@ -65,6 +67,15 @@ extension ClusterView {
                     "migration \(job) goes first and waits for its cut-over; cut it over, pause "
                         + "it, or give this one a higher priority"))
         }
+    }
+
+    private func missingReplica(in shard: Shard) -> JobObstacle? {
+        guard state.settings.requiresReplicas, !shard.hasOtherInSync else { return nil }
+        let blocker = Blocker(
+            code: .noCandidate, subject: "shard:\(shard.id)",
+            message: "shard \(shard.id.short) has no replica in sync, so it refuses writes")
+        return JobObstacle(
+            address: state.nodes[shard.primary]?.address.resp ?? "", reason: .blocked([blocker]))
     }
 
     private func obstacle(in shard: Shard, to work: String) -> JobObstacle? {
