@@ -1,3 +1,4 @@
+import ClusterService
 import ClusterEngine
 import DataPath
 import EmberCluster
