@@ -1,3 +1,4 @@
+import NIOCore
 import ClusterEngine
 import ClusterService
 import EmberCluster
