@@ -182,9 +182,10 @@ import Testing
         try await withNode(fixture) { node, client in
             try await client.expect("MSET", "bar", "1", "{bar}here", "1", is: ok)
             try await client.expect("SETRANGE", "{bar}large", "99999", "x", is: ":100000\r\n")
+            var fixture = fixture
+            fixture.revision += 1
             var state = fixture.state
             var random = SplitMix64(seed: 1)
-            state.revision += 1
             state.openSlots[slot] = OpenSlot(
                 slot, opening: 41, job: JobID(at: 0, using: &random),
                 from: ShardID(ofFirstPrimary: ClusterFixture.first),
