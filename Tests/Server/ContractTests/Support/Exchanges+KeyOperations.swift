@@ -1,3 +1,5 @@
+import ClusterEngine
+import ClusterService
 import EmberCluster
 
 extension Exchanges {
