@@ -18,6 +18,8 @@ typedef struct {
     const char *next;
     bool is_big_endian;
     size_t alignment;
+    // In Redis, only `struct.size` does that.
+    bool skips_unknown_letters;
     // The current field.
     char kind;
     size_t size;
@@ -47,7 +49,7 @@ static void read_option(format *f) {
         if (__builtin_popcountl(f->alignment) != 1) {
             luaL_error(f->L, "alignment %d is not a power of 2", (int)f->alignment);
         }
-    } else if (f->kind != ' ') {
+    } else if (f->kind != ' ' && !(f->skips_unknown_letters && isalnum((uint8_t)f->kind))) {
         luaL_argerror(f->L, 1, lua_pushfstring(f->L, "invalid format option '%c'", f->kind));
     }
 }
@@ -164,6 +166,7 @@ static int unpack(lua_State *L) {
 
 static int size(lua_State *L) {
     format f = start_format(L);
+    f.skips_unknown_letters = true;
     size_t total = 0;
     while (next_field(&f)) {
         luaL_argcheck(L, f.kind != 's', 1, "option 's' has no fixed size");

@@ -4,9 +4,9 @@ import Testing
 
 /// Hostile scripts. Without its guard, each of them would hang, crash or change the process.
 @Suite struct AttackTests {
-    /// It has 31 entries and a length of 2^28.
+    /// It has 30 entries. Lua finds a length by doubling an index, and so gets 167 million.
     private static let longTable =
-        "{1, 1, 1, 1, " + (3...28).map { "[\(1 << $0)] = 1" }.joined(separator: ", ") + ", [5] = 1}"
+        "{1, 1, 1, 1, " + (0...25).map { "[\(5 << $0)] = 1" }.joined(separator: ", ") + "}"
 
     @Test(arguments: [
         "while true do end",
@@ -25,8 +25,8 @@ import Testing
         "string.gsub(('a'):rep(1e5), '(b?)', ('%1'):rep(1e5))",
         "table.insert({}, -2 ^ 31, 1)",
         "table.remove(\(longTable), 1)",
-        "table.foreachi(\(longTable), rawequal)",
-        "table.sort(\(longTable), rawequal)",
+        "table.foreachi(\(longTable), redis.debug)",
+        "table.sort(\(longTable), redis.debug)",
         "table.sort(cjson.decode('[' .. ('1,'):rep(2e4) .. '1]'))",
         "local t = {} t[1], t[2] = t, t return t",
         "local t = {} t.map = {[t] = t} return t",
@@ -190,7 +190,7 @@ import Testing
         ("CVE-2020-14147", "struct.unpack('c99999999999', '')", "integral size overflow"),
         ("CVE-2020-14147", #"struct.unpack('bc0', '\255a')"#, "data string too short"),
         ("CVE-2022-0543", "package.loadlib('libc.so.6', 'system')", "variable 'package'"),
-        ("CVE-2022-24834", #"cjson.encode(('\0'):rep(2e7))"#, "memory limit"),
+        ("CVE-2022-24834", #"cjson.encode(('\0'):rep(1e6))"#, "memory limit"),
         ("CVE-2022-24834", #"cmsgpack.unpack('\219\255\255\255\255a')"#, "Missing bytes"),
         ("CVE-2024-31449", "return bit.tohex(65535, -2 ^ 31)", "0000FFFF"),
         ("CVE-2024-31449", "return bit.tohex(65535, 2 ^ 31)", "0000FFFF"),
@@ -216,7 +216,7 @@ import Testing
         ),
     ])
     func `the published faults of Redis do no harm`(name: String, script: String, reply: String) {
-        let host = TestHost(memoryLimit: 48 << 20)
+        let host = TestHost(memoryLimit: name == "CVE-2025-46819" ? 48 << 20 : 4 << 20)
         #expect(host.eval(script).contains(reply), "\(name)")
         #expect(host.eval("return 1") == ":1")
     }
