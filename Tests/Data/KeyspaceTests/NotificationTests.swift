@@ -76,6 +76,8 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
         let name = request.name
         // Commands without keys find expired keys in the order of a hash table.
         if ["keys", "scan", "randomkey"].contains(name) { return [] }
+        // Redis 7.0 measures a key that has expired, and does not remove it.
+        if name == "memory" { return [] }
         // Redis 7.0 has no expiry of fields.
         let newer = ["hexpire", "hpe", "httl", "hpttl", "hgetdel", "hgetex", "hsetex"]
         if newer.contains(where: { name.hasPrefix($0) }) { return [] }
@@ -114,8 +116,20 @@ private final class NotificationTape: KeyEventSink, @unchecked Sendable {
     }
 
     private static func agree(_ ours: [String], _ theirs: [String], _ request: Request) -> Bool {
-        // Redis looks up each key of `XREAD` twice.
-        request.name == "xread" ? Set(ours) == Set(theirs) : ours == theirs
+        switch request.name {
+        // Redis looks up each key twice.
+        case "xread": Set(ours) == Set(theirs)
+        // Redis looks up the key before it refuses wrong arguments.
+        case "xautoclaim": ours == theirs || ours.isEmpty && theirs.allSatisfy(isOfLookup)
+        // Redis replaces a key that has expired without the event for that.
+        case "restore", "restore-asking":
+            ours.filter { !isOfLookup($0) } == theirs.filter { !isOfLookup($0) }
+        default: ours == theirs
+        }
+    }
+
+    private static func isOfLookup(_ event: String) -> Bool {
+        event.hasPrefix("keymiss ") || event.hasPrefix("expired ")
     }
 
     // MARK: Beyond Redis 7.0, and beyond one command

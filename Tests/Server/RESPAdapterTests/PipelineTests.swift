@@ -229,7 +229,7 @@ private final class Gate: Sendable {
             configure: {
                 $0.outputPauseBytes = 64 << 10
                 $0.heldInputLimit = 4 << 20
-                $0.totalHeldInputLimit = 1 << 20
+                $0.totalHeldInputLimit = 4 << 20
                 $0.stallLimit = .milliseconds(40)
             }
         ) { node, client in
@@ -237,11 +237,11 @@ private final class Gate: Sendable {
             let kept = try await node.client()
             try await kept.expectInline("CLIENT NO-EVICT ON", is: "+OK\r\n")
             try await kept.stopReading()
-            kept.pour(Self.unreadRequests(kept, bytes: 2 << 20))
-            try await wait(client) { $0 >= 1 << 20 }
+            kept.pour(Self.unreadRequests(kept, bytes: 3 << 20))
+            try await wait(client) { $0 > 2 << 20 }
             // This client stalls later, so it would be the second to go.
             let other = try await node.client(reads: false)
-            other.pour(Self.unreadRequests(other, bytes: 2 << 20))
+            other.pour(Self.unreadRequests(other, bytes: 3 << 20))
             try await client.wait { node.server.totals.connectionsReceived == 3 }
             try await client.wait { node.server.connections < 3 }
             try await client.expectInline("CLIENT LIST", shows: "flags=e ")

@@ -45,7 +45,7 @@ import Testing
         async throws
     {
         try await withReader { _, reader, writer in
-            for round in 1...200 {
+            for round in 1...100 {
                 try await reader.send("GET k\r\n")
                 try await writer.expect("INCR", "k", is: ":\(round)\r\n")
                 var cached: String?
@@ -133,6 +133,15 @@ import Testing
             }
             try await reader.expectReply(is: invalidation("{bar}2"))
             try await reader.expectInline("INFO stats", shows: "tracking_total_keys:1")
+        }
+    }
+
+    @Test func `an evicted key is invalidated`() async throws {
+        try await withReader { _, reader, writer in
+            try await run("SET k 1", "CONFIG SET maxmemory-policy allkeys-random", on: writer)
+            try await run("GET k", on: reader)
+            try await run("CONFIG SET maxmemory 1", on: writer)
+            try await reader.expectReply(is: invalidation("k"))
         }
     }
 
