@@ -69,6 +69,7 @@ extension RealProcesses {
             try await withShard(replicaCount: 1) { nodes in
                 #expect(try await nodes[0].client.redis("SET", "a", "1") == "OK")
                 #expect(try await nodes[0].client.redis("WAIT", "1", "30000") != "0")
+                #expect(try await nodes[0].client.redis("WAITAOF", "1", "1", "30000") == "1\n1")
                 for (primary, replica) in [(0, 1), (1, 0), (0, 1)] {
                     try await eventually(
                         "the link of node \(replica) is up",

@@ -117,6 +117,17 @@ import Testing
         }
     }
 
+    @Test func `WAITAOF checks its arguments, and a node without a disk cannot flush`() async throws
+    {
+        try await withNode { _, client in
+            try await client.expectInline("WAITAOF 2 0 0", shows: "must between 0 and 1")
+            try await client.expectInline("WAITAOF 0 -1 0", shows: "must be positive")
+            try await client.expectInline("WAITAOF 0 0 -1", shows: "timeout is negative")
+            try await client.expectInline("WAITAOF 1 0 0", shows: "appendonly is disabled")
+            try await client.expectInline("WAITAOF 0 0 0", is: "*2\r\n:0\r\n:0\r\n")
+        }
+    }
+
     @Test func `keys whose time has come go away unasked`() async throws {
         try await withNode { node, client in
             try await client.expect("SET", "k", "v", "PX", "1", is: "+OK\r\n")
