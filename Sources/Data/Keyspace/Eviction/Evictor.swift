@@ -57,7 +57,6 @@ struct Evictor: Sendable {
     ) -> Bool {
         let settings = keyspace.eviction
         if settings.policy != policy { self = Evictor(policy: settings.policy) }
-        let samples = policy.isRandom ? 1 : min(settings.samples, Self.sampleLimit)
         var hasCounted = false
         var excess = 0
         budget = Self.stepBudget
@@ -69,7 +68,7 @@ struct Evictor: Sendable {
                 hasCounted = true
             }
             guard !census.isEmpty else { return false }
-            sample(max(samples, Self.poolSize - pool.count), of: keyspace, in: scope)
+            sample(sampleCount(settings), of: keyspace, in: scope)
             guard let freed = evictBest(of: keyspace, in: scope) else {
                 // The census may name only slots that have lost their keys since.
                 if !hasCounted { census.invalidate() }
@@ -81,6 +80,13 @@ struct Evictor: Sendable {
             budget -= 1 + min(freed, 256 << 10) >> 12
         }
         return true
+    }
+
+    private func sampleCount(_ settings: EvictionSettings) -> Int {
+        // A random policy evicts every key that it samples. Otherwise those of full buckets would
+        // have a smaller chance.
+        if policy.isRandom { return pool.isEmpty ? Self.poolSize / 2 : 0 }
+        return max(min(settings.samples, Self.sampleLimit), Self.poolSize - pool.count)
     }
 
     private mutating func sample(
