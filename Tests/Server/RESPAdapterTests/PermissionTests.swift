@@ -61,7 +61,7 @@ import Testing
         try await SecuredCluster.run { cluster, admin in
             try await admin.setUser("u", "~app:* +@all role=admin")
             let user = try await cluster.client(of: "u")
-            for (spec, words) in Self.requests where !spec.keys.isEmpty {
+            for (spec, words) in Self.requests where spec.namesKeys {
                 #expect(try await reply(to: words, on: user) == noKey, "\(spec.fullName)")
             }
             try await user.expectInline("MSET app:{a} 1 {a} 2", is: noKey)
