@@ -320,7 +320,12 @@ extension EmbeddedKeyspace {
 
     private var arrivalLimit: Int? {
         if Mutant.arrivalsIgnoreMemory.isPlanted { return nil }
-        return memoryLimit.map { $0 - $0 / 10 }
+        guard let limit = memoryLimit else { return nil }
+        // The tables of an empty store are much of a small cache, and it can evict none of them.
+        let fixed = partitions.withPartition(0) {
+            $0.clock.eviction.policy.evicts ? $0.contents.tablesByteCount : 0
+        }
+        return limit - max(0, limit - fixed * layout.partitionCount) / 10
     }
 }
 
