@@ -56,7 +56,7 @@ import Testing
             ["COMMAND", "GETKEYSANDFLAGS", "BITFIELD", "a", "SET", "u8", "0", "1"],
         ]
         requests += calls.map { ["EVAL", "return redis.call(\($0))", "0"] }
-        let redis = try RedisServer()
+        let redis = try RedisServer(isCluster: false)
         _ = try redis.replies(to: [["HELLO", version].map { Array($0.utf8) }])
         try await withNode { _, client in
             _ = try await client.ask("HELLO", version)

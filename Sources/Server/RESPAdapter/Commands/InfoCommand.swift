@@ -29,8 +29,10 @@ private enum InfoSection: String, CaseIterable {
     /// Whether `INFO` without arguments has the section.
     var isDefault: Bool { self != .commandstats && self != .latencystats }
 
-    /// Whether the section locks the partitions of the store.
-    var readsKeys: Bool { [.memory, .persistence, .stats, .keyspace].contains(self) }
+    /// Whether the section may lock the partitions of the store.
+    var readsKeys: Bool {
+        ![.server, .tls, .clients, .replication, .cpu, .modules, .cluster].contains(self)
+    }
 }
 
 struct InfoCommand {
