@@ -13,6 +13,8 @@ final class FunctionChecker: Checker {
 
     /// For each cluster, the libraries after each entry that has changed them, ascending.
     private var histories: [ClusterID: [(index: LogIndex, libraries: Libraries)]] = [:]
+    /// For each node, the applied entry and the view that were checked last.
+    private var checked: [Int: (applied: LogIndex, view: UInt64)] = [:]
 
     func decided(_ action: EngineAction, by node: SimNode, in world: World) {
         guard let (command, index) = action.change,
@@ -39,6 +41,8 @@ final class FunctionChecker: Checker {
     func stepped(_ node: SimNode, in world: World) {
         guard world.plan.functionClients > 0, let process = node.process else { return }
         let (engine, published) = (process.engine, process.published)
+        let progress = (engine.applied, published.viewGeneration)
+        if let last = checked.updateValue(progress, forKey: node.index), last == progress { return }
         let table = engine.state.functions
         let expected = histories[engine.state.id]?.last { $0.index <= engine.applied }
         if Self.libraries(in: table) != expected?.libraries ?? [:] {

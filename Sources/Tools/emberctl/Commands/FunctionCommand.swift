@@ -97,7 +97,7 @@ struct FunctionCommand: ParsableCommand {
             let name = option.map { String($0.dropFirst(5).filter { $0 != "\"" && $0 != "'" }) }
             guard code.hasPrefix("#!"), let name, !name.isEmpty else {
                 throw CommandError(
-                    "\(file) names no library", hint: "begin it with the line '#!lua name=NAME'",
+                    "the code names no library", hint: "begin it with the line '#!lua name=NAME'",
                     status: .usage)
             }
             return name
