@@ -12,7 +12,7 @@ enum ImportRules {
     static let sansIO = pureRing.union(["DataPath", "NodeDriver"])
 
     static let allowed: [String: Set<String>] = [
-        // The pure ring imports itself, checksums and arithmetic, and not even the C library.
+        // The pure ring imports itself, checksums, arithmetic and Lua, and not even the C library.
         "EmberCluster": [],
         "GossipProtocol": ["EmberCluster"],
         "RaftConsensus": ["EmberCluster"],

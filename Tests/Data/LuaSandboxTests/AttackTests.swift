@@ -33,7 +33,7 @@ import Testing
         "local t = {} for i = 1, 60 do t = {t, t} end cjson.encode(t)",
         "cjson.encode_sparse_array(false, 0) cjson.encode{[2 ^ 31 - 1] = 1}",
         "local t = {} for i = 1, 20 do t[i] = t end cmsgpack.pack(t)",
-        "loadstring(('if ' .. ('x or '):rep(2e3) .. 'x then end '):rep(100))",
+        "loadstring(('if ' .. ('x or '):rep(200) .. 'x then end '):rep(1e3))",
     ])
     func `every endless script is stopped`(script: String) {
         let host = TestHost()
