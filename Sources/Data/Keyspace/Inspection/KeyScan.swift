@@ -78,7 +78,7 @@ package struct KeyScan {
     /// the scan wait, because a slot may have been opened and drained since.
     package var topologyNumber = UInt64.max
     private let lastSlot: Int
-    fileprivate let now: Int64
+    private let time: Int64
     private var matcher = GlobMatcher()
 
     /// - Parameters:
@@ -89,7 +89,7 @@ package struct KeyScan {
         _ filter: KeyFilter, from cursor: ScanCursor?, only: HashSlot? = nil, budget: Budget,
         now: Int64
     ) {
-        (self.filter, self.budget, self.now) = (filter, budget, now)
+        (self.filter, self.budget, time) = (filter, budget, now)
         let fixed = [only?.index, filter.slot?.index].compactMap { $0 }
         let first = fixed.max() ?? 0
         lastSlot = fixed.min() ?? HashSlot.count - 1
@@ -124,12 +124,12 @@ package struct KeyScan {
                 // A long name takes long to match and to copy.
                 room -= 1 + entry.key.count / 256
                 budget.visits -= 1 + entry.key.count / 1_024
-                guard filter.admits(entry, by: &matcher), !partition.isExpired(entry, now: now)
+                guard filter.admits(entry, by: &matcher), !partition.isExpired(entry, now: time)
                 else { return }
                 budget.keys -= 1
                 budget.bytes -= entry.key.count
                 let expiry = partition.contents.expiries.when(entry)
-                body(ScannedKey(entry: entry, expiry: expiry, now: now))
+                body(ScannedKey(entry: entry, expiry: expiry, now: time))
             }
         }
         switch (part, next) {
