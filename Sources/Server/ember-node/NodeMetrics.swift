@@ -15,6 +15,7 @@ extension Node {
     func usage(_ resp: RESPServer, _ keyspace: NodeKeyspace) -> NodeUsage.Source {
         return {
             var usage = NodeUsage()
+            guard !resp.isStalled else { return usage }
             usage.memoryBytes = keyspace.bytesUsed()
             usage.memoryByteLimit = keyspace.memoryLimit
             (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
@@ -22,7 +23,8 @@ extension Node {
         }
     }
 
-    /// Each source runs at every scrape.
+    /// Each source runs at every scrape. None waits for a slow script, because the few HTTP threads
+    /// must stay free for the probes.
     func metrics(
         _ runtime: NodeRuntime, _ resp: RESPServer, _ service: ClusterService,
         _ keyspace: NodeKeyspace, _ replication: ReplicationService<LockedPartitions>
@@ -30,7 +32,7 @@ extension Node {
         let keys = service.keys
         let logQueue = logQueue
         return [
-            { page in RESPMetrics.write(resp, to: &page) },
+            { page in if !resp.isStalled { RESPMetrics.write(resp, to: &page) } },
             { page in RESPMetrics.write(runtime.published.serving.messages.totals, resp, to: &page)
             },
             { page in
@@ -39,6 +41,7 @@ extension Node {
                     logQueue.droppedTotal.load(ordering: .relaxed))
             },
             { page in
+                guard !resp.isStalled else { return }
                 page.gauge(
                     "ember_keyspace_keys", "Keys of the slots that this node serves.",
                     keys.totalKeyCount)

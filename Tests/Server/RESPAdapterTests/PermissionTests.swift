@@ -22,6 +22,7 @@ import Testing
             let name = spec.fullName.split(separator: "|").map(String.init)
             // The keys of these stand behind a keyword.
             if name == ["xread"] { return (spec, name + ["STREAMS", "1", "1"]) }
+            if spec.script != nil { return (spec, name + ["1", "1", "1"]) }
             if name == ["xreadgroup"] {
                 return (spec, name + ["GROUP", "1", "1", "STREAMS", "1", "1"])
             }

@@ -62,6 +62,11 @@ package final class SlowScripts: Sendable {
         state.withLock { $0.scripts.contains { $0 === script } }
     }
 
+    /// Whether a script has run for so long that no thread should wait for a partition any more.
+    package func isStalling(at now: Instant) -> Bool {
+        oldest.map { $0.startedAt.duration(to: now) >= .milliseconds(100) } == true
+    }
+
     /// The script for which clients get `-BUSY` now, if there is one.
     package func busy(at now: Instant, _ settings: ScriptSettings) -> SlowScript? {
         guard settings.busyMilliseconds > 0, let oldest else { return nil }

@@ -21,9 +21,6 @@ import TransportSecurity
 
 /// Answers the clients of one I/O thread during a slow script. Owner: that thread.
 final class BusyResponder {
-    /// After this time the other threads wait for the script. Otherwise they would accept
-    /// connections for its thread, which that thread cannot see.
-    private static let stallTime = Duration.milliseconds(100)
     /// The least time between two polls of all sockets.
     private static let interval = Duration.milliseconds(2)
     /// Connections that one poll accepts from one listener.
@@ -44,7 +41,8 @@ final class BusyResponder {
         guard now >= nextPoll else { return }
         let elapsed = script.startedAt.duration(to: now)
         let isBusy = server.scripts.slow.busy(at: now, server.scripts.settings) != nil
-        if stalling !== script, isBusy || elapsed >= Self.stallTime {
+        // Otherwise the other threads would accept connections for this one, which it cannot see.
+        if stalling !== script, isBusy || server.scripts.slow.isStalling(at: now) {
             stalling = script
             for loop in server.acceptors.withLock({ $0.loops }) where !loop.inEventLoop {
                 loop.execute { IOThread.current?.busy.wait(for: script) }

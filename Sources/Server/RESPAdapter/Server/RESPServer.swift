@@ -118,6 +118,9 @@ package final class RESPServer: Sendable {
     /// Clients that were disconnected since the start, because they did not read their pushes.
     package var slowSubscribers: Int { context.pushLimits.disconnections.load(ordering: .relaxed) }
 
+    /// Whether a script may hold a partition for seconds. ``totals`` would wait for it.
+    package var isStalled: Bool { context.scripts.slow.isStalling(at: NodeClock.now()) }
+
     /// Whether `CLIENT PAUSE` holds commands back.
     package var isPaused: Bool { context.pause.scope(at: NodeClock.now()) != nil }
 
