@@ -9,8 +9,8 @@ extension ServingGate {
     /// The time for which a thread evicts before its clients have a turn.
     private static let evictionTimeLimit = Duration.milliseconds(1)
 
-    /// Where this node may evict now; nil if it may not. Slots that are paused, held, open or
-    /// arriving are left out.
+    /// Returns the slots in which this node may evict now; nil if it may not. Slots that are
+    /// paused, held, open or arriving are left out.
     ///
     /// - Parameter now: In Unix milliseconds.
     package func evictionScope(now: Int64) -> EvictionScope? {

@@ -7,17 +7,17 @@
 
 package import EmberCluster
 
-/// Where and when the caller may evict. Only a primary that holds its lease has a scope.
+/// The slots in which the caller may evict. Only a primary that holds its lease has a scope.
 package struct EvictionScope {
     /// In Unix milliseconds.
-    let now: Int64
+    let time: Int64
     /// Whether some slots are left out only for a moment.
     let hasPausedSlots: Bool
     /// Whether the caller may write the slot.
     let admits: (HashSlot) -> Bool
 
     package init(now: Int64, hasPausedSlots: Bool = false, admits: @escaping (HashSlot) -> Bool) {
-        self.now = now
+        time = now
         self.hasPausedSlots = hasPausedSlots
         self.admits = admits
     }
@@ -63,7 +63,7 @@ struct Evictor: Sendable {
         while budget > 0 {
             if excess <= 0 { excess = min(keyspace.usage().used - goal, Self.measureInterval) }
             guard excess > 0 else { break }
-            if census.isStale(at: scope.now) {
+            if census.isStale(at: scope.time) {
                 census.count(keyspace, in: scope)
                 hasCounted = true
             }
@@ -97,7 +97,7 @@ struct Evictor: Sendable {
         for _ in 0..<4 * count where seen < count {
             let slot = census.draw()
             keyspace.withPartition(of: slot) { partition in
-                partition.sampleKeys(near: slot, count: count - seen, now: scope.now) {
+                partition.sampleKeys(near: slot, count: count - seen, now: scope.time) {
                     guard scope.admits($0.slot) else { return }
                     seen += 1
                     offer($0)
@@ -119,7 +119,7 @@ struct Evictor: Sendable {
     ) -> Int? {
         while let best = pool.popLast() {
             guard scope.admits(best.slot) else { continue }
-            let freed = keyspace.withPartition(of: best.slot) { $0.evict(best, now: scope.now) }
+            let freed = keyspace.withPartition(of: best.slot) { $0.evict(best, now: scope.time) }
             if let freed { return freed }
         }
         return nil
@@ -166,7 +166,7 @@ private struct SlotCensus: Sendable {
             }
         }
         // So a census costs each draw the visit of two slots.
-        (drawsLeft, countedAt) = (slots.count / 2 + 32, scope.now)
+        (drawsLeft, countedAt) = (slots.count / 2 + 32, scope.time)
     }
 
     /// The census must not be empty.

@@ -129,7 +129,7 @@ private func lowercase(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20
 private let configHelp = [
     "GET pattern [pattern ...]", "    Parameters and their values.",
     "SET name value [name value ...]",
-    "    Changes parameters such as maxmemory on this node until it restarts, or requirepass on all",
+    "    Changes parameters like maxmemory on this node until it restarts, or requirepass on all",
     "    nodes. A parameter that cannot change must have this value already. 'emberctl config set'",
     "    changes parameters on all nodes, and keeps them.",
     "RESETSTAT", "    Starts the totals of INFO again.",

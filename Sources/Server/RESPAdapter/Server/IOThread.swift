@@ -163,7 +163,7 @@ final class IOThread: @unchecked Sendable {
         }
     }
 
-    /// Makes this thread evict keys between its clients' turns, until the store is within its limit.
+    /// Makes this thread evict keys between its clients' turns, until the store is at its limit.
     func evictSoon() {
         guard !state.pointee.isEvictionDue else { return }
         state.pointee.isEvictionDue = true

@@ -7,8 +7,8 @@ import Keyspace
 /// Compares each node's memory with its limit.
 ///
 /// W7: a node takes a write that fits, and refuses one that does not. M4: keys from another shard
-/// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in slots
-/// that it may write, and refuses no write while it could evict.
+/// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in
+/// slots that it may write, and refuses no write while it could evict.
 final class MemoryChecker: Checker {
     /// A write may need more memory than its request has bytes: for tables, and for a value that
     /// grows. Each partition can be beyond its share by so much.

@@ -24,7 +24,7 @@ package struct Workload: Sendable {
     /// Each node has a memory limit that leaves up to so many bytes for keys from other shards.
     /// Clients write values that use it up. Nil: no limits.
     package var memoryByteLimit: Int?
-    /// What the nodes do at that limit.
+    /// The nodes evict by this policy at that limit.
     var evictionPolicy = EvictionPolicy.noEviction
     /// Bytes per second of migrations with several slots. A slow copy meets many writes.
     package var migrationRate: UInt64?
