@@ -10,7 +10,8 @@ extension ClusterState {
     /// The slots that a key job still has to visit. A slot without an owner shows no keys, so the
     /// job does not wait for it.
     package func remainingSlots(ofKeyJob id: JobID) -> SlotSet {
-        keyJobs[id]?.pending.subtracting(slots.unassigned) ?? SlotSet()
+        guard let pending = keyJobs[id]?.pending else { return SlotSet() }
+        return slots.isComplete ? pending : pending.subtracting(slots.unassigned)
     }
 
     /// Why no further key job can be made; nil if one can.

@@ -61,6 +61,7 @@ import Testing
             "bootstrapCluster": "bootstrap", "restoreCluster": "restore", "addNode": "join",
             "startFailover": "failover", "startMigration": "migration", "startDrain": "drain",
             "startRebalance": "rebalance", "startImport": "import",
+            "startKeyOperation": "key_operation",
         ]
         #expect(Set(kinds.values) == contract.enumeration("OperationKind"))
         for (name, kind) in kinds {

@@ -66,7 +66,7 @@ extension ControlHandlers {
         let progress = KeyOperationDocument(record, of: job, in: reading.view.state)
         let document = KeyOperationResultDocument(
             record.result, slotsDone: progress.slots_done, of: progress.slots_total)
-        return try reply(document, from: reading)
+        return try reply(document, from: reading, taggedBy: job.revision)
     }
 }
 

@@ -18,6 +18,7 @@ extension Exchanges {
                 allowKeyJobs($0)
                 $0.follow { $0.refusal = .idempotencyKeyReused("k") }
             },
+            Exchange("listKeyOperations", 404, .get(path + "?shard_id=eeee")),
             Exchange("updateKeyOperation", 200, .patch(one, rate), setUp: runKeyJob),
             Exchange("updateKeyOperation", 404, .patch(one, rate)),
             Exchange("updateKeyOperation", 409, .patch(one, rate)) {
