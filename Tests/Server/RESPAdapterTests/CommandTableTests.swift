@@ -248,7 +248,7 @@ import Testing
     private static let newer: Set<String> = [
         "client|setinfo", "cluster|myshardid", "cluster|cancelslotmigrations",
         "cluster|getslotmigrations", "cluster|migrateslots", "cluster|migration",
-        "cluster|slot-stats", "clusterscan",
+        "cluster|slot-stats", "clusterscan", "waitaof",
         "hexpire", "hexpireat", "hexpiretime", "hgetdel", "hgetex",
         "hpersist", "hpexpire", "hpexpireat", "hpexpiretime", "hpttl", "hsetex", "httl",
     ]

@@ -4,7 +4,8 @@ package struct AllowedDifference: Sendable {
     let commands: String
     let agree: @Sendable (Request, Reply, Reply) -> Bool
 
-    /// With the two functions below and ``UndefinedKeys``, this is the whole list. Each row says why.
+    /// With the two functions below and ``UndefinedKeys``, this is the whole list. Each row says
+    /// why.
     private static let all: [AllowedDifference] = [
         // The order is that of a hash table.
         .init("keys smembers sinter sunion sdiff hkeys hvals") { $0.sorted() },
