@@ -37,7 +37,8 @@ extension ClusterService {
         of backup: ClusterState
     ) async throws(ClusterError) -> AccessOutcome {
         try authorize(.admin)
-        let sources = backup.functions.libraries.map(\.code)
+        // A repeated request changes nothing, whatever has become of the libraries.
+        let sources = receipt == nil ? backup.functions.libraries.map(\.code) : []
         return AccessOutcome(count: sources.count, pending: try await replaceLibraries(sources))
     }
 
