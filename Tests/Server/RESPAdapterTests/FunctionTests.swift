@@ -155,6 +155,17 @@ import Testing
         }
     }
 
+    @Test func `a node that has not read its log does not claim to have no functions`() async throws
+    {
+        var fixture = ClusterFixture.alone()
+        fixture.selfID = ClusterFixture.second
+        try await SecuredCluster.run(in: fixture) { _, client in
+            for line in ["FUNCTION LIST", "FUNCTION DUMP", "FCALL f 0"] {
+                try await client.expectInline(line, begins: "-LOADING")
+            }
+        }
+    }
+
     @Test func `below feature level 6 there is nothing to load or to flush`() async throws {
         try await SecuredCluster.run { _, client in
             try await client.expect("FUNCTION", "LOAD", Self.code("one"), shows: "feature level 6")

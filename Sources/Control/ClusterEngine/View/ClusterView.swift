@@ -123,6 +123,9 @@ package struct ClusterView: Sendable {
     /// restart brings no deleted library back.
     package var functions: FunctionTable { remembered?.functions ?? state.functions }
 
+    /// False in the first moments of a process or a membership, while ``functions`` is empty.
+    package var knowsFunctions: Bool { (remembered ?? state).nodes[selfID] != nil }
+
     /// How well the slots of a shard are served. This equals the health of its primary, except:
     ///
     /// - A primary that is alive and serves nothing counts as dead.

@@ -153,7 +153,7 @@ extension ClusterService {
     /// Waits until the other members have applied the entry, and returns those that have not.
     func pendingNodes(of revision: Revision) async -> [NodeID] {
         let view = view
-        guard revision > 0, context?.dryRun == nil else { return [] }
+        guard revision > 0, context?.dryRun == nil, view.state.nodes.count > 1 else { return [] }
         guard case .lagging(let nodes)? = try? await control.call(.awaitApplied(revision)) else {
             return view.state.nodes.map(\.id).filter { $0 != view.selfID }
         }

@@ -73,7 +73,7 @@ extension ClusterService {
     package func flushFunctions() async throws(ClusterError) {
         let (service, view) = (withoutRoleCheck, view)
         var table = view.functions
-        let mayLag = view.state.nodes.count > 1 && view.raft.leader != nil
+        let mayLag = !view.knowsFunctions || view.state.nodes.count > 1 && view.raft.leader != nil
         if !table.libraries.isEmpty || mayLag { table = try await service.stableState().functions }
         if !table.libraries.isEmpty { try await service.make(.flush, of: table) }
         published.answeredChanges.add(table.deletions.map(\.id), in: table)

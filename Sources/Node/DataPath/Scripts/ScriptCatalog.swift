@@ -92,6 +92,7 @@ final class ScriptCatalog {
             return .script(digest, script.flags)
         case .function:
             followFunctions()
+            guard functions.isKnown else { return .missing(FunctionIndex.loadingError) }
             return functions.find(name).map(Target.function) ?? .missing("ERR Function not found")
         }
     }

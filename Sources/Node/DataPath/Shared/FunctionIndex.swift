@@ -1,3 +1,4 @@
+import ClusterEngine
 package import EmberCluster
 
 /// The function libraries in the form that `FCALL` needs. It is immutable, so every I/O thread
@@ -13,11 +14,16 @@ package final class FunctionIndex: Sendable {
     }
 
     package let table: FunctionTable
+    /// False while the node has not read its log. Clients get ``loadingError`` then.
+    package let isKnown: Bool
     /// The names in lower case, ascending.
     private let entries: [(name: [UInt8], location: Location)]
 
-    package init(_ table: FunctionTable) {
-        self.table = table
+    package static let loadingError = "LOADING the node does not know its functions yet"
+
+    init(_ view: ClusterView) {
+        let table = view.functions
+        (self.table, isKnown) = (table, view.knowsFunctions)
         var entries: [(name: [UInt8], location: Location)] = []
         for (library, content) in table.libraries.enumerated() {
             for (position, function) in content.functions.enumerated() {

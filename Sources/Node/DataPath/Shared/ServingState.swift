@@ -45,7 +45,7 @@ package final class ServingState: Sendable {
     package init(view: ClusterView) {
         readers = TopologyReaders(view.topologyVersion, generation: 1)
         routingState = Mutex(RoutingSnapshot(view, number: 1))
-        functionState = Mutex(FunctionIndex(view.functions))
+        functionState = Mutex(FunctionIndex(view))
     }
 
     // MARK: Routing
@@ -61,9 +61,10 @@ package final class ServingState: Sendable {
         let isOtherTopology =
             previous.topologyVersion != view.topologyVersion
             || previous.raft.selfID != view.raft.selfID
-        var hasOtherFunctions = previous.functions != view.functions
+        var hasOtherFunctions =
+            previous.functions != view.functions || previous.knowsFunctions != view.knowsFunctions
         if Mutant.functionsFollowTopology.isPlanted { hasOtherFunctions = isOtherTopology }
-        if hasOtherFunctions { publish(view.functions) }
+        if hasOtherFunctions { publishFunctions(of: view) }
         guard
             isOtherTopology || previous.state.seal != view.state.seal
                 || !previous.hasSameAbsentMembers(as: view)
@@ -141,8 +142,8 @@ package final class ServingState: Sendable {
     /// Increases whenever ``functions`` changes; never 0. Read it before the index.
     package var functionGeneration: UInt64 { functionChanges.load(ordering: .acquiring) }
 
-    private func publish(_ table: FunctionTable) {
-        let index = FunctionIndex(table)
+    private func publishFunctions(of view: ClusterView) {
+        let index = FunctionIndex(view)
         functionState.withLock { $0 = index }
         functionChanges.wrappingAdd(1, ordering: .releasing)
     }

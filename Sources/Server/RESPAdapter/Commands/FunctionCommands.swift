@@ -98,8 +98,8 @@ enum FunctionCommands {
     // MARK: Reads
 
     /// `FUNCTION DUMP`
-    static func dump(_ request: Request, into reply: inout ReplyWriter) {
-        let sources = request.server.serving.functions.table.libraries.map(\.code)
+    static func dump(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
+        let sources = try table(of: request).libraries.map(\.code)
         FunctionPayload.dump(sources).withUnsafeBytes { reply.bulk($0) }
     }
 
@@ -119,9 +119,10 @@ enum FunctionCommands {
                 throw .quoting("ERR Unknown argument ", Array(request.frame[position]))
             }
         }
+        let known = try table(of: request).libraries
         var matcher = GlobMatcher()
         let libraries = Array((pattern ?? "*").lowercased().utf8).withUnsafeBytes { pattern in
-            request.server.serving.functions.table.libraries.filter { library in
+            known.filter { library in
                 Array(library.name.lowercased().utf8).withUnsafeBytes {
                     matcher.matches(pattern, $0)
                 }
@@ -130,6 +131,12 @@ enum FunctionCommands {
         guard !matcher.isExhausted else { return GlobMatcher.refuse(into: &reply) }
         reply.array(libraries.count)
         for library in libraries { write(library, showingCode: showsCode, into: &reply) }
+    }
+
+    private static func table(of request: Request) throws(CommandError) -> FunctionTable {
+        let index = request.server.serving.functions
+        guard index.isKnown else { throw .line(FunctionIndex.loadingError) }
+        return index.table
     }
 
     private static func write(
