@@ -21,6 +21,10 @@ import TransportSecurity
     /// Starts a script, and returns when it keeps the node busy.
     private func start(_ words: [String], by client: RESPClient, at node: TestNode) async throws {
         try await client.send(words: words)
+        try await waitUntilBusy(node)
+    }
+
+    private func waitUntilBusy(_ node: TestNode) async throws {
         let scripts = node.control.published.serving.scripts
         let end = ContinuousClock.now.advanced(by: .seconds(60))
         while scripts.slow.busy(at: node.control.now(), scripts.settings) == nil {
@@ -96,6 +100,27 @@ import TransportSecurity
             slow.remove(script)
             node.keyspace.partitions.unlock(index)
             #expect(try await ["$-1", "-BU"].contains(clients[0].reply().prefix(3)))
+        }
+    }
+
+    @Test func `a request that arrives together with the script gets BUSY once`() async throws {
+        try await withNode(configure: soonBusy) { node, client in
+            let (other, blocker) = try await (node.client(), node.client())
+            for each in [client, other, blocker] { try await each.expect("PING", is: "+PONG\r\n") }
+            // The thread waits for this lock, and then finds both requests in one poll.
+            let index = node.keyspace.layout.partition(of: keySlot("k"))
+            _ = node.keyspace.partitions.lock(index)
+            try await blocker.send(words: ["GET", "k"])
+            try await client.send(words: ["EVAL", loop, "0"])
+            try await other.send("PING\r\nECHO half")
+            node.keyspace.partitions.unlock(index)
+            #expect(try await ["-BUSY", "+PONG"].contains(other.reply().prefix(5)))
+            try await waitUntilBusy(node)
+            let late = try await node.client()
+            try await expectBusy(late, "PING")
+            try await late.expect("SCRIPT", "KILL", is: ok)
+            #expect(try await client.reply().hasPrefix("-ERR Script killed by user"))
+            try await other.expectInline("way", is: "$7\r\nhalfway\r\n")
         }
     }
 

@@ -96,6 +96,11 @@ extension CommandID {
     static let setUser = named("acl|setuser")
     static let unpause = named("client|unpause")
 
+    private static let countDistinct = named("pfcount")
+
+    /// Whether Redis would send the command to its replicas, although it is no write.
+    var mayReplicate: Bool { publishes || self == .countDistinct }
+
     static func named(_ name: String) -> CommandID {
         ServerCommand.table.all.first { $0.fullName == name }!.id
     }

@@ -89,7 +89,8 @@ extension RESPConnection {
         guard let scope = thread.state.pointee.pause else { return false }
         let transaction = id == .exec ? state.pointee.session?.transaction : nil
         let isWrite = transaction?.hasWrites ?? id.isWrite
-        guard isWrite || scope == .all || transaction?.contains(\.publishes) ?? id.publishes else {
+        guard isWrite || scope == .all || transaction?.contains(\.mayReplicate) ?? id.mayReplicate
+        else {
             return false
         }
         // Otherwise only a restart could end a pause that was too long by mistake.

@@ -84,7 +84,7 @@ final class BusyResponder {
     private func acceptConnections(on thread: IOThread) {
         // The lock keeps the listeners open.
         server.acceptors.withLock { acceptors in
-            for (listener, tls) in acceptors.listeners {
+            for (listener, loop, tls) in acceptors.listeners where loop.inEventLoop {
                 for _ in 0..<Self.acceptLimit {
                     guard let socket = listener.accept() else { break }
                     RESPServer.adopt(socket, server, thread, tls)
@@ -110,6 +110,6 @@ final class BusyResponder {
 
 /// The places where a server takes new connections. Both lists are empty after it has stopped.
 struct Acceptors: Sendable {
-    var listeners: [(socket: RawSocket, tls: TLSContext?)] = []
+    var listeners: [(socket: RawSocket, loop: any EventLoop, tls: TLSContext?)] = []
     var loops: [any EventLoop] = []
 }

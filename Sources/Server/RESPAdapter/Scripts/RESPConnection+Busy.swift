@@ -32,11 +32,10 @@ extension RESPConnection {
 
     /// Reads from the socket, if it is given, and answers the complete requests.
     func serveWhileBusy(from input: RawSocket?, error: @autoclosure () -> String) {
-        if let bytes = input?.receive(upTo: Self.busyReadSize) {
+        if let input {
             // In this phase the bytes only pass TLS, and go into the backlog.
             state.pointee.phase = .yielding
-            info.channel.pipeline.fireChannelRead(bytes)
-            info.channel.pipeline.fireChannelReadComplete()
+            input.read(upTo: Self.busyReadSize, into: info.channel)
             guard state.pointee.phase == .yielding, info.channel.isActive else { return }
             state.pointee.phase = .serving
             answerBacklog(error: error())

@@ -76,7 +76,9 @@ package final class RESPServer: Sendable {
                     .bind(host: settings.host, port: Int(port)).get()
                 listeners.append(listener)
                 if let socket = try await listener.eventLoop.submit({ RawSocket(listener) }).get() {
-                    context.acceptors.withLock { $0.listeners.append((socket, tls)) }
+                    context.acceptors.withLock {
+                        $0.listeners.append((socket, listener.eventLoop, tls))
+                    }
                 }
             }
             return RESPServer(
