@@ -31,6 +31,9 @@ static const char *const interned_names[SLOT_END] = {
     [NAME_MAP] = "map",
     [NAME_SET] = "set",
     [NAME_IS_COMMAND_ERROR] = "ignore_error_stats_update",
+    [NAME_STACK_OVERFLOW] = "C stack overflow",
+    [NAME_NOT_SUSPENDED] = "cannot resume non-suspended coroutine",
+    [NAME_HANDLER_FAILED] = "error in error handling",
 };
 
 static const char read_only[] = "Attempt to modify a readonly table";

@@ -43,6 +43,11 @@ enum {
     NAME_MAP,
     NAME_SET,
     NAME_IS_COMMAND_ERROR,
+    // Lua makes these messages where it cannot raise. A new string may need a larger string table,
+    // and without the memory for that Lua would end the process.
+    NAME_STACK_OVERFLOW,
+    NAME_NOT_SUSPENDED,
+    NAME_HANDLER_FAILED,
     SLOT_END,
 };
 

@@ -101,6 +101,41 @@ import Testing
         #expect(replies == ["full", ":120"])
     }
 
+    @Test func `memory may run out while a coroutine overflows the C stack`() {
+        // Each overflow meets a string table that is one string fuller, until the table must grow.
+        let script = """
+            local keep, fill = {}, {}
+            for i = 1, 9000 do keep[i] = true end
+            for i = 1, 7700 do keep[i] = string.char(i % 100, math.floor(i / 100), 2) end
+            for i = 1, 85 do
+                fill[i] = string.rep('x', 70100 - i)
+                if i % 5 == 0 then collectgarbage() end
+            end
+            local function overflow()
+                collectgarbage()
+                local chain
+                while collectgarbage('count') < 8192 - 135 do
+                    chain = {chain, unpack(keep, 1, 500)}
+                end
+                for i = 7701, 8100 do
+                    collectgarbage()
+                    keep[i] = string.char(65 + i % 50, 65 + math.floor(i / 50) % 50, 1)
+                    coroutine.resume(coroutine.create(overflow))
+                end
+            end
+            local function descend()
+                local ok, message = coroutine.resume(coroutine.create(descend))
+                if ok or #message ~= 16 then return end
+                message = nil
+                overflow()
+            end
+            descend()
+            """
+        let host = TestHost(memoryLimit: 8 << 20)
+        #expect(host.eval(script) == "-ERR Script exceeded the memory limit of Lua")
+        #expect(host.eval("return 1") == ":1")
+    }
+
     @Test func `garbage does not end a script`() {
         let host = TestHost(memoryLimit: 16 << 20)
         // Lua by itself collects when its memory has doubled, which is above the limit here.

@@ -63,6 +63,16 @@ import Testing
         }
     }
 
+    @Test func `SUNSUBSCRIBE needs no channel in a transaction, or in a script`() async throws {
+        try await withNode { _, client in
+            let script = "return type(redis.pcall('SUNSUBSCRIBE').err)"
+            try await client.expect("EVAL", script, "0", is: "$6\r\nstring\r\n")
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("SUNSUBSCRIBE", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: "*1\r\n" + frame("sunsubscribe nil 0"))
+        }
+    }
+
     @Test func `RESP3 mixes pushes with replies, and CLIENT REPLY drops no push`() async throws {
         try await withNode { _, client in
             let large = String(repeating: "x", count: 2_000)

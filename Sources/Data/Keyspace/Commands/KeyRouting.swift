@@ -14,7 +14,8 @@ extension CommandTable {
     /// The slot of a request that ``resolve(_:into:)`` accepted.
     package func routing(of frame: CommandFrame, for id: CommandID) -> KeyRouting {
         let facts = facts[id.place]
-        guard facts.firstKey > 0 else {
+        // `SUNSUBSCRIBE` may lack its first key.
+        guard facts.firstKey > 0, facts.firstKey < frame.count else {
             if facts.script != nil { return Self.routing(ofScript: frame) }
             return id.isKeyed ? search(frame, id) : .anywhere
         }
