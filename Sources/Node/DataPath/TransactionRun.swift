@@ -45,7 +45,8 @@ struct TransactionRun {
         let (now, routing) = (thread.wallMilliseconds, transaction.routing)
         let diskByteLimit = thread.gate.mayServe ? thread.gate.writeByteLimit : 0
         var gaps: [Int] = []
-        thread.scriptThread?.scriptRunner.beginTransaction(in: unit, lacksMemory: scriptsLackMemory)
+        thread.scriptThread?.scriptRunner.beginTransaction(
+            in: unit, mayWrite: transaction.hasWrites, lacksMemory: scriptsLackMemory)
         reply.array(transaction.count)
         transaction.forEach { id, frame in
             guard Self.isInUnit(id, thread) else {

@@ -323,7 +323,7 @@ import Testing
     @Test func `FCALL follows the libraries of the cluster`() async throws {
         var fixture = ClusterFixture.alone()
         fixture.level = .sixth
-        try await SecuredCluster.run(in: fixture) { _, client in
+        try await SecuredCluster.run(in: fixture) { cluster, client in
             for step in [1, 10] {
                 let code = """
                     #!lua name=counters
@@ -336,6 +336,18 @@ import Testing
             }
             try await client.expect("FCALL_RO", "add", "1", "k", shows: "write flag")
             try await client.expect("FCALL", "add", "x", shows: "Bad number of keys")
+            let reading = """
+                #!lua name=g
+                redis.register_function{function_name='g', callback=function() end,
+                    flags={'no-writes'}}
+                """
+            let other = try await cluster.nodes[0].client()
+            try await other.expect("FUNCTION", "LOAD", reading, begins: "$1")
+            try await client.expect("MULTI", is: ok)
+            try await client.expect("FCALL", "g", "0", is: "+QUEUED\r\n")
+            let writing = reading.replacing("'no-writes'", with: "")
+            try await other.expect("FUNCTION", "LOAD", "REPLACE", writing, begins: "$1")
+            try await client.expect("EXEC", begins: "*1\r\n-TRYAGAIN")
             try await client.expect("FUNCTION", "FLUSH", is: ok)
             try await client.expect("FCALL", "add", "1", "k", is: "-ERR Function not found\r\n")
         }

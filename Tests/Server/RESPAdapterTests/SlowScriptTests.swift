@@ -194,8 +194,15 @@ import TransportSecurity
             $0.restart = { restarts.value.add(1, ordering: .relaxed) }
         }) { _, client in
             let script = "while true do redis.pcall('APPEND', KEYS[1], 'x') end"
+            try await client.expect("WATCH", "new", is: ok)
             try await client.expect("EVAL", script, "1", "new", begins: stopped)
-            try await client.expect("EXISTS", "new", is: ":0\r\n")
+            try await client.expect("MULTI", is: ok)
+            try await client.expect("EXISTS", "new", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: "*1\r\n:0\r\n")
+            let append = "while true do redis.call('XADD', 's', '*', 'a', 1) end"
+            try await client.expect("XADD", "s", "1-1", "a", "1", begins: "$3")
+            try await client.expect("EVAL", append, "0", begins: stopped)
+            try await client.expect("XLEN", "s", is: ":1\r\n")
             #expect(restarts.count == 0)
             try await client.expect("SETRANGE", "large", "99999", "x", is: ":100000\r\n")
             try await client.expect("EVAL", script, "1", "large", begins: stopped)

@@ -134,7 +134,10 @@ package final class ScriptUnit {
 
     /// The changes of the script stay. Call this or ``undo()`` at the end of every script.
     package func commit() {
-        if isLogging { endLogging() }
+        if isLogging {
+            endLogging()
+            for index in indices { partition(index).pointee.watches.endJournal(undoing: false) }
+        }
         log.removeAll()
     }
 
@@ -150,6 +153,7 @@ package final class ScriptUnit {
             partition(layout.partition(of: slot)).pointee
                 .reinstate(key, in: slot, value: value, expiry: expiry)
         }
+        for index in indices { partition(index).pointee.watches.endJournal(undoing: true) }
         if let eventMark { events?.pending.truncate(to: eventMark) }
         if Mutant.stoppedScriptPropagated.isPlanted { return }
         effects?.truncate(to: effectMark)
@@ -161,6 +165,7 @@ package final class ScriptUnit {
         (effectMark, eventMark) = (effectByteCount, events?.pending.mark)
         for index in indices {
             partition(index).pointee.undoLog = log
+            partition(index).pointee.watches.beginJournal()
             for snapshot in partition(index).pointee.snapshots {
                 copyMarks.append((snapshot, snapshot.catchUp?.byteCount ?? 0))
             }

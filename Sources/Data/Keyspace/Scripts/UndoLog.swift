@@ -26,8 +26,10 @@ final class UndoLog {
         let previous: Int?
     }
 
-    /// Strings and packed values up to this size are always saved. That takes under a microsecond.
+    /// Strings, packed values and streams up to this size are always saved, because that is cheap.
     private static let smallByteLimit = 16 << 10
+    /// The copies count toward no memory limit. Beyond this size the log is incomplete.
+    private static let byteLimit = 256 << 20
     /// A log with more records or bytes frees its memory when it is emptied.
     private static let retainedLimit = (records: 64, bytes: 64 << 10)
 
@@ -60,8 +62,11 @@ final class UndoLog {
             if bytes[records[position].key].elementsEqual(entry.key) { return }
             next = records[position].previous
         }
-        let isSmall = !entry.isObject && entry.valueCount <= Self.smallByteLimit
-        guard isNew || isSmall || savesLargeValues else { return isComplete = false }
+        // A stream is never packed.
+        let size = entry.isObject ? entry.byteCount : entry.valueCount
+        let isSmall = (!entry.isObject || entry.type == .stream) && size <= Self.smallByteLimit
+        let fits = isNew || entry.isObject || bytes.count + size <= Self.byteLimit
+        guard isNew || isSmall || savesLargeValues, fits else { return isComplete = false }
         lastRecords[entry.hash] = records.count
         records.append(
             Record(

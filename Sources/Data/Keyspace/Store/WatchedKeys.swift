@@ -48,6 +48,8 @@ struct WatchedKeys {
     private var slots: [HashSlot: [UInt32: [WatchedKey]]] = [:]
     private(set) var count = 0
     private var sweepCount = sweepMinimum
+    /// The watches that a script has changed, as they were before. Nil outside of a script.
+    private var journal: [(watched: WatchedKey, wasExpired: Bool)]?
 
     @inline(__always) var isEmpty: Bool { count == 0 }
 
@@ -70,14 +72,29 @@ struct WatchedKeys {
         _ key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot, isRemoved: Bool
     ) {
         guard slots[slot]?[hash] != nil else { return }
+        var touched: [(watched: WatchedKey, wasExpired: Bool)] = []
+        let keepsJournal = journal != nil
+        defer { journal?.append(contentsOf: touched) }
         removeAll(slot, hash) { watched in
             guard watched.isKey(key, in: slot) else { return false }
+            if keepsJournal { touched.append((watched, watched.wasExpired)) }
             if isRemoved, watched.wasExpired {
                 watched.wasExpired = false
                 return false
             }
             watched.isChanged = true
             return true
+        }
+    }
+
+    /// The following calls of ``change(_:hash:in:isRemoved:)`` can be undone.
+    mutating func beginJournal() { journal = [] }
+
+    mutating func endJournal(undoing: Bool) {
+        guard let entries = journal.take(), undoing else { return }
+        for (watched, wasExpired) in entries.reversed() {
+            (watched.isChanged, watched.wasExpired) = (false, wasExpired)
+            if watched.position == nil { insert(watched) }
         }
     }
 

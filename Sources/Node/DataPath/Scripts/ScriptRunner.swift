@@ -20,6 +20,8 @@ package final class ScriptRunner {
     private let catalog: ScriptCatalog
     /// Nil outside of `EXEC`. Otherwise whether memory was short before its unit.
     private var transactionLacksMemory: Bool?
+    /// Whether `EXEC` has passed the checks of a write.
+    private var transactionMayWrite = false
     /// The messages of scripts that have ended. They leave after their unit.
     private var messages: [ScriptRun.Message] = []
 
@@ -97,8 +99,9 @@ package final class ScriptRunner {
     }
 
     /// The following scripts are part of this unit, until ``endTransaction(_:)``.
-    func beginTransaction(in transaction: borrowing KeyspaceUnit, lacksMemory: Bool) {
-        transactionLacksMemory = lacksMemory
+    func beginTransaction(in transaction: borrowing KeyspaceUnit, mayWrite: Bool, lacksMemory: Bool)
+    {
+        (transactionMayWrite, transactionLacksMemory) = (mayWrite, lacksMemory)
         unit.join(transaction)
     }
 
@@ -151,6 +154,10 @@ package final class ScriptRunner {
             return false
         }
         guard traits.mayWrite else { return true }
+        if isInTransaction, !transactionMayWrite {
+            reply.error("TRYAGAIN The function was replaced after it was queued, and may write now")
+            return false
+        }
         var memory: Admission = transactionLacksMemory == true ? .refused : .admitted
         if !isInTransaction {
             if run.thread.pausesWrites { return run.wait(for: .pause, into: &reply) }
