@@ -51,6 +51,18 @@ import Testing
         }
     }
 
+    @Test func `a large message fits each pattern and each protocol`() async throws {
+        try await withNode { node, client in
+            let (old, new) = (try await node.client(), try await node.client())
+            let large = String(repeating: "x", count: 2_000)
+            try await old.run("SUBSCRIBE ab", "PSUBSCRIBE a*")
+            try await new.run("HELLO 3", "PSUBSCRIBE a*", "PSUBSCRIBE *b")
+            try await client.expect("PUBLISH", "ab", large, is: ":4\r\n")
+            try await expect(old, "message ab \(large)", "pmessage a* ab \(large)")
+            try await expect(new, as: ">", "pmessage a* ab \(large)", "pmessage *b ab \(large)")
+        }
+    }
+
     @Test func `a subscriber of RESP2 may send few commands, until RESET`() async throws {
         try await withNode { node, client in
             try await client.expectInline("SSUBSCRIBE a", is: frame("ssubscribe a 1"))

@@ -16,8 +16,9 @@ import RESPCodec
 enum Announcement: Equatable {
     case done
     case due
+    /// - since: Distinguishes this wait from an earlier one.
     /// - hasYielded: Whether the connection has stopped its requests for this wait.
-    case awaited(hasYielded: Bool)
+    case awaited(since: Instant, hasYielded: Bool)
 }
 
 extension RESPConnection {
@@ -39,23 +40,24 @@ extension RESPConnection {
         return true
     }
 
-    /// Whether the written replies must wait. ``endAnnouncement()`` follows then.
+    /// Whether the written replies must wait. ``endAnnouncement(since:)`` follows then.
     @inline(never)
     func awaitsAnnouncement() -> Bool {
         if state.pointee.phase == .closing { state.pointee.announcement = .done }
         guard state.pointee.announcement == .due else { return state.pointee.announcement != .done }
-        let (queue, id) = (thread.pushes, info.id)
-        let waits = server.broker.relay.awaitAnnouncement(at: NodeClock.now()) {
-            queue.withConnection(id) { $0.endAnnouncement() }
+        let (queue, id, now) = (thread.pushes, info.id, NodeClock.now())
+        let waits = server.broker.relay.awaitAnnouncement(at: now) {
+            queue.withConnection(id) { $0.endAnnouncement(since: now) }
         }
         let yields = waits && state.pointee.phase == .serving
         if yields { state.pointee.phase = .yielding }
-        state.pointee.announcement = waits ? .awaited(hasYielded: yields) : .done
+        state.pointee.announcement = waits ? .awaited(since: now, hasYielded: yields) : .done
         return waits
     }
 
-    private func endAnnouncement() {
-        guard case .awaited(let hasYielded) = state.pointee.announcement else { return }
+    private func endAnnouncement(since start: Instant) {
+        guard case .awaited(let since, let hasYielded) = state.pointee.announcement, since == start
+        else { return }
         state.pointee.announcement = .done
         endTurn()
         if hasYielded { takeTurn() }

@@ -85,8 +85,11 @@ final class Broker: Sendable {
         var receipt = Receipt()
         guard !isEmpty else { return receipt }
         state.withLock { state in
+            var encoded: PushMessage?
             state.subscribers.forEachMatch(of: message) { entry in
-                var push = PushMessage(message, for: entry.topic)
+                var push = encoded.take() ?? PushMessage(message)
+                defer { encoded = push }
+                push.address(to: entry.topic)
                 for buffer in entry.value where buffer.append(&push) >= Self.congestionByteCount {
                     receipt.isCongested = true
                 }

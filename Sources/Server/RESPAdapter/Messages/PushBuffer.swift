@@ -14,8 +14,8 @@ final class PushBuffer: Sendable {
     /// The content, as the I/O thread takes it.
     struct Batch {
         /// They come before ``tail``, and other connections may share them.
-        fileprivate(set) var chunks: [ByteBuffer] = []
-        fileprivate(set) var tail = ByteBuffer()
+        var chunks: [ByteBuffer] = []
+        var tail = ByteBuffer()
         fileprivate(set) var byteCount = 0
         /// Whether bytes were dropped at a limit. The connection must close then.
         fileprivate(set) var hasOverflowed = false
@@ -33,7 +33,8 @@ final class PushBuffer: Sendable {
         var queue: PushQueue?
         /// The limits are checked when the batch has this size.
         var nextCheck = checkInterval
-        var copiedByteCount = 0
+        /// A body that connections share counts for only one of them.
+        var memoryByteCount = 0
         var share = MemoryShare()
         var isProtected = false
     }
@@ -65,7 +66,7 @@ final class PushBuffer: Sendable {
     func append(_ bytes: UnsafeRawBufferPointer) {
         _ = append(byteCount: bytes.count) { state in
             state.batch.tail.writeBytes(bytes)
-            state.copiedByteCount &+= bytes.count
+            state.memoryByteCount &+= bytes.count
         }
     }
 
@@ -74,13 +75,7 @@ final class PushBuffer: Sendable {
     /// - Returns: The number of bytes that wait for the I/O thread.
     func append(_ message: inout PushMessage) -> Int {
         append(byteCount: message.byteCount) { state in
-            guard message.isLarge else {
-                state.copiedByteCount &+= message.write(as: state.version, to: &state.batch.tail)
-                return
-            }
-            if state.batch.tail.readableBytes > 0 { state.batch.chunks.append(state.batch.tail) }
-            state.batch.tail = ByteBuffer()
-            state.batch.chunks.append(message.bytes(as: state.version))
+            state.memoryByteCount &+= message.write(as: state.version, to: &state.batch)
         }
     }
 
@@ -103,7 +98,7 @@ final class PushBuffer: Sendable {
     private static func checkLimits(_ state: inout State) {
         guard let limits = state.queue?.limits else { return }
         state.nextCheck = state.batch.byteCount + checkInterval
-        state.share.update(to: state.copiedByteCount, in: limits.bufferedBytes)
+        state.share.update(to: state.memoryByteCount, in: limits.bufferedBytes)
         let byteCount = state.batch.byteCount
         if state.isProtected ? limits.admits(byteCount) : limits.admitsBuffer(of: byteCount) {
             return
@@ -134,7 +129,7 @@ final class PushBuffer: Sendable {
             state.share.update(to: 0, in: limits.bufferedBytes)
         }
         isDue.store(false, ordering: .relaxed)
-        (state.copiedByteCount, state.nextCheck) = (0, Self.checkInterval)
+        (state.memoryByteCount, state.nextCheck) = (0, Self.checkInterval)
         let batch = state.batch
         state.batch = Batch()
         return batch
