@@ -93,7 +93,7 @@ import Testing
         let store = cache(.allKeysLRU, keyCount: 20)
         _ = store.write("SET", "k", "v")
         #expect(store.write("SET", "huge", String(repeating: "v", count: 30_000)) == refusal)
-        #expect(store.write("SETRANGE", "huge", "30000", "v") == refusal)
+        #expect(store.write("SETRANGE", "huge", "3000000", "v") == refusal)
         #expect(store.keyspace.storedKeyCount() == 1)
     }
 

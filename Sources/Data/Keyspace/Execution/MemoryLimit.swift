@@ -176,7 +176,7 @@ extension EmbeddedKeyspace {
     private func divide(_ limit: Int, _ usage: MemoryUsage) {
         let free = limit - usage.used
         let part = free > 0 ? free / layout.partitionCount : free
-        let growth = usage.isCache ? limit - usage.fixed : free
+        let growth = usage.isCache ? limit : free
         forEachPartition {
             // Another thread may have changed the limit meanwhile.
             guard $0.memory.limitOfStore == limit else { return }
