@@ -47,6 +47,16 @@ extension RealProcesses {
             }
         }
 
+        @Test func `SHUTDOWN does the same, and MEMORY reaches the allocator`() async throws {
+            try await withNodes(1) { nodes in
+                let client = nodes[0].client
+                #expect(try await client.redis("memory", "purge") == "OK")
+                #expect(try await client.redis("memory", "malloc-stats").contains("reserved"))
+                #expect(try await client.redis("shutdown") == "")
+                #expect(try await nodes[0].waitForEnd() == .exited(0))
+            }
+        }
+
         @Test func `a second process on the same data directory is refused`() async throws {
             try await withNodes(1) { nodes in
                 let port = try Ports.base(for: 1)

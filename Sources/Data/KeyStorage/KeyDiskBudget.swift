@@ -37,15 +37,17 @@ struct KeyDiskBudget: Sendable {
     ///   - keyByteCount: Upper estimate of a new base.
     ///   - expansion: How many times larger than its estimate the last base was; at least 1.
     ///   - isFreeing: Whether obsolete segments are being removed.
+    ///   - isRequested: Whether an operator wants a base.
     init(
         _ space: DiskSpace?, for log: KeyLog<some Disk>, keyByteCount: Int, expansion: Int,
-        isFreeing: Bool, _ settings: KeyLogSettings
+        isFreeing: Bool, isRequested: Bool = false, _ settings: KeyLogSettings
     ) {
         let isFreeing = isFreeing || log.freesByFlush
         let isUnderWay = log.rewrittenByteCount != nil && !log.isCopyUnderWay
         let mayBegin = !log.isBaseUnderWay && !isFreeing
         checkByteCount = settings.checkInterval
-        mayRewrite = isUnderWay || mayBegin && log.needsBase(for: expansion * keyByteCount)
+        let isDue = isRequested || log.needsBase(for: expansion * keyByteCount)
+        mayRewrite = isUnderWay || mayBegin && isDue
         guard let space else { return }
 
         let (free, reserve) = (Self.freeByteCount(of: space), Self.deletionReserve(of: space))

@@ -65,6 +65,8 @@ package struct KeyLogWriter<Storage: Disk> {
     package private(set) var state = KeyDiskState()
     /// Why the writer is stalled; nil while it is open.
     package private(set) var stall: String?
+    /// Whether an operator wants a base that has not begun yet.
+    package private(set) var isBaseRequested = false
     private let disk: Storage
     private let settings: KeyLogSettings
     /// Whether effects are flushed before they are acknowledged.
@@ -122,7 +124,9 @@ package struct KeyLogWriter<Storage: Disk> {
             try checkFloor()
             let wasUnderWay = log.isBaseUnderWay
             try log.write(batch)
-            if !wasUnderWay, log.isBaseUnderWay { estimates.largest = estimates.last }
+            if !wasUnderWay, log.isBaseUnderWay {
+                (estimates.largest, isBaseRequested) = (estimates.last, false)
+            }
             budget.freeByteCount -= batch.byteCount
             budget.checkByteCount -= batch.byteCount
             writtenOffset = batch.end
@@ -152,9 +156,12 @@ package struct KeyLogWriter<Storage: Disk> {
         let expansion = max(1, log.baseKeyByteCount / max(1, estimates.largest))
         budget = KeyDiskBudget(
             disk.space(), for: log, keyByteCount: keyByteCount, expansion: expansion,
-            isFreeing: isRemoving, settings)
+            isFreeing: isRemoving, isRequested: isBaseRequested, settings)
         updateState()
     }
+
+    /// The next check of the space lets a base begin, even if it frees little.
+    package mutating func requestBase() { isBaseRequested = true }
 
     /// Whether so many bytes fit beside all files and the reserves.
     package static func hasRoom(for byteCount: Int, on disk: Storage) -> Bool {

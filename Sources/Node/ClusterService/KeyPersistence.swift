@@ -11,6 +11,11 @@ package protocol KeyPersistence: Sendable {
 
     var status: PersistenceStatus { get }
 
+    /// Has the files replaced by copies of all keys. That begins within a second, if there is room.
+    ///
+    /// - Throws: ``ClusterError/notReady(_:)`` while the keys are being read.
+    func requestBase() throws(ClusterError)
+
     /// Whether damage has cut the files, and no other member has replaced what is missing yet. It
     /// does not wait for the disk.
     var isDamaged: Bool { get }

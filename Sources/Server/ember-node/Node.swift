@@ -6,6 +6,7 @@ import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
+import Glibc
 import HTTPAdapter
 import HTTPServer
 import HostSystem
@@ -281,6 +282,7 @@ struct Node: Service {
         resp.connectionLimit = descriptors.clients
         resp.replyByteLimit = max(1 << 20, min(resp.heldInputLimit, resp.memoryLimit ?? .max))
         resp.version = Self.version
+        resp.stopNode = { _ = kill(getpid(), SIGTERM) }
         resp.restart = { [witness, logQueue] in
             // The process keeps its id, so the witness would never see its end.
             witness?.dismiss()

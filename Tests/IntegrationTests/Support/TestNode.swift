@@ -113,8 +113,10 @@ final class TestNode {
     /// SIGTERM, and how it ended.
     func terminate() async throws -> Ending? {
         process?.send(SIGTERM)
-        return try await process?.waitForEnd(within: timeout)
+        return try await waitForEnd()
     }
+
+    func waitForEnd() async throws -> Ending? { try await process?.waitForEnd(within: timeout) }
 
     /// Nil while it runs.
     var ending: Ending? { process?.poll() }

@@ -147,6 +147,21 @@ import WireCodec
         await next.replication.stop()
     }
 
+    @Test func `a small log is rewritten on request`() async throws {
+        let folder = try TemporaryDirectory()
+        let store = try await Store(in: try DataDirectory(folder("node")))
+        try await store.lead(as: Boot(epoch: 1, nonce: 1))
+        for _ in 0..<10 { store.send("SET", "key", String(repeating: "x", count: 10_000)) }
+        store.keyDisk.commit()
+        try #require(store.keyDisk.status.byteCount > 100_000)
+        try store.keyDisk.requestBase()
+        try await Self.wait("a base has replaced the old files") {
+            let status = store.keyDisk.status
+            return status.byteCount < 20_000 && !status.isBaseUnderWay
+        }
+        await store.replication.stop()
+    }
+
     @Test func `an effect is safe when the disk has it`() async throws {
         let folder = try TemporaryDirectory()
         let disk = ScriptedDisk(try FileDisk("keys", in: folder))

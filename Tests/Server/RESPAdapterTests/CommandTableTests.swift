@@ -128,7 +128,7 @@ import Testing
                 + "+no_auth\r\n+allow_busy\r\n:0\r\n:0\r\n:0\r\n~2\r\n+@fast\r\n+@connection\r\n"
                 + "~0\r\n~0\r\n~0\r\n")
         #expect(describe("get", .three).contains("~1\r\n%3\r\n$5\r\nflags\r\n~2\r\n+RO\r\n"))
-        #expect(describe("config", .three).contains("~0\r\n~0\r\n*4\r\n*10\r\n$10\r\nconfig|get"))
+        #expect(describe("config", .three).contains("~0\r\n~0\r\n*5\r\n*10\r\n$10\r\nconfig|get"))
     }
 
     @Test func `the whole table is one array of the top-level commands`() {

@@ -96,6 +96,7 @@ import Testing
         var status: PersistenceStatus { PersistenceStatus(.everysec) }
         var isDamaged: Bool { false }
         func commit() -> Bool { false }
+        func requestBase() {}
         func listSetAside() async throws(ClusterError) -> [SetAsideData] { [] }
         func removeSetAside(_ id: String) async throws(ClusterError) -> Bool { false }
     }

@@ -109,7 +109,7 @@ import Testing
             "CLUSTER FAILOVER", "CLUSTER RESET", "CLUSTER SETSLOT 1 STABLE",
             "CLUSTER SETSLOT 1 NODE \(own)", "CLUSTER CANCELSLOTMIGRATIONS",
             "CLUSTER MIGRATESLOTS SLOTSRANGE 1 2 NODE \(own)", "CLUSTER MIGRATION IMPORT 1 2",
-            "CLUSTER MIGRATION CANCEL ALL", "CONFIG SET slowlog-max-len 7",
+            "CLUSTER MIGRATION CANCEL ALL", "CONFIG SET slowlog-max-len 7", "SHUTDOWN",
         ]
         let forAdmins = [
             "ACL SETUSER u role=admin", "ACL DELUSER u", "CONFIG SET requirepass x", "SYNC",

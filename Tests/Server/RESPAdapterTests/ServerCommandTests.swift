@@ -86,7 +86,8 @@ import Testing
 
     @Test func `every command of the table is executed`() async throws {
         try await withNode { _, client in
-            for spec in ServerCommand.table.topLevel where spec.fullName != "quit" {
+            let closing = ["quit", "shutdown"]
+            for spec in ServerCommand.table.topLevel where !closing.contains(spec.fullName) {
                 let subcommands = ServerCommand.table.subcommands(of: spec.id)
                 for target in subcommands.isEmpty ? [spec] : subcommands {
                     let name = target.fullName.split(separator: "|").map(String.init)
@@ -105,11 +106,13 @@ import Testing
         async throws
     {
         try await withNode { _, client in
-            let unknown = "-ERR unknown subcommand 'REWRITE'. Try CONFIG HELP.\r\n"
-            try await client.expectInline("CONFIG REWRITE", begins: "-ERR The server is running")
-            try await client.expectInline("CONFIG REWRITE 1", is: unknown)
-            try await client.expectInline("COMMAND INFO config|rewrite", is: "*1\r\n$-1\r\n")
-            for (request, error) in [("CONFIG REWRITE", unknown), ("AUTH x", "-ERR AUTH is no")] {
+            let unknown = "-ERR unknown subcommand 'NO-TOUCH'. Try CLIENT HELP.\r\n"
+            try await client.expectInline("CLIENT NO-TOUCH OFF", is: "+OK\r\n")
+            try await client.expectInline("CLIENT NO-TOUCH", is: unknown)
+            try await client.expectInline("COMMAND INFO client|no-touch", is: "*1\r\n$-1\r\n")
+            for (request, error) in [
+                ("CLIENT NO-TOUCH ON", unknown), ("AUTH x", "-ERR AUTH is no"),
+            ] {
                 try await client.expectInline("MULTI", is: "+OK\r\n")
                 try await client.expectInline(request, begins: error)
                 try await client.expectInline("EXEC", begins: "-EXECABORT")

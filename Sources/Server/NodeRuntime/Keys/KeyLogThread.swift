@@ -209,7 +209,9 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         var status = PersistenceStatus(flushing)
         writer.withLock { writer in
             status.byteCount = writer.log.byteCount
-            status.isBaseUnderWay = writer.log.isBaseUnderWay
+            status.isBaseUnderWay =
+                writer.log.isBaseUnderWay
+                || writer.isBaseRequested && !writer.state.isRewriteBlocked
             status.isBaseBlocked = writer.state.isRewriteBlocked
             status.baseByteCount = writer.log.baseByteCount
             status.unwrittenByteCount = journal.journaled &- writer.state.written
@@ -221,6 +223,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
         (status.recoveredByteCount, status.recoveryTime) = recovery
         return status
     }
+
+    func requestBase() { withWriter { $0.requestBase() } }
 
     var isDamaged: Bool { journal.withBacklog { $0.journal?.isDamaged ?? false } }
 

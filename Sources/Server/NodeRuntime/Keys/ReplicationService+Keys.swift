@@ -147,6 +147,8 @@ private final class KeysOnDisk: KeyPersistence {
     var isDamaged: Bool { loaded.load()?.keyDisk.isDamaged ?? false }
     var status: PersistenceStatus { loaded.load()?.keyDisk.status ?? PersistenceStatus(flushing) }
 
+    func requestBase() throws(ClusterError) { try loadedKeyDisk().requestBase() }
+
     func listSetAside() async throws(ClusterError) -> [SetAsideData] {
         try await loadedKeyDisk().listSetAside()
     }

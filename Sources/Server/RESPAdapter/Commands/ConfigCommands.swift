@@ -44,10 +44,14 @@ enum ConfigCommands {
         let server = request.server
         var changes: [Change] = []
         var password: [UInt8]?
+        var named: Set<String> = []
         for position in stride(from: 2, to: request.count, by: 2) {
             let name = request.text(at: position)
             guard let parameter = ConfigParameter.named(request.frame[position]) else {
                 throw .line("ERR Unknown option or number of arguments for CONFIG SET - '\(name)'")
+            }
+            guard named.insert("\(parameter.names[0])").inserted else {
+                throw failure(of: name, "duplicate parameter")
             }
             if case .password = parameter.kind {
                 let isHidden = request.text(at: position + 1) == ConfigParameter.hiddenPassword
@@ -93,16 +97,13 @@ enum ConfigCommands {
         of parameter: ConfigParameter, at position: Int, of request: Request
     ) throws(CommandError) -> Change {
         let (name, text) = (request.text(at: position), request.text(at: position + 1))
-        func failure(_ reason: String) -> CommandError {
-            .line("ERR CONFIG SET failed (possibly related to argument '\(name)') - \(reason)")
-        }
         switch parameter.kind {
         case .variable(let parse, let set):
             do throws(ParameterError) {
                 let value = try parse(text)
                 return Change(parameter: parameter, value: value) { set($0, value) }
             } catch {
-                throw failure(error.reason)
+                throw failure(of: name, error.reason)
             }
         case .fixed, .shared, .password:
             let value = parameter.value(request.server)
@@ -110,10 +111,14 @@ enum ConfigCommands {
                 return Change(parameter: parameter, value: value)
             }
             guard case .shared = parameter.kind else {
-                throw failure("can't be changed while the node runs; restart it with other options")
+                throw failure(of: name, "can't set immutable config; restart with other options")
             }
-            throw failure("all nodes share it; change it with PATCH /v1/cluster/config")
+            throw failure(of: name, "all nodes share it; change it with PATCH /v1/cluster/config")
         }
+    }
+
+    private static func failure(of name: String, _ reason: String) -> CommandError {
+        .line("ERR CONFIG SET failed (possibly related to argument '\(name)') - \(reason)")
     }
 
     /// Whoever sets a password wants to log in with it. Removing it turns no user on.

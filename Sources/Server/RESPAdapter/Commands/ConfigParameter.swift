@@ -61,6 +61,7 @@ struct ConfigParameter: Sendable {
         } set: {
             $0.published.requireFullCoverage($1)
         },
+        .fixed("daemonize") { _ in "no" },
         .fixed("databases") { _ in "1" },
         .fixed("io-threads") { "\($0.settings.threads)" },
         .number(["latency-monitor-threshold"], 0...Int.max) {
@@ -131,7 +132,11 @@ struct ConfigParameter: Sendable {
         },
         .fixed("tcp-backlog") { "\($0.settings.backlog)" },
         .fixed("tcp-keepalive") { _ in "300" },
-        .fixed("timeout") { _ in "0" },
+        .number(["timeout"], 0...Int(Int32.max)) {
+            $0.idleSecondsMax.load(ordering: .relaxed)
+        } set: {
+            $0.idleSecondsMax.store($1, ordering: .relaxed)
+        },
         .fixed("tls-auth-clients") { tls(of: $0).clientAuthentication.rawValue },
         .fixed("tls-auth-clients-user") { tls(of: $0).userField.rawValue },
         .fixed("tls-port") { "\($0.tlsPort.load(ordering: .relaxed))" },

@@ -35,6 +35,25 @@ enum FileCommands {
         reply.simple(client.isInExec ? "Background saving scheduled" : "Background saving started")
     }
 
+    /// `BGREWRITEAOF`
+    static func rewriteLog(
+        _ request: Request, _ client: Client, into reply: inout ReplyWriter
+    ) throws(CommandError) {
+        guard let persistence = request.server.persistence else {
+            throw .line("ERR this node keeps its keys in memory only, and has no log to rewrite")
+        }
+        guard !persistence.status.isBaseUnderWay else {
+            throw .line("ERR Background append only file rewriting already in progress")
+        }
+        do throws(ClusterError) {
+            try persistence.requestBase()
+        } catch {
+            throw .line(RESPErrorTable.line(for: error))
+        }
+        let state = client.isInExec ? "scheduled" : "started"
+        reply.simple(text: "Background append only file rewriting \(state)")
+    }
+
     static func lastSave(_ request: Request, into reply: inout ReplyWriter) {
         reply.integer(Int(request.server.service.keyFiles.status.lastSuccess))
     }

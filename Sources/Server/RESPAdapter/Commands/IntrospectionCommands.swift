@@ -39,10 +39,9 @@ enum IntrospectionCommands {
 
     /// `COMMAND LIST [FILTERBY MODULE name | ACLCAT category | PATTERN pattern]`
     static func list(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
-        let topLevel = table.topLevel
-        var specs = topLevel
+        let all = table.topLevel.flatMap { [$0] + table.subcommands(of: $0.id) }
+        var specs = all
         if request.count == 5, request.has("filterby", at: 2) {
-            let all = topLevel.flatMap { [$0] + table.subcommands(of: $0.id) }
             if request.has("module", at: 3) {
                 specs = []
             } else if request.has("pattern", at: 3) {

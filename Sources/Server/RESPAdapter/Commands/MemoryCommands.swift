@@ -1,5 +1,6 @@
 import ClusterService
 import Keyspace
+import NIOCore
 import RESPCodec
 import Synchronization
 
@@ -100,6 +101,18 @@ enum MemoryCommands {
         reply.field("fragmentation.bytes", report.resident - store.used)
     }
 
+    static func allocator(_: Request, into reply: inout ReplyWriter) {
+        reply.verbatim(Allocator.report ?? "Stats not supported for the current allocator")
+    }
+
+    /// Each I/O thread has a heap of its own. The reply does not wait for the other threads.
+    static func purge(_ request: Request, into reply: inout ReplyWriter) {
+        let loops = request.server.acceptors.withLock { $0.loops }
+        for loop in loops where !loop.inEventLoop { loop.execute { Allocator.purge() } }
+        Allocator.purge()
+        reply.ok()
+    }
+
     static func doctor(_ request: Request, into reply: inout ReplyWriter) {
         let report = MemoryReport(request.server)
         let (used, settings) = (report.store.used, report.settings)
@@ -128,6 +141,8 @@ enum MemoryCommands {
 
 private let memoryHelp = [
     "DOCTOR", "    A report about problems of the memory, with advice.",
+    "MALLOC-STATS", "    The report of the allocator.",
+    "PURGE", "    Gives free pages back to the kernel.",
     "STATS", "    What the memory is used for.",
     "USAGE key [SAMPLES count]", "    The bytes that the key and its value take.",
 ]

@@ -19,8 +19,9 @@ extension ServerCommand {
             ("xgroup", streamGroup), ("xinfo", streamInfo),
             ("pubsub", PubSubCommands.subcommands), ("script", ScriptCommands.subcommands),
             ("function", ScriptCommands.functionSubcommands),
+            ("module", AdminCommands.moduleSubcommands),
         ]
-        return topLevel + PubSubCommands.rows + ScriptCommands.rows
+        return topLevel + PubSubCommands.rows + ScriptCommands.rows + AdminCommands.rows
             + groups.flatMap { name, rows in rows.map { $0.asSubcommand(of: name) } }
     }()
 
@@ -99,6 +100,9 @@ extension ServerCommand {
         Row(
             "bgsave", -1, [.admin, .noScript, .noAsyncLoading], .slowAdmin,
             .client(FileCommands.saveInBackground)),
+        Row(
+            "bgrewriteaof", 1, [.admin, .noScript, .noAsyncLoading], .slowAdmin,
+            .client(FileCommands.rewriteLog)),
         Row(
             "lastsave", 1, [.always, .fast], [.admin, .fast, .dangerous], tips: .varies,
             .now(FileCommands.lastSave)),
@@ -199,7 +203,7 @@ extension ServerCommand {
             "resetstat", 2, [.admin, .noScript, .always], .slowAdmin,
             .now(ConfigCommands.resetStatistics)),
         Row(
-            "rewrite", 2, [.admin, .noScript, .always], .slowAdmin, isListed: false,
+            "rewrite", 2, [.admin, .noScript, .always], .slowAdmin,
             .now { $1.error("ERR The server is running without a config file") }),
         Row(
             "set", -4, [.admin, .noScript, .always], .slowAdmin, tips: .onAllNodes,
@@ -289,6 +293,10 @@ extension ServerCommand {
     private static let memory: [Row] = [
         Row("doctor", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.doctor)),
         Row("help", 2, .always, .slow, .now(MemoryCommands.help)),
+        Row("malloc-stats", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.allocator)),
+        Row(
+            "purge", 2, [], .slow, tips: [.requestAllShards, .responseAllSucceeded],
+            .now(MemoryCommands.purge)),
         Row("stats", 2, [], .slow, tips: .fromAllShards, .now(MemoryCommands.stats)),
     ]
 

@@ -146,6 +146,8 @@ extension RESPConnection {
     func setBlocked(_ isBlocked: Bool) {
         guard isBlocked != state.pointee.isBlocked else { return }
         state.pointee.isBlocked = isBlocked
+        // The wait does not count as idle time.
+        info.touch(state.pointee.lastCommand, at: NodeClock.now())
         info.isBlocked.store(isBlocked, ordering: .relaxed)
         server.statistics.blockedClients.wrappingAdd(isBlocked ? 1 : -1, ordering: .relaxed)
     }

@@ -14,7 +14,7 @@ import TransportSecurity
 ///
 /// A server that was started must be stopped before it is let go.
 package final class RESPServer: Sendable {
-    private let context: ServerContext
+    let context: ServerContext
     private let group: MultiThreadedEventLoopGroup
     /// One for each event loop.
     private let executors: [EventLoopExecutor]

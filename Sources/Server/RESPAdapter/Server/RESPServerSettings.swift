@@ -17,6 +17,8 @@ package struct RESPServerSettings: Sendable {
     /// Open connections. Lower: clients are turned away with Redis' `max number of clients` error.
     /// Higher: a descriptor and a few hundred bytes each.
     package var connectionLimit = 10_000
+    /// `SHUTDOWN` calls this. It begins the graceful stop of the node, and returns at once.
+    package var stopNode: @Sendable () -> Void = {}
     /// The limits for the memory that one request may take.
     package var requestLimits = RequestLimits()
     /// Bytes of replies that wait for a client before its further requests wait too. Lower: more

@@ -31,6 +31,8 @@ final class ServerContext: Sendable {
     let parameters = ClusterParameters()
     /// `CONFIG GET` shows it, and nothing else reads it.
     let listCompressDepth = Atomic<Int>(0)
+    /// Redis' `timeout`: a client that is idle for longer is disconnected. 0 means never.
+    let idleSecondsMax = Atomic<Int>(0)
     let topology = TopologyReplies()
     let clusterInfo = PreparedText { view, published in
         Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)

@@ -7,7 +7,8 @@ import Keyspace
 import Logging
 import NIOCore
 
-/// Removes keys of slots that another shard has now, and watches memory and traffic.
+/// Removes keys of slots that another shard has now, and watches memory, traffic and idle
+/// clients.
 ///
 /// Only `loop` uses `next`.
 final class StoreUpkeep: @unchecked Sendable {
@@ -48,6 +49,7 @@ final class StoreUpkeep: @unchecked Sendable {
             self.followTopology()
             self.dropOutdated()
             self.watchMemory()
+            self.server.closeIdleClients(at: NodeClock.now())
             self.server.statistics.sample(self.server.keyspace, at: NodeClock.now())
             self.server.keyspace.watchTraffic(at: NodeClock.now())
             self.schedule()

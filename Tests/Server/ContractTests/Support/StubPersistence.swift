@@ -13,6 +13,7 @@ final class StubPersistence: KeyPersistence {
     var isDamaged: Bool { false }
 
     func commit() -> Bool { true }
+    func requestBase() {}
 
     func listSetAside() async throws(ClusterError) -> [SetAsideData] {
         let file = "keys/aside-\(Self.id).commands.resp"
