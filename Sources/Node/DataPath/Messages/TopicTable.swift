@@ -1,5 +1,20 @@
 import Keyspace
 
+/// The steps that are left for matching patterns. Messages that are delivered at once share them.
+package struct PatternBudget: Sendable {
+    /// Each message adds so many steps, so some usual patterns follow any number of messages.
+    fileprivate static let stepsPerMessage = 1 << 10
+    /// A match makes a push, which takes about as long as so many steps.
+    fileprivate static let stepsPerMatch = 128
+
+    fileprivate var steps: Int
+    /// Whether a message was not compared with all patterns.
+    package fileprivate(set) var hasSkippedPatterns = false
+
+    /// - Parameter steps: The default takes about a tenth of a second.
+    package init(steps: Int = 1 << 26) { self.steps = steps }
+}
+
 /// A value for each of some topics, and the search for the topics that a message matches.
 ///
 /// The order of the entries follows from the order of the changes alone.
@@ -12,8 +27,6 @@ package struct TopicTable<Value: Sendable>: Sendable {
     /// Steps that one pattern may take beyond some for each byte of the channel. A pattern that
     /// needs more does not match, and so cannot keep messages from the other patterns.
     private static var patternStepLimit: Int { 16 << 10 }
-    /// Steps for all patterns and one message: about a tenth of a second.
-    private static var totalStepLimit: Int { 1 << 26 }
 
     /// One list for each kind.
     private var lists: [[Entry]] = [[], [], []]
@@ -55,18 +68,27 @@ package struct TopicTable<Value: Sendable>: Sendable {
 
     /// Calls `body` for the message's channel, and then for each pattern that matches it.
     package func forEachMatch(of message: Message, _ body: (Entry) -> Void) {
+        var budget = PatternBudget()
+        forEachMatch(of: message, within: &budget, body)
+    }
+
+    /// The same, but the patterns that the budget does not reach do not match.
+    package func forEachMatch(
+        of message: Message, within budget: inout PatternBudget, _ body: (Entry) -> Void
+    ) {
         guard !isEmpty, message.channel.count <= Topic.nameByteLimit else { return }
         let kind = message.isSharded ? Topic.Kind.shardChannel : .channel
         if let place = places[Topic(kind, message.channel)] { body(entries(of: kind)[place]) }
         guard !message.isSharded else { return }
-        var steps = Self.totalStepLimit
+        budget.steps += PatternBudget.stepsPerMessage
         for entry in entries(of: .pattern) {
+            guard budget.steps > 0 else { return budget.hasSkippedPatterns = true }
             var matcher = GlobMatcher(steps: Self.patternStepLimit)
             if entry.topic.name.withUnsafeBytes({ matcher.matches($0, message.channel) }) {
                 body(entry)
+                budget.steps -= PatternBudget.stepsPerMatch
             }
-            steps -= matcher.stepsTaken
-            if steps < 0 { return }
+            budget.steps -= matcher.stepsTaken
         }
     }
 }
