@@ -14,6 +14,8 @@ struct BroadcastTable: Sendable {
         let key: [UInt8]
         /// 0 unless one client has made all changes of the key.
         var author: UInt64
+
+        var cost: Int { InvalidationList.cost(ofKey: key.count) }
     }
 
     /// In the order of their bytes.
@@ -21,6 +23,11 @@ struct BroadcastTable: Sendable {
     private var subscriptionCount = 0
     /// By the position of the prefix. They are taken before the prefixes change.
     private var changes: [Int: [Change]] = [:]
+    /// The cost of the changes, and the bytes of the prefixes that were compared to find them.
+    private var cost = 0
+
+    /// If so, further changes are not noted, and all clients drop everything.
+    private var hasOverflowed: Bool { cost > InvalidationList.costLimit }
 
     var count: Int { prefixes.count }
 
@@ -48,12 +55,15 @@ struct BroadcastTable: Sendable {
     mutating func noteChange(of key: UnsafeRawBufferPointer, by author: UInt64) {
         guard !prefixes.isEmpty else { return }
         var (length, change) = (key.count, Change?.none)
-        while length >= 0 {
+        while length >= 0, !hasOverflowed {
             let position = countPrefixes(through: key[..<length]) - 1
             guard position >= 0 else { return }
             let prefix = prefixes[position].bytes
+            cost += prefix.count
             length = prefix.indices.first { prefix[$0] != key[$0] } ?? prefix.count
             guard length == prefix.count else { continue }
+            cost += InvalidationList.cost(ofKey: key.count)
+            guard !hasOverflowed else { return }
             change = change ?? Change(key: Array(key), author: author)
             changes[position, default: []].append(change!)
             length -= 1
@@ -61,20 +71,28 @@ struct BroadcastTable: Sendable {
     }
 
     /// One invalidation for each prefix with changes and each of its clients, as in Redis.
-    mutating func takeChanges(skipsOwnChanges: (UInt64) -> Bool) -> [Invalidation] {
-        guard !changes.isEmpty else { return [] }
-        defer { changes = [:] }
-        var invalidations: [Invalidation] = []
+    mutating func moveChanges(to output: inout InvalidationList, skipsOwnChanges: (UInt64) -> Bool)
+    {
+        guard cost > 0 else { return }
+        defer { (changes, cost) = ([:], 0) }
+        guard !hasOverflowed else {
+            for client in prefixes.lazy.flatMap(\.clients) { output.flush(client) }
+            return
+        }
         for (position, changed) in changes.sorted(by: { $0.key < $1.key }) {
             let merged = Self.merge(changed)
             let all = merged.map(\.key)
+            var costByAuthor: [UInt64: Int] = [:]
+            for change in merged { costByAuthor[change.author, default: 0] += change.cost }
+            let total = costByAuthor.values.reduce(0, +)
             for client in prefixes[position].clients {
-                let keys =
-                    skipsOwnChanges(client) ? merged.filter { $0.author != client }.map(\.key) : all
-                if !keys.isEmpty { invalidations.append(Invalidation(client, keys)) }
+                let skipped = skipsOwnChanges(client) ? costByAuthor[client, default: 0] : 0
+                guard skipped < total else { continue }
+                output.add(for: client, cost: total - skipped) {
+                    skipped == 0 ? all : merged.filter { $0.author != client }.map(\.key)
+                }
             }
         }
-        return invalidations
     }
 
     /// Each key once, in the order of their bytes.

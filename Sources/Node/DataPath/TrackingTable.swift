@@ -50,7 +50,7 @@ package struct TrackingTable: Sendable {
     private var byteCount = 0
     private var broadcasts = BroadcastTable()
     private var generator = SplitMix64(seed: 0)
-    private var output: [Invalidation] = []
+    private var output = InvalidationList()
     /// The sum of the readers of all keys.
     package private(set) var readerCount = 0
     /// `tracking-table-max-keys`; 0 for no limit. It takes effect with the next events.
@@ -90,6 +90,7 @@ package struct TrackingTable: Sendable {
     package mutating func apply(_ events: KeyEvents) -> [Invalidation] {
         guard !clients.isEmpty else { return [] }
         var lostSlots: Set<HashSlot> = []
+        var isAllLost = events.droppedCount > 0
         events.forEach { event, key in
             switch event {
             case .notification: break
@@ -101,17 +102,16 @@ package struct TrackingTable: Sendable {
                 }
                 invalidate(at: position, changedBy: author)
             case .slotLost(let slot): lostSlots.insert(slot)
-            case .allLost: invalidateAll()
+            case .allLost: isAllLost = true
             }
         }
-        if events.droppedCount > 0 { invalidateAll() }
+        if isAllLost { invalidateAll() }
         if !lostSlots.isEmpty { invalidate(lostSlots) }
-        output += broadcasts.takeChanges { [clients] in clients[$0]?.skipsOwnChanges == true }
+        broadcasts.moveChanges(to: &output) { [clients] in clients[$0]?.skipsOwnChanges == true }
         while byteCount > Self.byteLimit || keyLimit > 0 && entries.count > keyLimit {
             invalidate(at: Int.random(in: entries.indices, using: &generator))
         }
-        defer { output = [] }
-        return output
+        return output.take()
     }
 
     private mutating func add(_ client: UInt64, to id: TrackedKey, _ key: UnsafeRawBufferPointer) {
@@ -149,12 +149,12 @@ package struct TrackingTable: Sendable {
         slotCounts[entry.id.slot] = rest > 0 ? rest : nil
         byteCount -= entry.byteCount
         readerCount -= entry.readers.count
-        let keys = [entry.key]
+        let (keys, cost) = ([entry.key], InvalidationList.cost(ofKey: entry.key.count))
         for reader in entry.readers {
             guard let client = clients[reader], client.prefixes.isEmpty,
                 reader != author || !client.skipsOwnChanges
             else { continue }
-            output.append(Invalidation(reader, keys))
+            output.add(for: reader, cost: cost) { keys }
         }
     }
 
@@ -166,13 +166,12 @@ package struct TrackingTable: Sendable {
                 invalidate(at: position)
             }
         }
-        let listeners = clients.filter { !$0.value.prefixes.isEmpty }.keys.sorted()
-        output += listeners.map { Invalidation($0, nil) }
+        for (id, client) in clients where !client.prefixes.isEmpty { output.flush(id) }
     }
 
     private mutating func invalidateAll() {
         removeAllEntries()
-        output += clients.keys.sorted().map { Invalidation($0, nil) }
+        for id in clients.keys { output.flush(id) }
     }
 
     private mutating func removeAllEntries() {

@@ -11,11 +11,16 @@ private final class TrackedStore: KeyEventSink, @unchecked Sendable {
         UnguardedPartitions(partitionCount: 4, seed: HashSeed(low: 1, high: 2)))
     var table = TrackingTable()
     var now: Int64 = 1_000
+    let anyKey = TrackedKey(slot: HashSlot(1)!, hash: 1)
     private var events = KeyEvents()
 
     init() { keyspace.reportEvents(to: self, notifying: [], tracksKeys: true) }
 
     func append(_ more: KeyEvents) { events.append(contentsOf: more) }
+
+    func note(_ event: KeyEvent, _ key: String) {
+        Array(key.utf8).withUnsafeBytes { events.append(event, $0) }
+    }
 
     func enable(_ client: UInt64, noLoop: Bool = false, _ prefixes: String...) {
         let added = prefixes.map { Array($0.utf8) }
@@ -99,6 +104,40 @@ private final class TrackedStore: KeyEventSink, @unchecked Sendable {
             let expected = prefixes.filter { changed.starts(with: $0.value) }.keys.sorted()
             #expect(store.invalidations().map(\.client).sorted() == expected, "\(changed)")
         }
+    }
+
+    @Test func `a huge key is not named, and only its clients drop everything`() {
+        let key = "k" + String(repeating: "x", count: 1 << 20)
+        store.enable(1)
+        store.enable(2, "k")
+        store.enable(3, "other")
+        store.note(.read(store.anyKey, by: 1), key)
+        store.note(.change(store.anyKey, by: 0), key)
+        #expect(
+            store.invalidations().map { "\($0.client) \($0.keys == nil)" } == ["1 true", "2 true"])
+    }
+
+    @Test func `clients beyond the limit of one batch drop everything`() {
+        for client in 1...UInt64(600) { store.enable(client, noLoop: true, "") }
+        store.note(.change(store.anyKey, by: 600), String(repeating: "x", count: (64 << 10) - 32))
+        let invalidations = store.invalidations()
+        #expect(invalidations.map(\.client) == Array(1...UInt64(599)))
+        #expect(invalidations.count { $0.keys != nil } == 512)
+    }
+
+    @Test func `too many changes under nested prefixes are not kept`() {
+        for length in 1...64 { store.enable(UInt64(length), String(repeating: "x", count: length)) }
+        let key = String(repeating: "x", count: 64 << 10)
+        for _ in 0..<9 { store.note(.change(store.anyKey, by: 0), key) }
+        #expect(store.invalidations().map { $0.keys == nil } == Array(repeating: true, count: 64))
+        store.send("SET x 1")
+        #expect(store.deliver() == ["1: x"])
+    }
+
+    @Test func `many flushes at once make one invalidation`() {
+        store.enable(1)
+        for _ in 0..<3 { store.send("FLUSHALL") }
+        #expect(store.deliver() == ["1: *"])
     }
 
     @Test func `a full table invalidates the keys that it gives up`() {
