@@ -172,6 +172,21 @@ import Testing
         }
     }
 
+    @Test func `no invalidation follows the reply that ends pushes, however threads race`()
+        async throws
+    {
+        try await withReader("BCAST") { _, reader, writer in
+            for _ in 0..<20 {
+                try await writer.send(String(repeating: "SET k 1\r\n", count: 8))
+                var reply = try await reader.ask("HELLO", "2")
+                while reply == invalidation("k") { reply = try await reader.reply() }
+                for _ in 0..<8 { try await writer.expectReply(is: ok) }
+                #expect(try await pushes(of: reader) == [])
+                try await run("HELLO 3", on: reader)
+            }
+        }
+    }
+
     @Test func `notifications go to both kinds of channel, before later messages`() async throws {
         try await withNode { node, client in
             let subscriber = try await node.client()

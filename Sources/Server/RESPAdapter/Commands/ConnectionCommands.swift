@@ -138,10 +138,14 @@ enum ConnectionCommands {
     private static func setVersion(
         _ version: RESPVersion, _ request: Request, _ client: Client, _ reply: inout ReplyWriter
     ) {
-        request.sender.pushes.setVersion(version)
+        // Invalidations are encoded and appended under this lock.
+        let sender = request.sender
+        sender.details.withLock { details in
+            details.version = version.rawValue
+            sender.pushes.setVersion(version)
+        }
         client.movePushes(into: &reply)
         client.options.version = version
         reply.version = version
-        request.sender.details.withLock { $0.version = version.rawValue }
     }
 }

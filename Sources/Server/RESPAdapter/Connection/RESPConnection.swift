@@ -207,6 +207,8 @@ final class RESPConnection: ChannelInboundHandler {
         thread.state.pointee.gate.isClientTLS = state.pointee.isTLS
         state.pointee.isBusy = true
         state.pointee.isBehind = false
+        // Another thread may have acknowledged a write whose events still wait.
+        server.keyEvents.deliver(in: server)
         if !info.pushes.isEmpty { writePushes(context) }
         let start = thread.state.pointee.gate.refreshedAt.nanoseconds
         let end = Instant(nanoseconds: start &+ Self.turnNanoseconds)

@@ -16,7 +16,7 @@ import RESPCodec
 import Synchronization
 
 /// Owner of each part: its mutex. The order of locks is `reporting`, a partition, `delivery`,
-/// `queue`.
+/// `queue`, the details of a client, its pushes.
 final class KeyEventDispatcher: KeyEventSink {
     private struct Queue {
         var events = KeyEvents()
@@ -175,13 +175,22 @@ extension ClientInfo {
         guard let target = redirect == 0 ? self : registry.client(id: redirect),
             target.pushes.isOpen
         else { return reportBroken(redirect) }
-        var message = ReplyWriter(version: target.pushes.version, capacity: 128)
+        target.details.withLock { details in
+            let isListening = redirect != 0 && details.subscriptions != SubscriptionCounts()
+            target.pushInvalidation(of: keys, isListening: isListening)
+        }
+    }
+
+    /// The caller holds ``details``. The protocol and the subscriptions change under that lock, so
+    /// the push cannot follow the reply to `HELLO 2`, `UNSUBSCRIBE` or `RESET`.
+    private func pushInvalidation(of keys: [[UInt8]]?, isListening: Bool) {
+        var message = ReplyWriter(version: pushes.version, capacity: 128)
         if message.version == .three {
             message.push(2)
             message.bulk("invalidate")
         } else {
             // In RESP2 only a subscriber expects anything but replies.
-            guard redirect != 0, target.isSubscriber else { return }
+            guard isListening else { return }
             message.array(3)
             message.bulk("message")
             message.bulk("__redis__:invalidate")
@@ -192,16 +201,18 @@ extension ClientInfo {
         } else {
             message.null()
         }
-        target.pushes.append(message.bytes)
+        pushes.append(message.bytes)
     }
 
     private func reportBroken(_ redirect: UInt64) {
-        details.withLock { $0.tracking?.isRedirectBroken = true }
-        guard pushes.version == .three else { return }
-        var message = ReplyWriter(version: .three, capacity: 64)
-        message.push(2)
-        message.bulk("tracking-redir-broken")
-        message.integer(Int64(redirect))
-        pushes.append(message.bytes)
+        details.withLock { details in
+            details.tracking?.isRedirectBroken = true
+            guard pushes.version == .three else { return }
+            var message = ReplyWriter(version: .three, capacity: 64)
+            message.push(2)
+            message.bulk("tracking-redir-broken")
+            message.integer(Int64(redirect))
+            pushes.append(message.bytes)
+        }
     }
 }

@@ -41,8 +41,9 @@ final class Monitors: Sendable {
         var line = Array("+\(seconds).\(fraction) [0 \(source)]".utf8)
         Self.appendArguments(of: id, frame, to: &line)
         line += "\r\n".utf8
-        line.withUnsafeBytes { line in
-            for client in clients.withLock({ $0 }) { client.pushes.append(line) }
+        // The lock keeps a line from following the reply to `RESET`.
+        clients.withLock { clients in
+            for client in clients { line.withUnsafeBytes { client.pushes.append($0) } }
         }
     }
 

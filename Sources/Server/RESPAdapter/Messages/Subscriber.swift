@@ -46,11 +46,12 @@ struct Subscriber {
     func unsubscribe(from topics: [Topic], into reply: inout ReplyWriter) {
         for topic in topics {
             remove(topic)
+            // Redirected invalidations end with the last subscription.
+            publishCounts()
             // In RESP2, a client without subscriptions would take a message for a reply.
             connection.movePushes(into: &reply)
             confirm(topic.name, topic.kind, isSubscription: false, into: &reply)
         }
-        publishCounts()
         connection.keepAsPushes(reply)
     }
 
