@@ -9,7 +9,7 @@ import shutil
 import subprocess
 import sys
 
-from bench import REPOSITORY, Cluster, Trouble, main, report, run, wait_until
+from bench import REPOSITORY, Cluster, Trouble, main, report, run, secret_file, wait_until
 from failovers import SHARDS, RedisCluster, await_health
 
 HOME = REPOSITORY / ".build" / "suites"
@@ -35,6 +35,10 @@ SUITES = {
 
 # Tests that pass on Redis and fail here, by their reason.
 EXCEPTIONS = {
+    "Its proxies listen 1,000 above the ports of the nodes, where these serve HTTP.":
+        "test_address_remap test_address_remap[[]*",
+    "It needs each pipeline to be atomic. A node lets other clients in when a turn is over.":
+        "test_can_run_concurrent_pipelines[[]*",
 }
 
 
@@ -68,7 +72,9 @@ def differences(name, program, directory):
     """The tests of a suite that fail here and pass on Redis."""
     suite = SUITES[name]
     ports = list(range(suite.base_port, suite.base_port + 2 * SHARDS))
-    with Cluster(program, directory, SHARDS, 1, ports=ports) as cluster:
+    # Users need a cluster secret.
+    with Cluster(program, directory, SHARDS, 1, ports=ports,
+                 EMBER_CLUSTER_SECRET_FILE=secret_file(directory / "secret")) as cluster:
         await_health(cluster)
         failed = failures(suite, suite.files, HOME / f"{name}.log")
     if not failed:

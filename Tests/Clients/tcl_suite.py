@@ -10,7 +10,7 @@ import subprocess
 import sys
 import time
 
-from bench import REPOSITORY, Server, free_ports, main, run
+from bench import REPOSITORY, Server, free_ports, main, run, secret_file
 from doors import prepare
 
 LOGS = REPOSITORY / ".build" / "tcl-suite"
@@ -42,7 +42,8 @@ def run_unit(program, unit, directory):
     port, control = free_ports(40)[::39]
     log = LOGS / f"{unit.replace('/', '-')}.log"
     shutil.rmtree(directory / "node", ignore_errors=True)
-    words = [program, "--data-dir", "node", "--port", str(port)]
+    words = [program, "--data-dir", "node", "--port", str(port),
+             "--cluster-secret-file", secret_file(directory / "secret")]
     with Server("ember-node", words, directory) as node, log.open("wb") as output:
         prepare(node, port, has_user=False)
         # `timeout` ends the suite's client too.
