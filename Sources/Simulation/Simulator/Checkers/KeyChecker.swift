@@ -320,6 +320,22 @@ final class KeyChecker: Checker {
             }
     }
 
+    /// Whether a later process of the primary hands the shard over. A power cut may have taken its
+    /// last writes before that.
+    private func hasRestarted(_ failover: Failover, in world: World) -> Bool {
+        let processes = world.nodes.compactMap { $0.process }
+        return processes.contains { process in
+            let state = process.engine.state
+            guard let shard = state.shards[failover.shard],
+                shard.primarySince == failover.primarySince
+            else { return false }
+            let named = state.processes[shard.primary]?.boot
+            return processes.contains {
+                $0.replicator.node == shard.primary && $0.replicator.boot != named
+            }
+        }
+    }
+
     private func judge(_ failover: Failover, in world: World) {
         guard failover.account.fence == .released || namesLossOfDead(failover, in: world),
             let part = parts[Origin(shard: failover.shard, since: failover.primarySince)]
@@ -327,7 +343,8 @@ final class KeyChecker: Checker {
         let fork = failover.account.candidates.first?.position
         let kept = fork?.history == failover.primarySince ? fork?.offset ?? 0 : part.base?.end ?? 0
         let lost = part.end - min(part.end, kept)
-        let limit = failover.account.mode == .graceful ? 0 : failover.account.lostBytes ?? .max
+        let isLossless = failover.account.mode == .graceful && !hasRestarted(failover, in: world)
+        let limit = isLossless ? 0 : failover.account.lostBytes ?? .max
         guard lost > limit else { return }
         world.fail(
             "F3",
