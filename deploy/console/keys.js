@@ -71,6 +71,8 @@ function browser() {
   const { pattern = "", type = "", page } = route().query;
   const path = withQuery("/v1/keys", { pattern, type, page_token: page });
   const list = read(path, { every: 30_000, isCostly: true });
+  // A failover ends sooner than that interval.
+  if (list.error) list.every = 2_000;
   const actions = [countKeys, expireKeys, deleteKeys].map((action) =>
     actionButton(action({ pattern, type })),
   );
