@@ -32,7 +32,9 @@ extension RealProcesses {
                 // On a loaded machine a link may take longer than the confirmation waits.
                 func arrives(_ text: String) async throws {
                     try await eventually("\(text) arrives") { () -> Bool? in
-                        #expect(try await publisher.redis("publish", "news", text) == "0")
+                        // A node that has just started refuses clients until it knows its users.
+                        let reply = try await publisher.redis("publish", "news", text)
+                        guard reply == "0" else { throw Loopback.Failure(description: reply) }
                         return try lines().contains(text) ? true : nil
                     }
                 }
