@@ -53,7 +53,8 @@ extension RealProcesses {
                 #expect(try await client.redis("memory", "purge") == "OK")
                 #expect(try await client.redis("memory", "malloc-stats").contains("reserved"))
                 #expect(try await client.redis("shutdown") == "")
-                #expect(try await nodes[0].waitForEnd() == .exited(0))
+                let ending = try await nodes[0].waitForEnd()
+                #expect(ending == .exited(0))
             }
         }
 

@@ -269,10 +269,11 @@ extension Introduction: WireCodable {
         }
         let features = try reader.uint64("features")
         hasAllTypes = features & 1 != 0
-        try reader.refuseDefaults("features", features != 1 || flags > 1)
-        guard hasAllTypes, reader.remaining >= 8 else { return }
+        let hasUnknownBits = features != 1 || flags > 1
+        try reader.refuseDefaults("features", hasUnknownBits)
+        guard reader.remaining >= 8 else { return }
         functions = try reader.uint64("functions")
-        try reader.refuseDefaults("functions", functions == 0)
+        try reader.refuseDefaults("functions", functions == 0 || hasUnknownBits)
     }
 }
 

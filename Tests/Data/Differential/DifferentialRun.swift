@@ -62,7 +62,7 @@ import RedisTools
         print(
             "\(comparison.requestCount) requests, \(comparison.validCount) of them valid: "
                 + "\(comparison.differences.count) differences; "
- + "\(comparison.undefinedCount) of \(round) rounds ended on undefined data")
+                + "\(comparison.undefinedCount) of \(round) rounds ended on undefined data")
         return comparison.differences.isEmpty
     }
 }

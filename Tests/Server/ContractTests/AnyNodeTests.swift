@@ -46,6 +46,8 @@ private struct StubImports: KeyImports {
 @Suite(.serialized) struct AnyNodeTests {
     /// A stream does not pass the bus. `BackupTests` has the redirection of keys.
     private static let streams = ["watchEvents", "getShardRDB"]
+    /// Each request measures anew, and names the nodes that it has not reached.
+    private static let measurements = ["getHotKeys"]
     private let contract: Contract
 
     init() throws { contract = try Contract.load() }
@@ -86,7 +88,8 @@ private struct StubImports: KeyImports {
     /// Only the first node is a primary with replicas and keys, leads, and runs the import.
     @Test func `every read has the same answer at another node`() async throws {
         for operation in contract.operations
-        where operation.path.hasPrefix("/v1/") && !Self.streams.contains(operation.id)
+        where operation.path.hasPrefix("/v1/")
+            && !(Self.streams + Self.measurements).contains(operation.id)
             && (operation.method == "GET" || operation.id == "verifyShard")
         {
             let exchange = try #require(

@@ -22,7 +22,7 @@ package protocol ScriptThread: CommandThread {
     var pausesWrites: Bool { get }
 
     /// Reads the lease clock.
-    func now() -> Instant
+    func readClock() -> Instant
 
     // MARK: The reply
 

@@ -46,7 +46,7 @@ final class ScriptWatch: ScriptSupervisor {
 
     func poll() -> ScriptVerdict {
         guard let request else { return .proceed }
-        let now = request.thread.now()
+        let now = request.thread.readClock()
         let start = startedAt ?? now
         startedAt = start
         let elapsed = start.duration(to: now)

@@ -17,7 +17,7 @@ extension Client: ScriptThread {
     var userName: String { connection.state.pointee.access.login?.principal.name ?? "" }
     var pausesWrites: Bool { thread.state.pointee.pause != nil }
 
-    func now() -> Instant { NodeClock.now() }
+    func readClock() -> Instant { NodeClock.now() }
 
     func runScript(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         scriptRunner.execute(id, frame, self, into: &reply)

@@ -161,7 +161,7 @@ private final class SimScriptThread: ScriptThread {
         scriptRunner.execute(id, frame, self, into: &reply)
     }
 
-    func now() -> Instant {
+    func readClock() -> Instant {
         clock = clock.advanced(by: .nanoseconds(step))
         step = min(2 * step, 10_000_000_000)
         return clock
