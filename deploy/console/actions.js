@@ -7,7 +7,7 @@
 // - `pin(plan)`: changes to the request, so that the node does what was shown or refuses.
 // - `describe(plan)`: elements that show the plan, in place of its steps.
 // - `role`: the role that it needs, if that is not operator.
-// - `startsOperation`, `needsReason`, `isDangerous(values)`.
+// - `startsOperation`, `needsReason`, `commandLacksReason`, `isDangerous(values)`.
 
 import { field, openChange, select } from "./change-dialog.js";
 import { el } from "./dom.js";

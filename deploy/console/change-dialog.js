@@ -188,9 +188,10 @@ function step({ action, subject, slots = [] }, title) {
 
 function commands(action, { values, change: { method, path, body } }) {
   const { reason } = values;
+  const flags = reason && !action.commandLacksReason ? ["--reason", reason] : [];
   const emberctl = [
     ["emberctl", ...action.command(values)],
-    ["--endpoints", location.origin, ...(reason ? ["--reason", reason] : [])],
+    ["--endpoints", location.origin, ...flags],
   ].map((line) => line.map(quoted).join(" "));
   const headers = reason ? { "X-Reason": reason } : {};
   return [

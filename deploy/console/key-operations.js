@@ -33,6 +33,7 @@ function keyOperation(action, label, about, { pattern = "", type = "" } = {}, mo
     about,
     role: "admin",
     startsOperation: true,
+    commandLacksReason: !changesKeys,
     fields: () => [
       field(
         "Pattern",

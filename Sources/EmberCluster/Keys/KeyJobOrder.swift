@@ -59,7 +59,22 @@ public struct KeyJobOrder: Hashable, Sendable {
 
     /// Whether the pattern has nothing but wildcards, as `*` and `?*` have.
     package var matchesAnyName: Bool {
-        pattern.allSatisfy { $0 == UInt8(ascii: "*") || $0 == UInt8(ascii: "?") }
+        var rest = pattern[...]
+        while let byte = rest.popFirst() {
+            if byte == UInt8(ascii: "*") || byte == UInt8(ascii: "?") { continue }
+            // A negated class counts as a wildcard. It ends where it does for the matcher.
+            guard byte == UInt8(ascii: "["), rest.popFirst() == UInt8(ascii: "^") else {
+                return false
+            }
+            while let member = rest.popFirst(), member != UInt8(ascii: "]") {
+                if member == UInt8(ascii: "\\") {
+                    rest = rest.dropFirst()
+                } else if rest.count >= 2, rest.first == UInt8(ascii: "-") {
+                    rest = rest.dropFirst(2)
+                }
+            }
+        }
+        return true
     }
 }
 

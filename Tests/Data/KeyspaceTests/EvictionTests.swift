@@ -89,6 +89,15 @@ import Testing
         #expect(store.keyspace.storedKeyCount() == kept)
     }
 
+    @Test func `under a volatile policy a value grows only by the room of expiring keys`() {
+        let store = cache(.volatileLRU, keyCount: 50)
+        _ = store.write("SET", "small", "v", "EX", "100")
+        #expect(store.write("SETRANGE", "kept", "40000", "x") == ":40001\r\n")
+        #expect(store.write("SETRANGE", "huge", "40000", "x") == refusal)
+        _ = store.send("EXPIRE", "kept", "100")
+        #expect(store.write("SETRANGE", "huge", "40000", "x") == ":40001\r\n")
+    }
+
     @Test func `a value that can never fit evicts nothing`() {
         let store = cache(.allKeysLRU, keyCount: 20)
         _ = store.write("SET", "k", "v")

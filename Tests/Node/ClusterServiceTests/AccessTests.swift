@@ -178,6 +178,12 @@ import Testing
         await #expect(throws: ClusterError.forbidden(needs: .admin)) {
             try await ann.changeUser(named: "ann") { $0.role = .admin }
         }
+        control.published.parseParameters { name, value in (name, value) }
+        for name in ["maxmemory", "maxmemory-policy"] {
+            await #expect(throws: ClusterError.forbidden(needs: .admin)) {
+                try await ann.perform(.configure(SettingsChange(parameters: [name: "1"])))
+            }
+        }
         try await service.deleteUsers(["ann"])
         await #expect(throws: ClusterError.unauthenticated) { try await changes[0]() }
     }

@@ -25,6 +25,19 @@ extension StorePartition {
         return served / servedKeyCount * servedExpiringKeyCount
     }
 
+    /// The memory of dropped keys and of keys with an expiry time. It is estimated from a few of
+    /// the latter, because writes to a full store ask for it.
+    var volatileByteCount: Int {
+        let count = contents.expiries.count
+        let sampleCount = min(count, 8)
+        var sampled = 0
+        for sample in 0..<sampleCount {
+            sampled += contents.expiries.entry(at: sample * count / sampleCount).byteCount
+        }
+        let estimate = sampled / max(1, sampleCount) * count + contents.droppedByteCount
+        return min(estimate, contents.byteCount - contents.tablesByteCount)
+    }
+
     /// Whether this store may remove keys by its own decision.
     var mayEvict: Bool {
         if Mutant.replicaEvicts.isPlanted, role == .replica { return true }

@@ -32,6 +32,8 @@ struct MemoryUsage {
     var fixed = 0
     /// Whether the policy allows to evict some key.
     var isCache = false
+    /// About the bytes that eviction can free; nil unless the policy is volatile.
+    var volatile: Int?
 }
 
 /// The part of a store's memory limit that a partition may use; `Int.max` without a limit.
@@ -155,6 +157,9 @@ extension EmbeddedKeyspace {
             usage.used += $0.countedByteCount
             usage.fixed += $0.contents.tablesByteCount
             usage.isCache = usage.isCache || $0.hasEvictableKeys
+            if $0.clock.eviction.policy.isVolatile {
+                usage.volatile = (usage.volatile ?? 0) + $0.volatileByteCount
+            }
         }
         return usage
     }
@@ -176,7 +181,7 @@ extension EmbeddedKeyspace {
     private func divide(_ limit: Int, _ usage: MemoryUsage) {
         let free = limit - usage.used
         let part = free > 0 ? free / layout.partitionCount : free
-        let growth = usage.isCache ? limit : free
+        let growth = usage.isCache ? min(limit, usage.volatile.map { free + $0 } ?? limit) : free
         forEachPartition {
             // Another thread may have changed the limit meanwhile.
             guard $0.memory.limitOfStore == limit else { return }

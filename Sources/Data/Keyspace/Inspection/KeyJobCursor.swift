@@ -10,6 +10,8 @@ import RESPCodec
 package struct KeyJobCursor {
     /// Whether the pattern takes too long. The cursor does not move any more then.
     package private(set) var isExhausted = false
+    /// The steps that the pattern has taken so far.
+    package private(set) var matcherSteps = 0
 
     private let order: KeyJobOrder
     private let filter: KeyFilter
@@ -20,6 +22,8 @@ package struct KeyJobCursor {
 
     /// A step holds its partition for at most so many keys: about a tenth of a millisecond.
     private static let stepKeyLimit = 128
+    /// A step ends with the key that takes the matcher beyond this: a few milliseconds.
+    package static let matcherStepLimit = 1 << 20
 
     package init(_ order: KeyJobOrder) {
         self.order = order
@@ -61,8 +65,8 @@ package struct KeyJobCursor {
             return 0
         }
         let visits = min(limit, Self.stepKeyLimit)
-        var scan = KeyScan(
-            filter, from: position, only: slot, budget: KeyScan.Budget(visits: visits), now: now)
+        let budget = KeyScan.Budget(visits: visits, steps: Self.matcherStepLimit)
+        var scan = KeyScan(filter, from: position, only: slot, budget: budget, now: now)
         let stop = keyspace.withUnit(.slot(slot)) { unit -> ScanStop? in
             if order.changesKeys, !unit.takesJobWrites(in: slot) { return .wait }
             var names: [[UInt8]] = []
@@ -73,6 +77,7 @@ package struct KeyJobCursor {
             change(names, in: slot, by: unit, now: now)
             return stop
         }
+        matcherSteps += budget.steps - scan.budget.steps
         if stop == .patternTooSlow { isExhausted = true }
         guard stop == nil || stop == .end else { return nil }
         position = scan.cursor

@@ -56,14 +56,17 @@ package struct KeyScan {
         /// Keys that are returned, and the bytes of their names.
         package var keys: Int
         package var bytes: Int
+        /// Steps of the ``GlobMatcher``.
+        package var steps: Int
 
-        package init(visits: Int, keys: Int = .max, bytes: Int = .max) {
+        package init(visits: Int, keys: Int = .max, bytes: Int = .max, steps: Int = .max) {
             self.visits = visits
             self.keys = keys
             self.bytes = bytes
+            self.steps = steps
         }
 
-        package var isSpent: Bool { visits <= 0 || keys <= 0 || bytes <= 0 }
+        package var isSpent: Bool { visits <= 0 || keys <= 0 || bytes <= 0 || steps <= 0 }
     }
 
     /// So many keys are visited under one hold of a partition: some tens of microseconds.
@@ -124,8 +127,10 @@ package struct KeyScan {
                 // A long name takes long to match and to copy.
                 room -= 1 + entry.key.count / 256
                 budget.visits -= 1 + entry.key.count / 1_024
-                guard filter.admits(entry, by: &matcher), !partition.isExpired(entry, now: time)
-                else { return }
+                let stepsBefore = matcher.stepsTaken
+                let isAdmitted = filter.admits(entry, by: &matcher)
+                budget.steps -= matcher.stepsTaken - stepsBefore
+                guard isAdmitted, !partition.isExpired(entry, now: time) else { return }
                 budget.keys -= 1
                 budget.bytes -= entry.key.count
                 let expiry = partition.contents.expiries.when(entry)

@@ -95,6 +95,12 @@ extension ClusterCommand {
         case .steerKeyJob(_, let step): return step == .pause(true) ? .operator : .admin
         case .createJob(let job):
             return job.importOrder == nil && job.kind.keyJobOrder == nil ? .operator : .admin
+        // These two can make a cache evict all its keys.
+        case .configure(let change):
+            let evicts = change.parameters.keys.contains {
+                $0 == "maxmemory" || $0 == "maxmemory-policy"
+            }
+            return evicts ? .admin : .operator
         default: return .operator
         }
     }

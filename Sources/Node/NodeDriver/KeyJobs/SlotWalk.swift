@@ -65,7 +65,9 @@ struct SlotWalk {
         let keyLimit = rateLimit == 0 ? Self.turnLimit : max(1, Int(rateLimit / 100))
         var (keyCount, stepCount) = (0, 0)
         var candidates = slots.slots.lazy.filter { gate.admits($0, isWrite: false) }.makeIterator()
+        let matcherEnd = cursor.matcherSteps + KeyJobCursor.matcherStepLimit
         while keyCount < keyLimit, keyCount + stepCount < Self.turnLimit,
+            cursor.matcherSteps < matcherEnd,
             let slot = cursor.slot ?? (endsWithSlot ? nil : candidates.next())
         {
             // The slot of the last turn comes first, and once more among the candidates.

@@ -60,6 +60,10 @@ enum ConfigCommands {
                 changes.append(try change(of: parameter, at: position, of: request))
             }
         }
+        changes.sort {
+            $0.parameter.rank(of: $0.value, on: server)
+                < $1.parameter.rank(of: $1.value, on: server)
+        }
         // A password reaches the audit as a change of its user, without its value.
         let news = changes.filter { $0.value != $0.parameter.value(server) }
         if !news.isEmpty { try client.authorize(.operator) }

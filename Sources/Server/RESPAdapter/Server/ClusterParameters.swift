@@ -38,7 +38,14 @@ final class ClusterParameters: Sendable {
         let canonical = "\(found.names[0])"
         guard let value else { return (canonical, nil) }
         do throws(ParameterError) {
-            return (canonical, try parse(value))
+            let parsed = try parse(value)
+            // No node would ever show such a value, so all would differ from the cluster.
+            if canonical == "client-output-buffer-limit",
+                !parsed.split(separator: " ").contains(where: { $0 == "pubsub" })
+            {
+                throw ParameterError("must have the class pubsub")
+            }
+            return (canonical, parsed)
         } catch {
             throw .invalidArgument(pointer: "\(pointer)/\(canonical)", message: error.reason)
         }
@@ -50,6 +57,7 @@ final class ClusterParameters: Sendable {
         state.withLock { state in
             let shared = server.serving.routing.parameters
             guard shared != state.shared else { return }
+            var changes: [(rank: Int, apply: () -> Void)] = []
             for row in ConfigParameter.all {
                 let name = "\(row.names[0])"
                 guard case .variable(let parse, let set) = row.kind,
@@ -58,8 +66,10 @@ final class ClusterParameters: Sendable {
                 let own = state.own[name] ?? row.value(server)
                 state.own[name] = shared[name] == nil ? nil : own
                 // A later release may have proposed a value that this one does not know.
-                set(server, shared[name].flatMap { try? parse($0) } ?? own)
+                let value = shared[name].flatMap { try? parse($0) } ?? own
+                changes.append((row.rank(of: value, on: server), { set(server, value) }))
             }
+            for change in changes.sorted(by: { $0.rank < $1.rank }) { change.apply() }
             state.shared = shared
             Self.reportDifferences(from: shared, of: server)
         }
@@ -84,5 +94,15 @@ final class ClusterParameters: Sendable {
             HostCondition(
                 .parameters, isWell: differences.isEmpty,
                 differences.isEmpty ? "the parameters are those of the cluster" : message))
+    }
+}
+
+extension ConfigParameter {
+    /// Orders the changes of one request. A higher `maxmemory` comes before a new policy, and a
+    /// lower one after it. So nothing is evicted in between that both settings would keep.
+    func rank(of newValue: String, on server: ServerContext) -> Int {
+        guard "\(names[0])" == "maxmemory" else { return 0 }
+        let (old, new) = (Int(value(server)) ?? 0, Int(newValue) ?? 0)
+        return new != 0 && (old == 0 || new < old) ? 1 : -1
     }
 }
