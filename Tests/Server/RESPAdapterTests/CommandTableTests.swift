@@ -255,9 +255,9 @@ import Testing
 
     @Test func `redis-server describes every command with the same bytes`() throws {
         let redis = try RedisServer()
-        // Not: those whose tips Redis lists in another order, and containers, which show their
-        // subcommands.
-        let reordered = ["randomkey", "slowlog|get", "slowlog|len"]
+        // Not: those whose tips or flags Redis lists in another order, and containers, which show
+        // their subcommands.
+        let reordered = ["randomkey", "shutdown", "slowlog|get", "slowlog|len"]
         let known = table.all.filter { spec in
             !Self.newer.contains(spec.fullName) && !reordered.contains(spec.fullName)
                 && spec.isListed && table.subcommands(of: spec.id).isEmpty
