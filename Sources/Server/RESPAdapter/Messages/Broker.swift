@@ -8,8 +8,6 @@ import Synchronization
 final class Broker: Sendable {
     /// Whose subscribers get a message.
     enum Scope {
-        /// This node's, as for keyspace notifications.
-        case node
         /// `PUBLISH`
         case cluster
         /// `SPUBLISH`
@@ -63,7 +61,7 @@ final class Broker: Sendable {
         _ payload: UnsafeRawBufferPointer, on channel: UnsafeRawBufferPointer, to scope: Scope
     ) -> Int {
         let message = Message(payload, on: channel, isSharded: scope == .shard)
-        return (scope == .node ? deliver(message) : publish(message)).receiverCount
+        return publish(message).receiverCount
     }
 
     /// Delivers the message here, and forwards it to the nodes that want it.
@@ -82,11 +80,17 @@ final class Broker: Sendable {
     }
 
     private func deliver(_ message: Message) -> Receipt {
+        var budget = PatternBudget()
+        return deliver(message, within: &budget)
+    }
+
+    /// Delivers the message on this node only, as for keyspace notifications.
+    func deliver(_ message: Message, within budget: inout PatternBudget) -> Receipt {
         var receipt = Receipt()
         guard !isEmpty else { return receipt }
         state.withLock { state in
             var encoded: PushMessage?
-            state.subscribers.forEachMatch(of: message) { entry in
+            state.subscribers.forEachMatch(of: message, within: &budget) { entry in
                 var push = encoded.take() ?? PushMessage(message)
                 defer { encoded = push }
                 push.address(to: entry.topic)
