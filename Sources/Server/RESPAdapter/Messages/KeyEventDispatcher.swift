@@ -117,7 +117,7 @@ final class KeyEventDispatcher: KeyEventSink {
             var events = delivery.events
             delivery.events = KeyEvents()
             queue.withLock { swap(&$0.events, &events) }
-            if !server.broker.isEmpty { Self.publish(events, &delivery, to: server.broker) }
+            if !server.broker.isEmpty { Self.publish(events, &delivery, in: server) }
             for invalidation in delivery.table.apply(events) { send(invalidation, in: server) }
             if events.droppedCount > 0 {
                 server.logger.warning(
@@ -132,7 +132,11 @@ final class KeyEventDispatcher: KeyEventSink {
 
     // MARK: Notifications
 
-    private static func publish(_ events: KeyEvents, _ state: inout Delivery, to broker: Broker) {
+    /// All events share one budget for patterns, because every I/O thread waits for them.
+    private static func publish(
+        _ events: KeyEvents, _ state: inout Delivery, in server: ServerContext
+    ) {
+        var budget = PatternBudget()
         func publish(
             _ payload: UnsafeRawBufferPointer, on prefix: StaticString,
             _ suffix: UnsafeRawBufferPointer
@@ -140,7 +144,10 @@ final class KeyEventDispatcher: KeyEventSink {
             state.channel.removeAll(keepingCapacity: state.channel.capacity <= 4 << 10)
             state.channel += bytes(of: prefix)
             state.channel += suffix
-            state.channel.withUnsafeBytes { _ = broker.publish(payload, on: $0, to: .node) }
+            state.channel.withUnsafeBytes { channel in
+                let message = Message(payload, on: channel, isSharded: false)
+                _ = server.broker.deliver(message, within: &budget)
+            }
         }
         let classes = state.classes
         events.forEach { event, key in
@@ -151,6 +158,9 @@ final class KeyEventDispatcher: KeyEventSink {
             if classes.contains(.eventChannels) {
                 publish(key, on: "__keyevent@0__:", bytes(of: name))
             }
+        }
+        if budget.hasSkippedPatterns {
+            server.logger.warning("keyspace notifications dropped: the patterns take too long")
         }
     }
 
