@@ -7,8 +7,8 @@ The node must be alone, and its keys are lost. The commands, their arities and t
 keys come from the node's answer to COMMAND, so a new row of the table is fuzzed from then on.
 
 A round is one burst of commands on a new connection. It fails unless every command gets exactly one
-reply, another client is answered in time, and the node's memory stays within a limit. Some clients
-close without reading; none of their connections may be left at the end.
+reply (a subscriber may get more), another client is answered in time, and the node's memory stays
+within a limit. Some clients close without reading; none of them may be left at the end.
 """
 
 import argparse
@@ -27,6 +27,7 @@ OPTIONS = """NX XX GT LT GET EX PX EXAT PXAT KEEPTTL REPLACE ABSTTL IDLETIME FRE
 # These may end the connection instead of an answer, or with it.
 CLOSING = {b"quit", b"sync"}
 LARGE = 1 << 18
+MORE_REPLIES_MAX = 1_000_000
 
 
 class Failure(Exception):
@@ -124,8 +125,10 @@ class Commands:
             words[2] = self.dice.choice([b"-1", b"0", b"1"])
         if name == b"client|kill" and len(words) > 3:
             words += [b"ID", b"%d" % 2**62]
-        if name == b"wait" and not may_wait:
-            words[2] = b"1"
+        if name == b"shutdown":
+            words.append(b"ABORT")
+        if name in (b"wait", b"waitaof") and not may_wait:
+            words[2 if name == b"wait" else 3] = b"1"
         if b"+blocking" in row[2] and name[:1] == b"b" and not may_wait:
             words[1 if name in (b"blmpop", b"bzmpop") else -1] = b"0.001"
         return words
@@ -148,6 +151,11 @@ def is_silencing(words):
     return [w.lower() for w in words[:2]] == [b"client", b"reply"]
 
 
+def brings_more_replies(words):
+    """Each channel gets a confirmation, and messages and monitored commands follow."""
+    return words[0].endswith(b"subscribe") or words[0] == b"monitor"
+
+
 def converse(client, commands):
     """Checks that each command has one reply."""
     commands = [c for c in commands if not is_silencing(c)] + [[b"reset"], [b"echo", b"the end"]]
@@ -158,6 +166,11 @@ def converse(client, commands):
             if words[0] == b"sync" and client.input.peek(1)[:1] == b"$":
                 return
             reply = client.read()
+        if any(map(brings_more_replies, commands)):
+            for _ in range(MORE_REPLIES_MAX):
+                if reply == b"the end":
+                    break
+                reply = client.read()
         if reply != b"the end":
             raise Failure(f"the replies are out of step: {reply!r:.100}")
     except ConnectionError:

@@ -18,7 +18,8 @@ import WireSpecimens
             kinds(draw.commands()) == Array(0...17) + Array(21...24) + Array(31...47)
                 + Array(50...55) + [57, 59, 61, 68, 70, 80, 81])
         #expect(kinds(draw.busMessages().map(\.1)) == Array(0...7))
-        #expect(kinds(draw.requests().map(\.1)) == Array(0...14) + [20, 21, 22, 23, 28, 30, 38, 40])
+        #expect(
+            kinds(draw.requests().map(\.1)) == Array(0...14) + Array(20...23) + [28, 30, 38, 40])
         #expect(kinds(draw.replies().map(\.1)) == Array(0...16) + [22, 23, 28, 30, 38, 40])
         #expect(kinds(draw.refusals()) == Array(0...7) + Array(9...14))
         #expect(kinds(draw.outcomes()) == Array(0...3))
