@@ -47,7 +47,7 @@ import Testing
                 "FOO", "bar", "baz",
                 is: "-ERR unknown command 'FOO', with args beginning with: 'bar' 'baz' \r\n")
             try await client.expect(
-                "EVAL", is: "-ERR unknown command 'EVAL', with args beginning with: \r\n")
+                "NOPE", is: "-ERR unknown command 'NOPE', with args beginning with: \r\n")
             try await client.expect(
                 "GET", is: "-ERR wrong number of arguments for 'get' command\r\n")
             try await client.expect(

@@ -159,7 +159,7 @@ import Testing
     {
         var fixture = ClusterFixture.alone()
         fixture.selfID = ClusterFixture.second
-        try await SecuredCluster.run(in: fixture) { _, client in
+        try await withNode(fixture) { _, client in
             for line in ["FUNCTION LIST", "FUNCTION DUMP", "FCALL f 0"] {
                 try await client.expectInline(line, begins: "-LOADING")
             }
