@@ -46,7 +46,11 @@ extension World {
         for keys in JobKeys.allCases {
             var order = keys.order
             order.rateLimit = random.pick([0, 25, 25, 80])
-            let delay = Int64(random.below(Int(plan.faultDuration / 1_500_000))) * 1_000_000
+            var delay = Int64(random.below(Int(plan.faultDuration / 1_500_000))) * 1_000_000
+            // A slow deletion is half done when the primary dies.
+            if keys == .deleted, let takeOver = plan.takeOverTime {
+                (order.rateLimit, delay) = (25, max(0, takeOver - 4_500_000_000))
+            }
             let job = Job(
                 id: JobID(at: nodes[0].clock.wallMilliseconds(at: time), using: &random),
                 kind: .keyJob(order), createdAt: 0, createdBy: "simulator")
@@ -89,6 +93,11 @@ extension World {
 }
 
 extension Plan {
+    /// When an operator promotes a replica, in nanoseconds; nil if that is not planned.
+    fileprivate var takeOverTime: Int64? {
+        schedule.faults.first { if case .takeOver = $0.action { true } else { false } }?.at
+    }
+
     /// Key jobs meet migrations and failovers, open slots, or replicas that lack their changes.
     static func keyJobs(_ random: inout SplitMix64) -> Plan {
         var plan: Plan
