@@ -54,7 +54,7 @@ extension World {
             let job = Job(
                 id: JobID(at: nodes[0].clock.wallMilliseconds(at: time), using: &random),
                 kind: .keyJob(order), createdAt: 0, createdBy: "simulator")
-            spawn { [self] in
+            spawn { [self, delay] in
                 await sleep(delay)
                 await create(job)
             }
