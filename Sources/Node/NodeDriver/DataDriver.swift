@@ -95,11 +95,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         guard !isStopped else { return }
         switch task {
         case .follow(let assignment, let hold): follow(assignment, after: hold, at: now)
-        case .migrate(let assignment):
-            // Another stream has other offsets.
-            if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
-            mover.follow(assignment, at: now)
-            keyMover.follow(assignment, at: now)
+        case .migrate(let assignment): migrate(assignment, at: now)
         case .runKeyJobs(let assignment): followKeyJobs(assignment, at: now)
         case .slotsQuiesced(let revision):
             mover.barrierPassed(through: revision, at: now)
@@ -166,9 +162,20 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     ) {
         if let hold { replies.hold = hold }
         guard member.follow(assignment, at: now) else { return }
-        if case .replica = assignment.replication.role { answerWaiters { _ in true } }
+        if case .replica = assignment.replication.role {
+            answerWaiters { _ in true }
+            // The store may begin another stream before the next task ends the moves.
+            migrate(nil, at: now)
+        }
         ports.note(.statusChanged)
         linksChanged(at: now)
+    }
+
+    private func migrate(_ assignment: MigrationAssignment?, at now: Instant) {
+        // Another stream has other offsets.
+        if assignment?.since != mover.assignment?.since { flush = FlushProgress() }
+        mover.follow(assignment, at: now)
+        keyMover.follow(assignment, at: now)
     }
 
     // MARK: Replication
