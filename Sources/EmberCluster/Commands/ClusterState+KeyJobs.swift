@@ -55,7 +55,6 @@ extension ClusterState {
 
     /// The shard has a primary that may lack reported changes. Its slots are visited again.
     mutating func repeatKeyJobs(in shard: ShardID) {
-        if Mutant.lostDeletionsIgnored.isPlanted { return }
         for job in jobs where !job.status.isEnded && job.kind.keyJobOrder?.changesKeys == true {
             let owned = slots.slots(of: shard)
             keyJobs.update(job.id) { $0.pending = $0.pending.union(owned) }

@@ -179,7 +179,6 @@ public enum Mutant: String, CaseIterable, Sendable {
 
     // Key jobs.
     case unsafeDeletionsReported = "D25-unsafe-deletions-reported"
-    case lostDeletionsIgnored = "D25-lost-deletions-ignored"
     case movedSlotsSkipped = "D25-moved-slots-skipped"
 
     // Versions.

@@ -79,7 +79,7 @@ enum MutantPlan {
             .catchUpCut, .collectionLosesExpiry, .randomPopRepeated, .streamIDRepeated,
             .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
             ["collections"]
-        case .unsafeDeletionsReported, .lostDeletionsIgnored, .movedSlotsSkipped: ["key-jobs"]
+        case .unsafeDeletionsReported, .movedSlotsSkipped: ["key-jobs"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
         case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts:
             ["full-caches"]
