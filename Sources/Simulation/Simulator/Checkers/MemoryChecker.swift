@@ -72,7 +72,9 @@ final class MemoryChecker: Checker {
         let before = arriving.updateValue(byteCount, forKey: node.index) ?? 0
         let used = keyspace.bytesUsed()
         let evicts = world.plan.workload.evictionPolicy.evicts
-        let allowed = evicts ? limit + Self.slack + keyspace.memory().snapshots : limit - limit / 10
+        // A cache may be 3 % above its limit while eviction catches up, as after a promotion.
+        let excess = limit / 32 + Self.slack + keyspace.memory().snapshots
+        let allowed = evicts ? limit + excess : limit - limit / 10
         guard byteCount > before, used > allowed else { return }
         world.fail("M4", "n\(node.index) takes keys of a move with \(used) bytes used of \(limit)")
     }
