@@ -164,6 +164,8 @@ import Testing
         #expect(store.send("PTTL", "b") == ":-1\r\n")
         #expect(restore("b", "5", "REPLACE", "ABSTTL") == "+OK\r\n")
         #expect(store.send("EXISTS", "b") == ":0\r\n")
+        #expect(restore("b", "\(store.now)", "ABSTTL") == "+OK\r\n")
+        #expect(store.send("EXISTS", "b") == ":0\r\n")
         #expect(restore("c", "-1") == "-ERR Invalid TTL value, must be >= 0\r\n")
         #expect(restore("c", "0", "IDLETIME", "1", "FREQ", "3") == "-ERR syntax error\r\n")
         #expect(restore("c", "0", "FREQ", "300").hasPrefix("-ERR Invalid FREQ value"))

@@ -71,7 +71,7 @@ extension StorePartition {
             setAllowsAllTypes(true)
         }
         // The new value has already expired, so the command only removes the old one.
-        if time > 0, when < call.time {
+        if time > 0, when <= call.time {
             if let entry = place.entry { delete(entry) }
             return reply.ok()
         }
