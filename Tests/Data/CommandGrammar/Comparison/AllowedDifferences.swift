@@ -56,10 +56,10 @@ package struct AllowedDifference: Sendable {
         switch request.name {
         // Redis lets the expiry time overflow, and answers OK without a key.
         case "restore", "restore-asking": Int64(request.word(2)) ?? 0 > .max - 1 << 44
-        // Redis 7.0 takes a cursor that is empty or has a sign.
+        // Redis takes a cursor that is empty, or begins with a sign or a space.
         // With `TYPE none` it finds keys that have expired.
-        case "scan": "+-".contains(request.word(1).first ?? "+") || request.has("none")
-        case "sscan", "hscan", "zscan": "+-".contains(request.word(2).first ?? "+")
+        case "scan": "+- ".contains(request.word(1).first ?? "+") || request.has("none")
+        case "sscan", "hscan", "zscan": "+- ".contains(request.word(2).first ?? "+")
         // Redis 7.0 cannot negate this rank, and later versions refuse it.
         case "lpos": request.has("\(Int64.min)")
         // `Comparison` needs a second key in the same slot.
@@ -77,6 +77,8 @@ package struct AllowedDifference: Sendable {
     static func permits(_ one: Reply, _ other: Reply, to request: Request) -> Bool {
         if one == other { return true }
         if one.isError, other.isError {
+            // Redis 8 drops the line end of a quoted argument, and a node writes spaces for it.
+            if one.text == other.text + "  " { return true }
             // Redis 7.0 calls an entry too large when `ms-*` has no sequence number left.
             if request.name == "xadd" { return other.text.hasPrefix("ERR Elements are too large") }
             // In a damaged request, the servers may take different words for keys.
