@@ -77,6 +77,8 @@ package struct AllowedDifference: Sendable {
     static func permits(_ one: Reply, _ other: Reply, to request: Request) -> Bool {
         if one == other { return true }
         if one.isError, other.isError {
+            // Both refuse `FIELDS` without a number, in other words.
+            if request.word(request.count - 1) == "fields" { return true }
             // Redis 8 drops the line end of a quoted argument, and a node writes spaces for it.
             if one.text == other.text + "  " { return true }
             // Redis 7.0 calls an entry too large when `ms-*` has no sequence number left.
