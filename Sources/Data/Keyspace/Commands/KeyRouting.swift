@@ -63,7 +63,7 @@ extension CommandSpec {
         return positions
     }
 
-    /// What a request does with its keys, by their positions.
+    /// Returns the access that a request has to each key, by the position of the key.
     package func keyAccesses(in frame: CommandFrame) -> [Int: KeyAccess] {
         var accesses: [Int: KeyAccess] = [:]
         for spec in keys {

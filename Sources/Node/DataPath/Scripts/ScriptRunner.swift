@@ -89,7 +89,7 @@ package final class ScriptRunner {
 
     // MARK: Transactions
 
-    /// What a queued script may do, as far as that is known now.
+    /// Returns the traits of a queued script, as far as they are known now.
     func traits(of spec: CommandSpec, _ frame: CommandFrame) -> ScriptTraits? {
         spec.script.map {
             ScriptTraits(

@@ -86,7 +86,7 @@ extension ScriptThread {
     package var scriptThread: (any ScriptThread)? { self }
 }
 
-/// What a request may do, by its command and by the flags of its script.
+/// These traits follow from the command of a request and from the flags of its script.
 struct ScriptTraits {
     /// Nil for a script without a shebang, and for an unknown one.
     let flags: ScriptFlags?
