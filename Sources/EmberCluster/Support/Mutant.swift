@@ -177,6 +177,12 @@ public enum Mutant: String, CaseIterable, Sendable {
     case stoppedScriptPropagated = "D21-stopped-script-propagated"
     case stoppedScriptNotUndone = "D21-stopped-script-not-undone"
 
+    // Pub/Sub.
+    case confirmedBeforeEcho = "D22-confirmed-before-echo"
+    case topicsNotResent = "D22-topics-not-resent"
+    case unsubscribeNotSent = "D22-unsubscribe-not-sent"
+    case forwardedPerTopic = "D22-forwarded-per-topic"
+
     // Key jobs.
     case unsafeDeletionsReported = "D25-unsafe-deletions-reported"
     case movedSlotsSkipped = "D25-moved-slots-skipped"
