@@ -183,6 +183,10 @@ public enum Mutant: String, CaseIterable, Sendable {
     case unsubscribeNotSent = "D22-unsubscribe-not-sent"
     case forwardedPerTopic = "D22-forwarded-per-topic"
 
+    // Scans.
+    case scanKeepsPosition = "D24-scan-keeps-position"
+    case scanSkipsTarget = "D24-scan-skips-target"
+
     // Key jobs.
     case unsafeDeletionsReported = "D25-unsafe-deletions-reported"
     case movedSlotsSkipped = "D25-moved-slots-skipped"

@@ -79,6 +79,7 @@ enum MutantPlan {
             .catchUpCut, .collectionLosesExpiry, .randomPopRepeated, .streamIDRepeated,
             .servedPopNotRecorded, .popForGoneClient, .lastWaiterFirst, .waiterNotWoken:
             ["collections"]
+        case .scanKeepsPosition, .scanSkipsTarget: ["scans"]
         case .unsafeDeletionsReported, .movedSlotsSkipped: ["key-jobs"]
         case .arrivalsIgnoreMemory, .memoryLimitIgnored: ["full-memory"]
         case .evictionNotPropagated, .evictionIgnoresRouting, .persistentKeyEvicted, .replicaEvicts:
