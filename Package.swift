@@ -88,6 +88,8 @@ let platform: [Target] = [
     Layer.platform.cTarget("CCycles"),
     // Floating-point numbers as the C library reads, writes and computes them.
     Layer.platform.cTarget("CNumbers"),
+    // Plain `malloc`, which wastes less than Swift's aligned allocations.
+    .systemLibrary(name: "CMalloc", path: "Sources/Platform/CMalloc"),
     // The sandbox around Debian's Lua 5.1 (liblua5.1-0-dev), whose errors Swift must never see.
     Layer.platform.cTarget("CLua"),
     Layer.platform.target("HostSystem", ["EmberCluster", "CWitness", nioCore]),
@@ -143,7 +145,7 @@ let control: [Target] = [
 /// The keys: stored, replicated, migrated, persisted and imported. No I/O here either.
 let data: [Target] = [
     Layer.data.target("RESPCodec", ["CNumbers"]),
-    Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal", "CNumbers"]),
+    Layer.data.target("Keyspace", ["EmberCluster", "RESPCodec", "CIsal", "CNumbers", "CMalloc"]),
     Layer.data.target("AccessControl", ["EmberCluster", "RESPCodec", "Keyspace"]),
     Layer.data.target("LuaSandbox", ["EmberCluster", "RESPCodec", "CLua"]),
     Layer.data.target("ShardReplication", ["EmberCluster", "Keyspace"]),

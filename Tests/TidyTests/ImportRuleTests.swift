@@ -34,8 +34,8 @@ import Testing
         #expect(left.isEmpty, "these import each other: \(left.keys.sorted())")
     }
 
-    @Test func `the pure ring imports only itself, checksums, arithmetic and Lua`() {
-        let allowed = ImportRules.pureRing.union(["CIsal", "CNumbers", "CLua"])
+    @Test func `the pure ring imports only itself, checksums, arithmetic, malloc and Lua`() {
+        let allowed = ImportRules.pureRing.union(["CIsal", "CNumbers", "CMalloc", "CLua"])
         for target in ImportRules.pureRing.sorted() {
             #expect(ImportRules.allowed[target]?.isSubset(of: allowed) == true)
         }

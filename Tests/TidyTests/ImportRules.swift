@@ -19,7 +19,7 @@ enum ImportRules {
         "SlotMigration": ["EmberCluster", "RESPCodec", "Keyspace", "ShardReplication"],
         "ShardReplication": ["EmberCluster", "Keyspace"],
         "RESPCodec": ["EmberCluster", "CNumbers"],
-        "Keyspace": ["EmberCluster", "RESPCodec", "CIsal", "CNumbers"],
+        "Keyspace": ["EmberCluster", "RESPCodec", "CIsal", "CNumbers", "CMalloc"],
         "AccessControl": ["EmberCluster", "RESPCodec", "Keyspace"],
         "LuaSandbox": ["EmberCluster", "RESPCodec", "CLua"],
         "KeyImport": ["EmberCluster", "RESPCodec", "Keyspace"],
@@ -119,6 +119,7 @@ enum ImportRules {
         "CStaticFiles": [],
         "CCycles": [],
         "CNumbers": [],
+        "CMalloc": [],
         "CLua": [],
         "CWitness": ["CSodium", "CIsal"],
     ]

@@ -15,7 +15,7 @@ struct Bucket: Equatable {
     let base: UnsafeMutableRawPointer
 
     static func allocate() -> Bucket {
-        let bucket = Bucket(base: .allocate(byteCount: byteCount, alignment: 16))
+        let bucket = Bucket(base: allocateBlock(byteCount: byteCount))
         bucket.clearAll()
         return bucket
     }
@@ -131,7 +131,7 @@ struct Bucket: Equatable {
         last.clear(place)
         guard last.isEmpty, let parent else { return 0 }
         parent.word &= ~Self.chainedBit
-        last.base.deallocate()
+        deallocateBlock(last.base)
         return 1
     }
 
@@ -168,7 +168,7 @@ struct Bucket: Equatable {
         clearAll()
         while let bucket = rest {
             rest = bucket.next
-            bucket.base.deallocate()
+            deallocateBlock(bucket.base)
             freed += 1
         }
         return freed

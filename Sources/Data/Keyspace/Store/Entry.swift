@@ -36,7 +36,7 @@ struct Entry: Equatable {
         var byteCount = allocationSize(for: headerBytes + key.count + valueBytes)
         let isWide = byteCount >= 512 || key.count >= 256
         if isWide { byteCount = allocationSize(for: wideHeaderBytes + key.count + valueBytes) }
-        let entry = Entry(base: .allocate(byteCount: byteCount, alignment: 16))
+        let entry = Entry(base: allocateBlock(byteCount: byteCount))
         entry.store(hash, at: 0)
         entry.store(noExpiry, at: 4)
         var word = UInt64(slot) &<< 24
@@ -55,7 +55,7 @@ struct Entry: Equatable {
     }
 
     /// Frees the block. The caller has dealt with the object, if there is one.
-    func freeBlock() { base.deallocate() }
+    func freeBlock() { deallocateBlock(base) }
 
     /// Frees the block and releases the object.
     func free() {
@@ -204,15 +204,6 @@ struct Entry: Equatable {
     private func store(_ value: some FixedWidthInteger & BitwiseCopyable, at offset: Int) {
         base.storeBytes(of: value, toByteOffset: offset, as: Swift.type(of: value))
     }
-}
-
-/// The size of the block that mimalloc hands out for a request: a multiple of 16 bytes, and from
-/// 128 bytes to 64 KiB one of four sizes for each power of two.
-@inline(__always)
-func allocationSize(for byteCount: Int) -> Int {
-    let hasClass = byteCount > 128 && byteCount <= 64 << 10
-    let step = hasClass ? 1 &<< (61 &- (byteCount &- 1).leadingZeroBitCount) : 16
-    return (byteCount &+ step &- 1) & (0 &- step)
 }
 
 /// Compares eight bytes a step. `right` may be nil when `count` is 0.

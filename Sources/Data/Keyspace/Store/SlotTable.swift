@@ -133,8 +133,8 @@ struct SlotTable {
         for unit in 0...unitMask {
             forEachBucket(in: unit) { _ = $0.freeChain() }
         }
-        buckets.deallocate()
-        target?.deallocate()
+        deallocateBlock(buckets)
+        deallocateBlock(target)
         self = SlotTable()
     }
 }
@@ -161,7 +161,7 @@ extension SlotTable {
 
     private mutating func startMoving(to newExponent: UInt8) {
         // Not cleared: see `moveUnits`.
-        target = .allocate(byteCount: Bucket.byteCount << Int(newExponent), alignment: 16)
+        target = allocateBlock(byteCount: Bucket.byteCount << Int(newExponent))
         targetExponent = newExponent
         moved = 0
         lowest = 0
@@ -197,7 +197,7 @@ extension SlotTable {
     private mutating func finishMoving(
         from old: UnsafeMutableRawPointer, to new: UnsafeMutableRawPointer
     ) {
-        old.deallocate()
+        deallocateBlock(old)
         buckets = new
         target = nil
         exponent = targetExponent

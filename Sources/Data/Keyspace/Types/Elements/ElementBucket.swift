@@ -27,7 +27,7 @@ struct ElementBucket {
     /// Allocates a block. The caller fills the directory and the records.
     private init(count: Int, recordBytes: Int) {
         let byteCount = Self.headerBytes &+ 2 &* count &+ recordBytes
-        base = .allocate(byteCount: byteCount, alignment: 8)
+        base = allocateBlock(byteCount: byteCount)
         base.storeBytes(of: UInt32(count), as: UInt32.self)
         base.storeBytes(of: UInt32(byteCount), toByteOffset: 4, as: UInt32.self)
     }
@@ -97,7 +97,7 @@ struct ElementBucket {
 
     func free() {
         forEach { $0.record.blob?.release() }
-        base.deallocate()
+        deallocateBlock(base)
     }
 
     // MARK: Changing
@@ -116,7 +116,7 @@ struct ElementBucket {
     }
 
     func removing(_ position: Position) -> ElementBucket? {
-        defer { base.deallocate() }
+        defer { deallocateBlock(base) }
         let (index, record) = (position.index, position.record)
         record.blob?.release()
         guard count > 1 else { return nil }
@@ -145,7 +145,7 @@ struct ElementBucket {
     func splitting(
         by moves: (ElementRecord) -> Bool
     ) -> (kept: ElementBucket?, moved: ElementBucket?) {
-        defer { base.deallocate() }
+        defer { deallocateBlock(base) }
         return withUnsafeTemporaryAllocation(of: Bool.self, capacity: count) { isMoved in
             forEach { isMoved.initializeElement(at: $0.index, to: moves($0.record)) }
             return (selecting { !isMoved[$0] }, selecting { isMoved[$0] })
@@ -177,7 +177,7 @@ struct ElementBucket {
     private func take(_ other: ElementBucket, atIndex index: Int, offset: Int) {
         (directory + 2 &* index).copyMemory(from: other.directory, byteCount: 2 &* other.count)
         (records + offset).copyMemory(from: other.records, byteCount: other.recordBytes)
-        other.base.deallocate()
+        deallocateBlock(other.base)
     }
 }
 

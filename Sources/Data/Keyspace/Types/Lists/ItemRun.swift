@@ -83,9 +83,6 @@ func isSameItem(_ stored: UnsafeRawBufferPointer, _ other: UnsafeRawBufferPointe
 struct ListLimits {
     /// A packed list is scanned for its length and its last item, so it must be short.
     private static let packedByteLimit = 1 << 10
-    /// The allocator adds up to so many bytes for alignment. With them, a power of two would get
-    /// the next size class, which is a quarter larger.
-    private static let padding = 16
 
     let chunkByteCount: Int
     let chunkItemCount: Int
@@ -93,7 +90,7 @@ struct ListLimits {
     /// A positive setting is a number of items. -1 to -5 are 4 to 64 KiB.
     init(_ limits: EncodingLimits) {
         let size = limits.listSize
-        chunkByteCount = (size < 0 ? 4_096 << (-max(size, -5) - 1) : 8_192) - Self.padding
+        chunkByteCount = size < 0 ? 4_096 << (-max(size, -5) - 1) : 8_192
         chunkItemCount = size < 0 ? .max : max(size, 1)
     }
 

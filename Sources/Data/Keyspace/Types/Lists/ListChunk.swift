@@ -8,11 +8,11 @@ struct ListChunk {
         let capacity: Int
 
         init(capacity: Int) {
-            base = .allocate(byteCount: capacity, alignment: 1)
+            base = allocateBlock(byteCount: capacity)
             self.capacity = capacity
         }
 
-        deinit { base.deallocate() }
+        deinit { deallocateBlock(base) }
     }
 
     /// The index of the first item, plus a number that is the same for all chunks of the list.
