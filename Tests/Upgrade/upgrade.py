@@ -16,8 +16,9 @@ sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "Benchmarks
 from bench import Server, Trouble, ask, free_ports, wait_until  # noqa: E402
 
 SLOTS = 16_384
-# The highest feature level of the new version.
-LEVEL = 5
+# The feature level of the data types, and the highest one of the new version.
+TYPES_LEVEL, LEVEL = 5, 6
+LIBRARY = "#!lua name=greeter\nredis.register_function('greet', function() return 'hello' end)"
 
 
 class Node:
@@ -140,18 +141,30 @@ class Upgrade:
         self.hold_back(second)
         first.start(self.new)
         self.step("all nodes are new")
-        if f"feature level {LEVEL}".encode() not in (reply := self.write_hash()):
+        if f"feature level {TYPES_LEVEL}".encode() not in (reply := self.write_hash()):
             raise Trouble(f"a hash is not refused below its level: {reply}")
         self.refuse_hash()
-        status, reply = second.call("PUT", "/v1/cluster/feature_level", {"level": LEVEL})
-        if status != 200 or reply["level"] != LEVEL:
-            raise Trouble(f"the level does not rise: {reply}")
-        self.step("the feature level has risen")
+        self.raise_level(TYPES_LEVEL)
         wait_until(lambda: self.write_hash().startswith(b":"), "no hash is taken")
+        if f"feature level {LEVEL}".encode() not in (reply := self.load_library()):
+            raise Trouble(f"a library is not refused below its level: {reply}")
+        self.raise_level(LEVEL)
+        wait_until(lambda: b"greeter" in self.load_library(), "no library is taken")
         first.start(self.new)
         self.step("a node has restarted above the first level")
         wait_until(lambda: self.write_hash() == b":0\r\n", "the hash is gone after a restart")
+        wait_until(lambda: b"hello" in ask(first.port, "FCALL", "greet", "0"),
+                   "the function is gone after a restart")
         self.refuse_old(first)
+
+    def raise_level(self, level):
+        status, reply = self.nodes[1].call("PUT", "/v1/cluster/feature_level", {"level": level})
+        if status != 200 or reply["level"] != level:
+            raise Trouble(f"the level does not rise: {reply}")
+        self.step(f"the feature level has risen to {level}")
+
+    def load_library(self):
+        return ask(self.nodes[1].port, "FUNCTION", "LOAD", json.dumps(LIBRARY))
 
     def write_hash(self):
         """The reply of the first node, to a key of its slots."""
@@ -193,8 +206,9 @@ class Upgrade:
         self.stranger.start(self.old)
         wait_until(lambda: self.stranger.cluster()["node_count"] == 1, "the stranger has not started")
         target = {"address": f"127.0.0.1:{self.stranger.port}"}
-        _, job = self.nodes[1].call("POST", "/v1/nodes?wait=30s", target)
-        if f"feature level {LEVEL}" not in json.dumps(job):
+        _, job = self.nodes[1].call("POST", "/v1/nodes?wait=10s", target)
+        # Versions of the first level cannot read how a cluster of level 5 introduces itself.
+        if not re.search(f"feature level {LEVEL}|ends the connection", json.dumps(job)):
             raise Trouble(f"an old node was not refused: {job}")
         node.start(self.old)
         node.server.process.wait(timeout=20)
