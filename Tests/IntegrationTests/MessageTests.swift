@@ -29,7 +29,7 @@ extension RealProcesses {
         private func sendMessages(between nodes: [TestNode]) async throws {
             let publisher = nodes[1].client
             try await withSubscriber(["psubscribe", "n*"], at: nodes[0].client) { lines in
-                // On a loaded machine a link may take longer than the confirmation waits.
+                // A node that has just started gets the subscriptions a moment later.
                 func arrives(_ text: String) async throws {
                     try await eventually("\(text) arrives") { () -> Bool? in
                         // A node that has just started refuses clients until it knows its users.

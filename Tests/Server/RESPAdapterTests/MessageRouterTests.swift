@@ -38,22 +38,57 @@ import Testing
         #expect(network.receivers(of: "news", from: 0, isSharded: true) == [])
     }
 
-    @Test func `a subscription waits for nodes that are alive, for 100 ms at most`() throws {
+    @Test(arguments: [MessagePeer.Health.alive, .suspect])
+    func `a subscription waits for a busy node`(health: MessagePeer.Health) throws {
         let network = RouterNetwork(3)
-        network.stalled = [2]
+        (network.stalled, network.health) = ([2], [2: health])
+        network.followEverywhere()
         network.subscribe(0, to: news)
-        let first = try #require(network.awaitAnnouncement(0))
-        network.run(after: .milliseconds(99))
-        #expect(network.confirmed[0] < first)
-        network.run(after: .milliseconds(1))
-        #expect(network.confirmed[0] == first)
+        _ = network.awaitAnnouncement(0)
         // A second subscriber of the same channel needs the same knowledge.
         let second = try #require(network.awaitAnnouncement(0))
-        network.suspects = [2]
+        network.run(after: .milliseconds(1_999))
+        #expect(network.confirmed[0] == 0)
+        network.stalled = []
+        network.run()
+        #expect(network.confirmed[0] == second && network.timeouts.isEmpty)
+        #expect(network.awaitAnnouncement(0) == nil)
+    }
+
+    @Test(arguments: [MessagePeer.Health.suspect, .absent])
+    func `a subscription waits for no dead node, nor a suspect whose link fails`(
+        health: MessagePeer.Health
+    ) throws {
+        let network = RouterNetwork(3)
+        if health == .suspect { network.refusing = [2] } else { network.stalled = [2] }
+        network.subscribe(0, to: news)
+        let wait = try #require(network.awaitAnnouncement(0))
+        network.run(after: .milliseconds(300))
+        #expect(network.confirmed[0] == 0)
+        network.health = [2: health]
         network.followEverywhere()
         network.run()
-        #expect(network.confirmed[0] == second)
+        #expect(network.confirmed[0] == wait && network.timeouts.isEmpty)
+    }
+
+    @Test func `a node that is cut off delays one subscription, until it is back`() throws {
+        let network = RouterNetwork(3)
+        network.refusing = [2]
+        network.subscribe(0, to: news)
+        let first = try #require(network.awaitAnnouncement(0))
+        network.run()
+        network.run(after: .seconds(2))
+        #expect(network.confirmed[0] == first && network.timeouts == [2])
         #expect(network.awaitAnnouncement(0) == nil)
+        // It comes back while this node has no subscriber.
+        network.unsubscribe(0, from: news)
+        network.refusing = []
+        network.run(after: .seconds(1))
+        network.stalled = [2]
+        network.subscribe(0, to: news)
+        _ = network.awaitAnnouncement(0)
+        network.run()
+        #expect(network.confirmed[0] == first)
     }
 
     @Test func `a link is written to every second, so that its loss shows`() {
@@ -77,7 +112,7 @@ import Testing
         #expect(network.routers[0].totals.queuedBytes <= 64 << 20)
         #expect(network.routers[0].totals.dropped == 7)
         #expect(network.receivers(of: "news", from: 0) == [2])
-        network.suspects = [1]
+        network.health = [1: .suspect]
         network.followEverywhere()
         #expect(network.publish(large, on: "flood", at: 0) == .queued)
         network.members = [0, 2]

@@ -109,6 +109,51 @@ import Testing
         }
     }
 
+    @Test(arguments: [1, 2_000])
+    func `a message goes before a transaction that ends its subscription`(size: Int) async throws {
+        try await withNode { _, client in
+            let text = String(repeating: "x", count: size)
+            try await client.run("HELLO 3", "SUBSCRIBE a", "SUBSCRIBE b", "MULTI")
+            try await client.run("PUBLISH a \(text)", "UNSUBSCRIBE a", "PUBLISH b y")
+            try await client.send("EXEC\r\n")
+            try await expect(client, as: ">", "message a \(text)")
+            try await client.expectReply(
+                is: "*3\r\n:1\r\n" + frame("unsubscribe a 1", as: ">") + ":1\r\n")
+            try await expect(client, as: ">", "message b y")
+            try await client.send("CLIENT REPLY OFF\r\nMULTI\r\nPUBLISH b z\r\nUNSUBSCRIBE\r\n")
+            try await client.send("EXEC\r\nCLIENT REPLY ON\r\n")
+            try await expect(client, as: ">", "message b z")
+            try await client.expectReply(is: "+OK\r\n")
+        }
+    }
+
+    @Test func `a transaction that switches the protocol has each on its side`() async throws {
+        try await withNode { _, client in
+            try await client.run("HELLO 3", "SUBSCRIBE a", "MULTI")
+            try await client.run("PUBLISH a x", "HELLO 2", "PUBLISH a y")
+            try await client.expectInline("EXEC", is: frame("message a x", as: ">"))
+            #expect(try await client.reply().hasPrefix("*3\r\n:1\r\n*14\r\n"))
+            try await expect(client, "message a y")
+        }
+    }
+
+    @Test func `a message is dropped if RESP2 would take it for a reply`() async throws {
+        try await withNode { _, client in
+            try await client.run("MULTI", "SUBSCRIBE a", "PUBLISH a x", "UNSUBSCRIBE")
+            try await client.expectInline("EXEC", begins: "*3\r\n" + frame("subscribe a 1"))
+            try await client.expectInline("GET k", is: "$-1\r\n")
+        }
+    }
+
+    @Test func `no push overtakes the reads of a client that caches them`() async throws {
+        try await withNode { _, client in
+            try await client.run("HELLO 3", "CLIENT TRACKING ON", "SUBSCRIBE a", "MULTI")
+            try await client.run("GET k", "PUBLISH a x", "UNSUBSCRIBE")
+            try await client.expectInline("EXEC", begins: "*3\r\n_\r\n:1\r\n")
+            try await expect(client, as: ">", "message a x")
+        }
+    }
+
     @Test func `a subscriber can be killed by its type, and leaves nothing`() async throws {
         try await withNode { node, client in
             let subscriber = try await node.client()
@@ -219,6 +264,60 @@ import Testing
             try await client.run("EXEC")
             try await subscriber.waitForClose()
             #expect(subscriber.unreadByteCount == 0)
+        }
+    }
+
+    @Test(arguments: [
+        ["EVAL \"for i = 1, 20 do redis.call('PUBLISH', 'channel', i) end\" 0"],
+        ["MULTI"] + Array(repeating: "PUBLISH channel x", count: 20) + ["EXEC"],
+        ["MULTI"] + Array(repeating: "EVAL \"redis.call('PUBLISH', 'channel', 1)\" 0", count: 20)
+            + ["EXEC"],
+    ])
+    func `the messages of one request share the steps for patterns`(lines: [String]) async throws {
+        try await withNode(configure: { $0.patternStepLimit = 1 << 14 }) { node, client in
+            let subscriber = try await node.client()
+            try await subscriber.run("PSUBSCRIBE \(costlyPattern)", "PSUBSCRIBE *")
+            let relay = node.control.published.serving.messages
+            try announce([costlyPattern, "*"], to: relay)
+            // The next request has all steps again.
+            for round in 1...2 {
+                for line in lines { try await client.run(line) }
+                try await subscriber.send("PING x\r\n")
+                for _ in 0..<2 { #expect(try await subscriber.reply().contains("pmessage")) }
+                try await expect(subscriber, "pong x")
+                #expect(relay.totals.forwarded == 2 * round)
+            }
+        }
+    }
+
+    @Test func `a script counts only the subscribers that its steps reach`() async throws {
+        try await withNode(configure: { $0.patternStepLimit = 1 << 14 }) { node, client in
+            let subscriber = try await node.client()
+            try await subscriber.run("PSUBSCRIBE \(costlyPattern)", "PSUBSCRIBE *")
+            let script = """
+                local sum = 0
+                for i = 1, 20 do sum = sum + redis.call('PUBLISH', 'channel', i) end
+                return sum
+                """
+            try await client.expect("EVAL", script, "0", is: ":2\r\n")
+            for _ in 0..<3 { try await client.expectInline("PUBLISH channel x", is: ":1\r\n") }
+        }
+    }
+
+    /// It takes 7,000 steps for `channel`.
+    private var costlyPattern: String { "*[\(String(repeating: "b", count: 1_000))]" }
+
+    /// Another node subscribes to the patterns.
+    private func announce(_ patterns: [String], to relay: MessageRelay) throws {
+        var other = MessageRouter()
+        other.follow([MessagePeer(ClusterFixture.first)])
+        relay.follow([MessagePeer(ClusterFixture.second)])
+        let link = try #require(relay.accept(from: ClusterFixture.second))
+        for pattern in patterns { other.subscribe(to: Topic(.pattern, pattern.utf8)) }
+        for _ in 0..<2 {
+            for case .send(let bytes, _) in other.poll(at: .zero, isWritable: { _ in true }).actions {
+                _ = relay.receive(bytes, on: link, at: .zero)
+            }
         }
     }
 

@@ -1,4 +1,4 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 /// The outcome of a message for the other nodes.
 package enum Forwarding: Comparable, Sendable {
@@ -49,7 +49,7 @@ struct MessageForwarder: Sendable {
         members = Dictionary(uniqueKeysWithValues: peers.map { ($0.node, $0) })
         for number in links.keys.sorted() {
             if let member = members[links[number]!.node] {
-                links[number]!.isAlive = member.isAlive
+                links[number]!.isAlive = member.health == .alive
             } else {
                 close(number)
             }
@@ -61,7 +61,7 @@ struct MessageForwarder: Sendable {
         guard let member = members[node] else { return nil }
         if let former = links.first(where: { $0.value.node == node })?.key { close(former) }
         lastLink += 1
-        links[lastLink] = Link(node: node, isAlive: member.isAlive)
+        links[lastLink] = Link(node: node, isAlive: member.health == .alive)
         return lastLink
     }
 
@@ -82,11 +82,11 @@ struct MessageForwarder: Sendable {
         for topic in link.topics { wanted.removeMember(of: topic) { $0 == number } }
     }
 
-    mutating func forward(_ message: Message) -> Forwarding {
+    mutating func forward(_ message: Message, within budget: inout PatternBudget) -> Forwarding {
         lastMessage += 1
         var outcome = Forwarding.unwanted
         let wanted = wanted
-        wanted.forEachMatch(of: message) { entry in
+        wanted.forEachMatch(of: message, within: &budget) { entry in
             for number in entry.value {
                 let own = Self.enqueue(message, lastMessage, for: &links[number]!, &totals)
                 outcome = max(outcome, own)
@@ -148,6 +148,7 @@ struct MessageForwarder: Sendable {
     private static func enqueue(
         _ message: Message, _ serial: Int, for link: inout Link, _ totals: inout MessageTotals
     ) -> Forwarding {
+        if Mutant.forwardedPerTopic.isPlanted { link.lastMessage = 0 }
         guard link.lastMessage != serial else { return .unwanted }
         link.lastMessage = serial
         let size = MessageFrame.headerByteCount + message.channel.count + message.payload.count

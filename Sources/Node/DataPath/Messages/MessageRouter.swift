@@ -9,13 +9,20 @@ package import EmberCluster
 
 /// Another member of the cluster.
 package struct MessagePeer: Equatable, Sendable {
+    /// As gossip sees it.
+    package enum Health: Sendable {
+        case alive
+        case suspect
+        /// It is dead, or has left.
+        case absent
+    }
+
     package let node: NodeID
-    /// Whether gossip has no doubt about it. Clients wait only for such nodes.
-    package var isAlive: Bool
+    package var health: Health
     package var sharesShard: Bool
 
-    package init(_ node: NodeID, isAlive: Bool = true, sharesShard: Bool = false) {
-        (self.node, self.isAlive, self.sharesShard) = (node, isAlive, sharesShard)
+    package init(_ node: NodeID, health: Health = .alive, sharesShard: Bool = false) {
+        (self.node, self.health, self.sharesShard) = (node, health, sharesShard)
     }
 }
 
@@ -34,6 +41,8 @@ package enum MessageAction: Equatable, Sendable {
     case close(MessageLink)
     /// The waits with this number and with all lower ones have ended.
     case confirm(through: Int)
+    /// A wait has ended without this node. No other one waits for it until it answers again.
+    case timedOut(NodeID)
 }
 
 /// Counters of the messages between nodes, since the start.
@@ -64,13 +73,15 @@ package struct MessageRouter: Sendable {
     /// The topic has lost its last subscriber on this node.
     package mutating func unsubscribe(from topic: Topic) { announcer.remove(topic) }
 
-    /// Waits until the nodes that are alive know the present topics, for 100 ms at most.
+    /// Waits until the nodes that can be reached know the present topics, for 2 s at most.
     ///
     /// - Returns: The number of the wait; nil if they know them already.
     package mutating func awaitAnnouncement(at now: Instant) -> Int? { announcer.wait(at: now) }
 
     /// Queues the message for the nodes that want it.
-    package mutating func publish(_ message: Message) -> Forwarding { forwarder.forward(message) }
+    package mutating func publish(_ message: Message, within budget: inout PatternBudget) -> Forwarding {
+        forwarder.forward(message, within: &budget)
+    }
 
     // MARK: The cluster
 

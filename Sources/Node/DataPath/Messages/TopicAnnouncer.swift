@@ -1,9 +1,10 @@
-import EmberCluster
+@_spi(Mutants) import EmberCluster
 
 /// The subscribers' end of the message links: announces this node's topics, and takes messages.
 ///
 /// Each new topic makes a new version. A mark follows the topics on a link, and its echo proves
-/// that the peer knows them up to that version.
+/// that the peer knows them up to that version. A client's wait ends with the echoes of all peers
+/// that may only be slow, so a busy peer misses no subscription.
 ///
 ///     no link → link       the peer needs a topic, and the delay after a failure is over
 ///     link → no link       it fails, the peer reads too little, or it is no member any more
@@ -28,6 +29,16 @@ struct TopicAnnouncer: Sendable {
         var link: Link?
         var retryAt = Instant.zero
         var retryDelay = TopicAnnouncer.retryDelayMin
+        /// Whether a link has failed since its last echo.
+        var hasFailed = false
+        /// Whether a wait has timed out for it since its last echo. Gossip does not notice a cut
+        /// between only two nodes.
+        var isOverdue = false
+
+        /// Load can make a node a suspect, but it does not end a link.
+        var isAwaited: Bool {
+            !isOverdue && (facts.health == .alive || facts.health == .suspect && !hasFailed)
+        }
 
         func needs(_ kind: Topic.Kind) -> Bool { kind != .shardChannel || facts.sharesShard }
     }
@@ -38,9 +49,9 @@ struct TopicAnnouncer: Sendable {
         let deadline: Instant
     }
 
-    /// Lower: a message may miss a new subscriber more often. Higher: `SUBSCRIBE` takes longer
-    /// while a node hangs and gossip has not noticed.
-    static let waitLimit = Duration.milliseconds(100)
+    /// Lower: the messages of a busy node may miss a new subscriber. Higher: `SUBSCRIBE` takes
+    /// longer when a node has just begun to hang, or is cut off.
+    private static let waitLimit = Duration.seconds(2)
     /// Only a write shows that the peer has lost the link, for example with its machine.
     private static let heartbeatInterval = Duration.seconds(1)
     /// The delay doubles with each failure. The first ones fit into ``waitLimit``.
@@ -75,6 +86,7 @@ struct TopicAnnouncer: Sendable {
 
     mutating func remove(_ topic: Topic) {
         topics.remove(topic)
+        if Mutant.unsubscribeNotSent.isPlanted { return }
         for index in peers.indices where peers[index].needs(topic.kind) {
             enqueue(.unsubscribe(topic), for: index)
         }
@@ -96,6 +108,7 @@ struct TopicAnnouncer: Sendable {
             let sharedShard = peers[index].facts.sharesShard
             peers[index].facts = facts
             (peers[index].retryAt, peers[index].retryDelay) = (.zero, Self.retryDelayMin)
+            if facts.health == .absent { peers[index].isOverdue = false }
             guard facts.sharesShard != sharedShard else { continue }
             version += 1
             peers[index].needed = version
@@ -111,15 +124,18 @@ struct TopicAnnouncer: Sendable {
             return MessageBatch()
         }
         var (known, count) = (UInt64(0), 0)
+        let marked = peers[index].link!.marked
         let whole = peers[index].link!.reader.receive(bytes) { frame in
             switch frame {
-            case .mark(let echo): known = echo
+            case .mark(let echo):
+                guard echo > 0, echo <= marked else { return false }
+                known = echo
             case .message: count += 1
             case .subscribe, .unsubscribe: return false
             }
             return true
         }
-        guard let whole, known <= peers[index].link!.marked else {
+        guard let whole else {
             closing.append(number)
             closed(number, at: now)
             return MessageBatch()
@@ -127,6 +143,7 @@ struct TopicAnnouncer: Sendable {
         if known > 0 {
             peers[index].link!.known = known
             peers[index].retryDelay = Self.retryDelayMin
+            (peers[index].hasFailed, peers[index].isOverdue) = (false, false)
         }
         receivedCount += count
         return MessageBatch(bytes: whole)
@@ -134,7 +151,7 @@ struct TopicAnnouncer: Sendable {
 
     mutating func closed(_ number: Int, at now: Instant) {
         guard let index = peers.firstIndex(where: { $0.link?.number == number }) else { return }
-        peers[index].link = nil
+        (peers[index].link, peers[index].hasFailed) = (nil, true)
         peers[index].retryAt = now.advanced(by: peers[index].retryDelay)
         peers[index].retryDelay = min(peers[index].retryDelay * 2, Self.retryDelayMax)
     }
@@ -147,9 +164,11 @@ struct TopicAnnouncer: Sendable {
     ) -> Instant {
         actions += closing.map { .close(.outbound($0)) }
         closing = []
-        var next = Instant.distantFuture
+        endWaits(at: now, into: &actions)
+        var next = waits.first?.deadline ?? .distantFuture
         for index in peers.indices {
-            let isNeeded = isNeeded(by: peers[index])
+            // Only a link shows that an overdue peer is back.
+            let isNeeded = isNeeded(by: peers[index]) || peers[index].isOverdue
             if let number = peers[index].link?.number {
                 guard isWritable(.outbound(number)) else { continue }
                 let chunk = takeChunk(for: index, needsHeartbeat: isNeeded, at: now)
@@ -161,12 +180,7 @@ struct TopicAnnouncer: Sendable {
                 next = min(next, peers[index].retryAt)
             }
         }
-        guard !waits.isEmpty else { return next }
-        let known = knownVersion
-        let ended = waits.prefix { $0.version <= known || $0.deadline <= now }.count
-        if ended > 0 { actions.append(.confirm(through: waits[ended - 1].number)) }
-        waits.removeFirst(ended)
-        return min(next, waits.first?.deadline ?? .distantFuture)
+        return next
     }
 
     func checkInvariants() {
@@ -183,18 +197,34 @@ struct TopicAnnouncer: Sendable {
             || peer.facts.sharesShard && !topics.isEmpty
     }
 
-    /// The version up to which all peers that are alive know their topics.
-    private var knownVersion: UInt64 {
-        peers.reduce(version) { least, peer in
-            let known = peer.link?.known ?? 0
-            let isBehind = peer.facts.isAlive && known < peer.needed && isNeeded(by: peer)
-            return isBehind ? min(least, known) : least
+    /// The version up to which all awaited peers know their topics.
+    private var knownVersion: UInt64 { peers.reduce(version) { min($0, knownVersion(of: $1)) } }
+
+    /// The present version if the peer holds up no wait.
+    private func knownVersion(of peer: Peer) -> UInt64 {
+        var known = peer.link?.known ?? 0
+        if Mutant.confirmedBeforeEcho.isPlanted { known = peer.link?.marked ?? 0 }
+        return peer.isAwaited && known < peer.needed && isNeeded(by: peer) ? known : version
+    }
+
+    private mutating func endWaits(at now: Instant, into actions: inout [MessageAction]) {
+        guard !waits.isEmpty else { return }
+        if let due = waits.prefix(while: { $0.deadline <= now }).last {
+            for index in peers.indices where knownVersion(of: peers[index]) < due.version {
+                peers[index].isOverdue = true
+                actions.append(.timedOut(peers[index].facts.node))
+            }
         }
+        let known = knownVersion
+        let ended = waits.prefix { $0.version <= known }.count
+        if ended > 0 { actions.append(.confirm(through: waits[ended - 1].number)) }
+        waits.removeFirst(ended)
     }
 
     private mutating func open(to index: Int) -> MessageLink {
         lastLink += 1
-        let lists = Topic.Kind.allCases.filter(peers[index].needs).map { topics.entries(of: $0) }
+        var lists = Topic.Kind.allCases.filter(peers[index].needs).map { topics.entries(of: $0) }
+        if Mutant.topicsNotResent.isPlanted, peers[index].hasFailed { lists = [] }
         peers[index].link = Link(
             number: lastLink, unsent: lists.filter { !$0.isEmpty }.map { $0[...] })
         return .outbound(lastLink)

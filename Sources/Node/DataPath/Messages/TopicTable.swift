@@ -2,6 +2,8 @@ import Keyspace
 
 /// The steps that are left for matching patterns. Messages that are delivered at once share them.
 package struct PatternBudget: Sendable {
+    /// They take about a tenth of a second.
+    package static let usualSteps = 1 << 26
     /// Each message adds so many steps, so some usual patterns follow any number of messages.
     fileprivate static let stepsPerMessage = 1 << 10
     /// A match makes a push, which takes about as long as so many steps.
@@ -11,8 +13,7 @@ package struct PatternBudget: Sendable {
     /// Whether a message was not compared with all patterns.
     package fileprivate(set) var hasSkippedPatterns = false
 
-    /// - Parameter steps: The default takes about a tenth of a second.
-    package init(steps: Int = 1 << 26) { self.steps = steps }
+    package init(steps: Int = usualSteps) { self.steps = steps }
 }
 
 /// A value for each of some topics, and the search for the topics that a message matches.
@@ -66,13 +67,8 @@ package struct TopicTable<Value: Sendable>: Sendable {
         return true
     }
 
-    /// Calls `body` for the message's channel, and then for each pattern that matches it.
-    package func forEachMatch(of message: Message, _ body: (Entry) -> Void) {
-        var budget = PatternBudget()
-        forEachMatch(of: message, within: &budget, body)
-    }
-
-    /// The same, but the patterns that the budget does not reach do not match.
+    /// Calls `body` for the message's channel, and then for each pattern that matches it. The
+    /// patterns that the budget does not reach do not match.
     package func forEachMatch(
         of message: Message, within budget: inout PatternBudget, _ body: (Entry) -> Void
     ) {

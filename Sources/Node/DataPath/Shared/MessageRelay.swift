@@ -28,6 +28,8 @@ package final class MessageRelay: Sendable {
 
     package var totals: MessageTotals { state.withLock { $0.router.totals } }
 
+    package func checkInvariants() { state.withLock { $0.router.checkInvariants() } }
+
     // MARK: The threads of clients
 
     package func deliver(to receiver: @escaping Receiver) {
@@ -59,11 +61,11 @@ package final class MessageRelay: Sendable {
         }
     }
 
-    package func publish(_ message: Message) -> Forwarding {
+    package func publish(_ message: Message, within budget: inout PatternBudget) -> Forwarding {
         var wake: (@Sendable () -> Void)?
         defer { wake?() }
         return state.withLock { state in
-            let outcome = state.router.publish(message)
+            let outcome = state.router.publish(message, within: &budget)
             if outcome != .unwanted { wake = state.requestPoll() }
             return outcome
         }

@@ -1,11 +1,11 @@
 import ClusterEngine
 import DataPath
 import EmberCluster
-import GossipProtocol
 import HostSystem
 import Logging
 import NIOCore
 import NIOPosix
+import NodeDriver
 import Synchronization
 import WireCodec
 
@@ -50,7 +50,7 @@ final class MessageLoop: @unchecked Sendable {
 
     /// The caller does not wait for the lock of the relay, which a client may hold.
     func follow(_ view: ClusterView) {
-        let new = Self.peers(in: view)
+        let new = view.messagePeers
         let isChanged = peers.withLock { peers in
             defer { peers = new }
             return peers != new
@@ -86,16 +86,6 @@ final class MessageLoop: @unchecked Sendable {
         }
     }
 
-    /// None while some member may not know message links.
-    private static func peers(in view: ClusterView) -> [MessagePeer] {
-        guard view.state.featureLevel >= .sixth else { return [] }
-        let shard = view.selfNode?.shard
-        return view.state.nodes.filter { $0.id != view.selfID }.map {
-            MessagePeer(
-                $0.id, isAlive: view.health(of: $0.id) == .alive, sharesShard: $0.shard == shard)
-        }
-    }
-
     // MARK: Steps
 
     /// Events only ask for a step, because a write may report one before it returns.
@@ -122,6 +112,10 @@ final class MessageLoop: @unchecked Sendable {
                 planned.remove(link)
                 connections.removeValue(forKey: link)?.close()
             case .confirm: break
+            case .timedOut(let node):
+                log.warning(
+                    "subscriptions are confirmed without a node until it answers",
+                    metadata: ["node": "\(node)"])
             }
         }
         steppedAt = NodeClock.now()

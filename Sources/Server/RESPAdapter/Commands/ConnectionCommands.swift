@@ -23,7 +23,7 @@ enum ConnectionCommands {
 
     static func quit(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         // Clients that redirect their invalidations here find the connection closed from now on.
-        client.movePushes(into: &reply)
+        client.movePushes(before: .unsubscribe, into: &reply)
         request.sender.pushes.close()
         reply.ok()
         client.close()
@@ -140,11 +140,11 @@ enum ConnectionCommands {
     ) {
         // Invalidations are encoded and appended under this lock.
         let sender = request.sender
-        sender.details.withLock { details in
+        let byteCount = sender.details.withLock { details in
             details.version = version.rawValue
-            sender.pushes.setVersion(version)
+            return sender.pushes.setVersion(version)
         }
-        client.movePushes(into: &reply)
+        client.movePushes(byteCount, before: .hello(version), into: &reply)
         client.options.version = version
         reply.version = version
     }

@@ -19,8 +19,10 @@ enum TransactionCommands {
             let hasWrites = session.transaction?.hasWrites == true
             let mark = reply.count
             let end = gate.refreshedAt.advanced(by: request.server.settings.transactionTimeLimit)
+            client.renewPublishBudgets()
             session.execute(client, isOverdue: { NodeClock.now() >= end }, into: &reply)
             if hasWrites { client.noteWrite(reply, since: mark) }
+            client.movePushes(beforeExecAt: mark, in: &reply)
         }
     }
 

@@ -115,8 +115,23 @@ struct Client {
         connection.setBlocked(state.pointee.wait != nil)
     }
 
-    /// See ``RESPConnection/movePushes(into:)``.
-    func movePushes(into reply: inout ReplyWriter) { connection.movePushes(into: &reply) }
+    /// See ``RESPConnection/movePushes(_:before:into:)``.
+    func movePushes(
+        _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
+    ) {
+        connection.movePushes(byteCount, before: boundary, into: &reply)
+    }
+
+    /// See ``RESPConnection/movePushes(beforeExecAt:in:)``.
+    func movePushes(beforeExecAt mark: Int, in reply: inout ReplyWriter) {
+        connection.movePushes(beforeExecAt: mark, in: &reply)
+    }
+
+    /// See ``RESPConnection/renewPublishBudgets()``.
+    func renewPublishBudgets() { connection.renewPublishBudgets() }
+
+    /// See ``RESPConnection/publish(_:)``.
+    func publish(_ message: Message) -> Broker.Receipt { connection.publish(message) }
 
     /// See ``RESPConnection/slowDown()``.
     func slowDown() { connection.slowDown() }

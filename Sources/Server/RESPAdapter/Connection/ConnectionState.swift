@@ -97,6 +97,9 @@ struct ConnectionState: ~Copyable {
     var announcement = Announcement.done
     /// The present command has composed pushes up to here, which `CLIENT REPLY` must not drop.
     var pushEnd = 0
+    var execPushes = TransactionPushes()
+    /// The messages of a script or a transaction share them.
+    var publishBudgets = PublishBudgets(steps: 0)
     /// Whether commands are queued and not executed.
     var isInTransaction = false
     /// Set while `EXEC` executes a command of the server. Such a command cannot answer later.

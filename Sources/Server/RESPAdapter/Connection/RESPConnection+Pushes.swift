@@ -15,6 +15,24 @@ struct UnreadPushes {
     var softSince: Instant?
 }
 
+/// A command that changes which pushes its client expects.
+enum PushBoundary {
+    case subscribe
+    case unsubscribe
+    case hello(RESPVersion)
+}
+
+/// The pushes that must not follow the reply of `EXEC`, as positions in the ``PushBuffer``. There
+/// is no place for them inside that reply.
+struct TransactionPushes {
+    /// The pushes up to here go before the reply.
+    var aheadEnd = 0
+    /// Those from there up to here are dropped: the client can read them on neither side.
+    var droppedEnd = 0
+    /// False once the client needs the reply to understand further pushes.
+    var mayGoAhead = true
+}
+
 extension RESPConnection {
     /// Writes and flushes the pushes. Call it only between two batches.
     func flushPushes() {
@@ -39,12 +57,53 @@ extension RESPConnection {
         }
     }
 
-    /// Puts the pushes before the reply of the present command, which changes how the client reads
-    /// them. Inside the reply of `EXEC` there is no place for them.
-    func movePushes(into reply: inout ReplyWriter) {
-        guard !info.pushes.isEmpty, !state.pointee.isInExec else { return }
-        takePushes { bytes in bytes.withUnsafeReadableBytes { reply.raw($0) } }
+    /// Puts the pushes before the reply of the present command, or before that of its `EXEC`.
+    ///
+    /// - Parameter byteCount: Nil for all that wait.
+    func movePushes(
+        _ byteCount: Int? = nil, before boundary: PushBoundary, into reply: inout ReplyWriter
+    ) {
+        guard !state.pointee.isInExec else {
+            return placePushes(byteCount ?? info.pushes.byteCount, before: boundary)
+        }
+        guard !info.pushes.isEmpty else { return }
+        takePushes(upTo: byteCount ?? .max) { $0.withUnsafeReadableBytes { reply.raw($0) } }
         keepAsPushes(reply)
+    }
+
+    private func placePushes(_ byteCount: Int, before boundary: PushBoundary) {
+        let (version, mayGoAhead) = (state.pointee.options.version, state.pointee.execPushes.mayGoAhead)
+        var mayFollow = true
+        switch boundary {
+        case .subscribe: state.pointee.execPushes.mayGoAhead = false
+        // In RESP2, a client without subscriptions would take a message for a reply.
+        case .unsubscribe: mayFollow = version == .three || state.pointee.isSubscribed
+        case .hello(version): return
+        case .hello: (mayFollow, state.pointee.execPushes.mayGoAhead) = (false, false)
+        }
+        // An invalidation must not overtake a read of the transaction.
+        if mayFollow, info.details.withLock({ $0.tracking != nil }) { return }
+        if mayGoAhead {
+            state.pointee.execPushes.aheadEnd = byteCount
+        } else if !mayFollow {
+            state.pointee.execPushes.droppedEnd = byteCount
+        }
+    }
+
+    /// `EXEC` has written its reply from `mark` on.
+    func movePushes(beforeExecAt mark: Int, in reply: inout ReplyWriter) {
+        let pushes = exchange(&state.pointee.execPushes, with: TransactionPushes())
+        if pushes.aheadEnd > 0 {
+            let end = reply.count
+            takePushes(upTo: pushes.aheadEnd) { $0.withUnsafeReadableBytes { reply.raw($0) } }
+            reply.bringForward(from: end, to: mark)
+            if state.pointee.options.replyMode != .on {
+                state.pointee.pushEnd = mark + reply.count - end
+            }
+        }
+        if pushes.droppedEnd > pushes.aheadEnd {
+            takePushes(upTo: pushes.droppedEnd - pushes.aheadEnd) { _ in }
+        }
     }
 
     /// Keeps what the present command has composed so far from `CLIENT REPLY`.
@@ -53,8 +112,8 @@ extension RESPConnection {
         state.pointee.pushEnd = reply.count
     }
 
-    private func takePushes(_ write: (ByteBuffer) -> Void) {
-        let batch = info.pushes.take()
+    private func takePushes(upTo byteLimit: Int = .max, _ write: (ByteBuffer) -> Void) {
+        let batch = info.pushes.take(upTo: byteLimit)
         guard state.pointee.phase != .closing else { return }
         guard !batch.hasOverflowed else { return cutOffReader(unread: batch.byteCount) }
         state.pointee.unreadPushes.byteCount += batch.byteCount

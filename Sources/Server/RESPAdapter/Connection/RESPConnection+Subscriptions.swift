@@ -4,6 +4,7 @@ import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
+import Logging
 import NIOCore
 import RESPCodec
 
@@ -61,6 +62,24 @@ extension RESPConnection {
         state.pointee.announcement = .done
         endTurn()
         if hasYielded { takeTurn() }
+    }
+
+    /// A request that may publish begins. The commands of a transaction are one request.
+    func renewPublishBudgets() {
+        guard !state.pointee.isInExec else { return }
+        state.pointee.publishBudgets = PublishBudgets(steps: server.settings.patternStepLimit)
+    }
+
+    /// Publishes a message of the present request.
+    func publish(_ message: Message) -> Broker.Receipt {
+        let hadSkipped = state.pointee.publishBudgets.hasSkippedPatterns
+        let receipt = server.broker.publish(message, within: &state.pointee.publishBudgets)
+        if state.pointee.publishBudgets.hasSkippedPatterns, !hadSkipped {
+            server.logger.warning(
+                "messages dropped: the patterns take too long",
+                metadata: ["client": "\(info.address)"])
+        }
+        return receipt
     }
 
     /// The present command is answered, and the next one waits a moment.

@@ -1,19 +1,27 @@
 import DataPath
 import Synchronization
 
+/// The steps for patterns that the messages of one request have left. Each search has its own, so
+/// a script counts the same subscribers that get its messages later.
+struct PublishBudgets {
+    fileprivate var counting: PatternBudget
+    fileprivate var delivering: PatternBudget
+    fileprivate var forwarding: PatternBudget
+
+    init(steps: Int) {
+        let budget = PatternBudget(steps: steps)
+        (counting, delivering, forwarding) = (budget, budget, budget)
+    }
+
+    /// Whether a message may have missed subscribers.
+    var hasSkippedPatterns: Bool { delivering.hasSkippedPatterns || forwarding.hasSkippedPatterns }
+}
+
 /// The subscriptions of this node's clients, and the delivery of messages to them (DESIGN D22).
 ///
 /// Owner: the mutex. A message enters all buffers under it, so the subscribers of one node see all
 /// messages in one order. The locks of the relay and of the buffers are taken after it.
 final class Broker: Sendable {
-    /// Whose subscribers get a message.
-    enum Scope {
-        /// `PUBLISH`
-        case cluster
-        /// `SPUBLISH`
-        case shard
-    }
-
     struct Receipt {
         /// Subscriptions on this node that have got the message.
         var receiverCount = 0
@@ -53,29 +61,23 @@ final class Broker: Sendable {
 
     // MARK: Messages
 
-    /// May be called on any thread, but not with a partition held.
-    ///
-    /// - Returns: ``Receipt/receiverCount``.
-    @discardableResult
-    func publish(
-        _ payload: UnsafeRawBufferPointer, on channel: UnsafeRawBufferPointer, to scope: Scope
-    ) -> Int {
-        let message = Message(payload, on: channel, isSharded: scope == .shard)
-        return publish(message).receiverCount
-    }
-
-    /// Delivers the message here, and forwards it to the nodes that want it.
-    func publish(_ message: Message) -> Receipt {
-        var receipt = deliver(message)
-        if relay.publish(message) == .congested { receipt.isCongested = true }
+    /// Delivers the message here, and forwards it to the nodes that want it. No partition may be
+    /// held.
+    func publish(_ message: Message, within budgets: inout PublishBudgets) -> Receipt {
+        var receipt = deliver(message, within: &budgets.delivering)
+        let forwarding = relay.publish(message, within: &budgets.forwarding)
+        if forwarding == .congested { receipt.isCongested = true }
         return receipt
     }
 
-    /// The result that ``publish(_:on:to:)`` would have now.
-    func receiverCount(on channel: UnsafeRawBufferPointer, to scope: Scope) -> Int {
-        let message = Message(.init(start: nil, count: 0), on: channel, isSharded: scope == .shard)
+    /// The ``Receipt/receiverCount`` that the message would have now.
+    func receiverCount(of message: Message, within budgets: inout PublishBudgets) -> Int {
         var count = 0
-        state.withLock { $0.subscribers.forEachMatch(of: message) { count += $0.value.count } }
+        state.withLock { state in
+            state.subscribers.forEachMatch(of: message, within: &budgets.counting) {
+                count += $0.value.count
+            }
+        }
         return count
     }
 

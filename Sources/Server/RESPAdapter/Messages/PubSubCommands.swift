@@ -77,7 +77,8 @@ enum PubSubCommands {
     private static func publish(isSharded: Bool) -> ServerCommand.Handler {
         .client { request, client, reply in
             if isSharded, !admitsSlot(of: request, client, into: &reply) { return }
-            let receipt = request.server.broker.publish(
+            client.renewPublishBudgets()
+            let receipt = client.publish(
                 Message(request.frame[2], on: request.frame[1], isSharded: isSharded))
             reply.integer(receipt.receiverCount)
             if receipt.isCongested { client.slowDown() }

@@ -24,6 +24,22 @@ final class PushBuffer: Sendable {
             for chunk in chunks { body(chunk) }
             if tail.readableBytes > 0 { body(tail) }
         }
+
+        /// - Parameter count: Less than ``byteCount``.
+        fileprivate mutating func removeFirst(_ count: Int) -> Batch {
+            var first = Batch()
+            func split(_ buffer: inout ByteBuffer) {
+                let length = min(count - first.byteCount, buffer.readableBytes)
+                guard length > 0, let slice = buffer.readSlice(length: length) else { return }
+                first.chunks.append(slice)
+                first.byteCount += length
+            }
+            for index in chunks.indices { split(&chunks[index]) }
+            split(&tail)
+            chunks.removeAll { $0.readableBytes == 0 }
+            byteCount -= count
+            return first
+        }
     }
 
     private struct State {
@@ -111,6 +127,8 @@ final class PushBuffer: Sendable {
 
     var isEmpty: Bool { !isDue.load(ordering: .acquiring) }
 
+    var byteCount: Int { state.withLock { $0.batch.byteCount } }
+
     func open(on queue: PushQueue) { state.withLock { $0.queue = queue } }
 
     func close() {
@@ -120,9 +138,21 @@ final class PushBuffer: Sendable {
         }
     }
 
-    func setVersion(_ version: RESPVersion) { state.withLock { $0.version = version } }
+    /// - Returns: The number of bytes that wait in the former protocol.
+    func setVersion(_ version: RESPVersion) -> Int {
+        state.withLock { state in
+            state.version = version
+            return state.batch.byteCount
+        }
+    }
 
-    func take() -> Batch { state.withLock { take(from: &$0) } }
+    /// - Parameter byteLimit: A push must end there.
+    func take(upTo byteLimit: Int) -> Batch {
+        state.withLock { state in
+            state.batch.byteCount <= byteLimit || state.batch.hasOverflowed
+                ? take(from: &state) : state.batch.removeFirst(byteLimit)
+        }
+    }
 
     private func take(from state: inout State) -> Batch {
         if state.share.bytes > 0, let limits = state.queue?.limits {

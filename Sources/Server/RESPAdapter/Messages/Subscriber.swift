@@ -30,7 +30,7 @@ struct Subscriber {
         let cost = new.reduce(state.pointee.topicCost) { $0 + $1.cost }
         guard cost <= Self.costLimit else { throw Self.limitError }
         // Messages for the new topics come after their confirmations, and older ones before.
-        connection.movePushes(into: &reply)
+        connection.movePushes(before: .subscribe, into: &reply)
         setSubscribed(true)
         defer { publishCounts() }
         try broker.subscribe(pushes, to: new)
@@ -48,8 +48,7 @@ struct Subscriber {
             remove(topic)
             // Redirected invalidations end with the last subscription.
             publishCounts()
-            // In RESP2, a client without subscriptions would take a message for a reply.
-            connection.movePushes(into: &reply)
+            connection.movePushes(before: .unsubscribe, into: &reply)
             confirm(topic.name, topic.kind, isSubscription: false, into: &reply)
         }
         connection.keepAsPushes(reply)

@@ -20,6 +20,7 @@ extension Client: ScriptThread {
     func readClock() -> Instant { NodeClock.now() }
 
     func runScript(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        renewPublishBudgets()
         scriptRunner.execute(id, frame, self, into: &reply)
     }
 
@@ -88,13 +89,15 @@ extension Client: ScriptThread {
     }
 
     func receiverCount(_ id: CommandID, _ frame: CommandFrame) -> Int {
-        server.broker.receiverCount(on: frame[1], to: id == .publish ? .cluster : .shard)
+        server.broker.receiverCount(
+            of: Message(frame[2], on: frame[1], isSharded: id == .shardPublish),
+            within: &connection.state.pointee.publishBudgets)
     }
 
     func publish(_ id: CommandID, _ frame: CommandFrame) {
         // The notifications of the script's writes come first.
         server.keyEvents.deliver(in: server)
-        _ = server.broker.publish(frame[2], on: frame[1], to: id == .publish ? .cluster : .shard)
+        _ = publish(Message(frame[2], on: frame[1], isSharded: id == .shardPublish))
     }
 
     func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {

@@ -52,6 +52,9 @@ package struct RESPServerSettings: Sendable {
     /// an error; writes are always executed. Lower: fewer of them fit into one transaction. Higher:
     /// all clients wait longer.
     package var transactionTimeLimit = Duration.seconds(2)
+    /// Steps of matching patterns for the messages of one request. Lower: the patterns miss
+    /// messages of long scripts sooner. Higher: other clients wait longer.
+    package var patternStepLimit = PatternBudget.usualSteps
     /// Bytes that keys, values and tables may take before commands that need memory are refused;
     /// nil for no limit. Client buffers, the backlog and the allocator need memory too: about three
     /// quarters of the machine's are safe. Higher: the system may kill the process.

@@ -29,12 +29,17 @@ final class RouterNetwork {
     private(set) var broken: [End] = []
     var members: Set<Int>
     var shards: [Int]
-    var suspects: Set<Int> = []
+    /// The others are alive.
+    var health: [Int: MessagePeer.Health] = [:]
+    /// These nodes accept no connection.
+    var refusing: Set<Int> = []
     /// These nodes read nothing, so no link to them is writable.
     var stalled: Set<Int> = []
     var deliveries: [Delivery] = []
     /// The last wait of each node that has ended.
     private(set) var confirmed: [Int]
+    /// The nodes without which a wait has ended.
+    private(set) var timeouts: [Int] = []
 
     init(_ count: Int, shards: [Int]? = nil) {
         routers = Array(repeating: MessageRouter(), count: count)
@@ -53,7 +58,7 @@ final class RouterNetwork {
         let others = members.contains(node) ? members.subtracting([node]).sorted() : []
         let peers = others.map {
             MessagePeer(
-                Self.id($0), isAlive: !suspects.contains($0),
+                Self.id($0), health: health[$0] ?? .alive,
                 sharesShard: shards[$0] == shards[node])
         }
         routers[node].follow(peers)
@@ -71,9 +76,10 @@ final class RouterNetwork {
     func publish(
         _ payload: [UInt8], on channel: String, at node: Int, isSharded: Bool = false
     ) -> Forwarding {
-        payload.withUnsafeBytes { payload in
+        var budget = PatternBudget()
+        return payload.withUnsafeBytes { payload in
             Array(channel.utf8).withUnsafeBytes {
-                routers[node].publish(Message(payload, on: $0, isSharded: isSharded))
+                routers[node].publish(Message(payload, on: $0, isSharded: isSharded), within: &budget)
             }
         }
     }
@@ -130,6 +136,7 @@ final class RouterNetwork {
                 if let index { wires[index].bytes += bytes }
             case .close(let link): cut(End(node: node, link: link))
             case .confirm(let number): confirmed[node] = number
+            case .timedOut(let id): timeouts.append(Int(id.low))
             }
         }
         routers[node].checkInvariants()
@@ -137,7 +144,7 @@ final class RouterNetwork {
     }
 
     private func connect(_ opener: End, to node: Int) {
-        guard let link = routers[node].accept(from: Self.id(opener.node)) else {
+        guard !refusing.contains(node), let link = routers[node].accept(from: Self.id(opener.node)) else {
             return broken.append(opener)
         }
         let acceptor = End(node: node, link: link)
