@@ -342,6 +342,11 @@ package struct Scenario: Sendable {
         Scenario(name: "key-jobs", summary: "keys are deleted by pattern while primaries fail") {
             .keyJobs(&$0)
         },
+        Scenario(
+            name: "messages", summary: "clients subscribe and publish while nodes join and fail"
+        ) {
+            .messages(&$0)
+        },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
             random in
             var plan = Plan(nodeCount: 3)

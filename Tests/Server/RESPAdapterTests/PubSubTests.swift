@@ -315,7 +315,8 @@ import Testing
         let link = try #require(relay.accept(from: ClusterFixture.second))
         for pattern in patterns { other.subscribe(to: Topic(.pattern, pattern.utf8)) }
         for _ in 0..<2 {
-            for case .send(let bytes, _) in other.poll(at: .zero, isWritable: { _ in true }).actions {
+            for case .send(let bytes, _) in other.poll(at: .zero, isWritable: { _ in true }).actions
+            {
                 _ = relay.receive(bytes, on: link, at: .zero)
             }
         }

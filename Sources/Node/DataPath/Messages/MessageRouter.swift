@@ -79,7 +79,9 @@ package struct MessageRouter: Sendable {
     package mutating func awaitAnnouncement(at now: Instant) -> Int? { announcer.wait(at: now) }
 
     /// Queues the message for the nodes that want it.
-    package mutating func publish(_ message: Message, within budget: inout PatternBudget) -> Forwarding {
+    package mutating func publish(_ message: Message, within budget: inout PatternBudget)
+        -> Forwarding
+    {
         forwarder.forward(message, within: &budget)
     }
 

@@ -72,7 +72,9 @@ extension RESPConnection {
     }
 
     private func placePushes(_ byteCount: Int, before boundary: PushBoundary) {
-        let (version, mayGoAhead) = (state.pointee.options.version, state.pointee.execPushes.mayGoAhead)
+        let (version, mayGoAhead) = (
+            state.pointee.options.version, state.pointee.execPushes.mayGoAhead
+        )
         var mayFollow = true
         switch boundary {
         case .subscribe: state.pointee.execPushes.mayGoAhead = false

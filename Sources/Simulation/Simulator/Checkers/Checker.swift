@@ -68,6 +68,8 @@ package protocol Checker: AnyObject {
     func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World)
     /// The process is gone, and a fault is about to change its flushed key files.
     func keysWillBeDamaged(at node: SimNode, flushed: [String: Int])
+    /// Something has happened to the node's subscriptions or messages.
+    func observed(_ event: MessageEvent, at node: SimNode, in world: World)
     /// The run is over, without a violation so far.
     func finished(in world: World)
 }
@@ -108,6 +110,7 @@ extension Checker {
     package func reported(_ report: StreamReport, by node: SimNode, in world: World) {}
     package func acknowledged(_ place: StreamPlace, by node: SimNode, in world: World) {}
     package func keysWillBeDamaged(at node: SimNode, flushed: [String: Int]) {}
+    package func observed(_ event: MessageEvent, at node: SimNode, in world: World) {}
     package func finished(in world: World) {}
 }
 
@@ -121,7 +124,7 @@ package func standardCheckers() -> [any Checker] {
         CopyChecker(), KeyChecker(), InSyncChecker(), KeptWriteChecker(),
         DataPauseChecker(), WatchdogChecker(), MoveChecker(), DataDriverChecker(),
         KeyFileChecker(), WatchChecker(), MemoryChecker(), OpenSlotChecker(), FormingChecker(),
-        KeyJobChecker(),
+        KeyJobChecker(), MessageChecker(),
     ]
 }
 

@@ -38,6 +38,8 @@ enum ProcessEvent {
     /// Nil: the next task of the data thread's queue.
     case dataWork(DataWork?)
     case keys(KeyTask)
+    /// The message thread takes the step that it has planned for this time.
+    case messageStep(Int64)
     /// The engine has new inputs, and takes its next turn.
     case turn
     case stop
@@ -69,6 +71,7 @@ extension World {
             input(node) { process.dispatcher.receive(report, for: &$0, at: $1) }
         case .dataWork(let work): carryOut(work, at: node)
         case .keys(let task): carryOut(task, at: node)
+        case .messageStep(let due): node.process?.messageThread?.step(plannedFor: due)
         case .turn: takeTurn(of: node)
         case .stop: stop(node)
         }

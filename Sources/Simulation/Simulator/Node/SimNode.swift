@@ -135,6 +135,8 @@ package final class SimProcess {
     package let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     let driver: SimDriver
     let dataThread: SimDataThread
+    /// Nil in runs without Pub/Sub.
+    var messageThread: SimMessageThread?
     /// Tasks that the data thread has not begun.
     var dataQueue: [DataWork] = []
     var member: ShardMember<UnguardedPartitions, UnguardedBacklog> { driver.member }

@@ -47,6 +47,9 @@ extension World {
                 return try SimKeyLogThread(persistence, for: keys, of: node, in: self)
             }
             if isSynchronous { attachReplicas(to: process) }
+            if plan.hasMessages {
+                process.messageThread = SimMessageThread(of: node, process, in: self)
+            }
             node.process = process
             observeBacklog(of: node, process)
             observeEvictions(of: node, process)
@@ -148,6 +151,10 @@ extension World {
             switch event {
             case .process(_, let event): abandon(event)
             case .request(let request, _): answer(request, .notServed)
+            // A message link has no timeout of its own, so it needs the answer of the kernel.
+            case .dataAccept(let end, _) where end.carriesMessages: schedule(event, at: time)
+            case .data(let link, let side) where link[side].carriesMessages:
+                schedule(event, at: time)
             default: break
             }
         }

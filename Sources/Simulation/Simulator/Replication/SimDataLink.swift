@@ -1,19 +1,26 @@
+import DataPath
 import NodeDriver
 
-/// A connection from a replica to its primary, or between the primaries of two shards.
+/// A connection from a replica to its primary, between the primaries of two shards, or for Pub/Sub.
 final class SimDataLink {
+    enum Name: Equatable {
+        case data(DataLink)
+        case messages(MessageLink)
+    }
+
     /// A process, with its name for the link.
     struct End: Equatable {
         let process: ProcessID
-        let link: DataLink
+        let link: Name
 
         var node: Int { process.node }
+        var carriesMessages: Bool { if case .messages = link { true } else { false } }
     }
 
     enum Side: Int {
-        /// A replica, or the source of slots.
+        /// A replica, the source of slots, or a node with subscribers.
         case opener
-        /// A primary that has replicas, or gets slots.
+        /// A primary that has replicas or gets slots, or a node with publishers.
         case listener
 
         var other: Side { self == .opener ? .listener : .opener }
@@ -56,6 +63,9 @@ final class SimDataLink {
     func side(of node: SimNode) -> Side? {
         [.opener, .listener].first { self[$0].process == node.processID }
     }
+
+    /// Nobody has closed it, and nothing is lost.
+    var isIntact: Bool { ways.allSatisfy { !$0.isUnread && !$0.isEnded } }
 
     /// Neither side can hear the other any more.
     var isOver: Bool { ways.allSatisfy { $0.isUnread || $0.isEnded && $0.inFlight.isEmpty } }

@@ -44,13 +44,13 @@ final class SimDataThread: DataPorts {
     private var process: SimProcess? { world.process(id) }
 
     private func end(of link: DataLink) -> (link: SimDataLink, side: SimDataLink.Side)? {
-        world.connection(at: SimDataLink.End(process: id, link: link))
+        world.connection(at: SimDataLink.End(process: id, link: .data(link)))
     }
 
     // MARK: Links
 
     func connect(_ link: DataLink, to target: NodeID) {
-        if let process { world.connectData(link, to: target, from: node, process) }
+        if let process { world.connectData(.data(link), to: target, from: node, process) }
     }
 
     func isWritable(_ link: DataLink) -> Bool {
@@ -151,7 +151,10 @@ struct SimAssignmentPorts: AssignmentPorts {
         world.wakeThread(of: node, process)
     }
 
-    func show(_ view: ClusterView) { published.publish(view, at: node.clock.now(at: world.time)) }
+    func show(_ view: ClusterView) {
+        process.messageThread?.follow(view)
+        published.publish(view, at: node.clock.now(at: world.time))
+    }
 }
 
 extension World {

@@ -3,14 +3,16 @@
 
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import NodeDriver
 
 extension World {
     // MARK: Opening
 
-    func connectData(_ link: DataLink, to target: NodeID, from node: SimNode, _ process: SimProcess)
-    {
+    func connectData(
+        _ link: SimDataLink.Name, to target: NodeID, from node: SimNode, _ process: SimProcess
+    ) {
         let end = SimDataLink.End(process: node.processID, link: link)
         let address = process.published.view.state.nodes[target]?.address
         let delay = drawLatency() + drawLatency() + drawRetransmissions()
@@ -24,14 +26,17 @@ extension World {
     }
 
     func acceptData(_ end: SimDataLink.End, at node: SimNode) {
-        guard let asking = self.process(end.process), asking.driver.wants(end.link) else { return }
+        guard let asking = self.process(end.process), asking.wants(end.link) else { return }
         guard let process = node.process,
             process.engine.identity.cluster == asking.engine.identity.cluster,
-            let accepted = process.driver.accept(end.link.kind, at: node.clock.now(at: time))
+            let accepted = process.accept(end.link, from: asking, at: node.clock.now(at: time))
         else { return schedule(.dataRefused(end), at: time + drawLatency()) }
         let listener = SimDataLink.End(process: node.processID, link: accepted)
+        let link = SimDataLink(from: end, to: listener)
         dataLinks.removeAll(where: \.isOver)
-        dataLinks.append(SimDataLink(from: end, to: listener))
+        dataLinks.append(link)
+        asking.messageThread?.opened(link, as: .opener)
+        process.messageThread?.opened(link, as: .listener)
         schedule(.dataWritable(end), at: time)
     }
 
@@ -45,15 +50,24 @@ extension World {
     }
 
     func noteWritable(_ end: SimDataLink.End) {
-        let node = nodes[end.node]
         guard let process = self.process(end.process) else { return }
-        process.driver.becameWritable(end.link, at: node.clock.now(at: time))
+        switch end.link {
+        case .data(let link):
+            process.driver.becameWritable(link, at: nodes[end.node].clock.now(at: time))
+        case .messages: process.messageThread?.requestStep()
+        }
     }
 
     func refuseData(_ end: SimDataLink.End) {
-        let node = nodes[end.node]
-        guard let process = self.process(end.process) else { return }
-        process.driver.closed(end.link, "refused", at: node.clock.now(at: time))
+        if let process = self.process(end.process) { noteClosed(end, "refused", process) }
+    }
+
+    private func noteClosed(_ end: SimDataLink.End, _ reason: String, _ process: SimProcess) {
+        switch end.link {
+        case .data(let link):
+            process.driver.closed(link, reason, at: nodes[end.node].clock.now(at: time))
+        case .messages(let link): process.messageThread?.closed(link)
+        }
     }
 
     // MARK: Sending
@@ -151,18 +165,25 @@ extension World {
         guard !link.way(to: side).isHeld else { return }
         let wasFull = link.way(to: side).byteCount >= plan.connectionRoom
         let bytes = link.update(to: side) { $0.take(until: time) }
-        let now = node.clock.now(at: time)
         if wasFull { schedule(.dataWritable(sender), at: time) }
-        if !bytes.isEmpty {
-            process.driver.receive(bytes, on: end.link, at: now)
-            for checker in checkers { checker.moved(node, in: self) }
-        }
+        if !bytes.isEmpty { receive(bytes, on: end.link, at: node, process) }
         let way = link.way(to: side)
         if way.isEnded, way.inFlight.isEmpty, way.lastArrival <= time {
             link.update(to: side) { $0.isUnread = true }
-            process.driver.closed(end.link, "closed", at: now)
+            noteClosed(end, "closed", process)
         } else if way.isEnded || !way.inFlight.isEmpty {
             wake(link, to: side)
+        }
+    }
+
+    private func receive(
+        _ bytes: [UInt8], on link: SimDataLink.Name, at node: SimNode, _ process: SimProcess
+    ) {
+        switch link {
+        case .data(let link):
+            process.driver.receive(bytes, on: link, at: node.clock.now(at: time))
+            for checker in checkers { checker.moved(node, in: self) }
+        case .messages(let link): process.messageThread?.receive(bytes, on: link)
         }
     }
 
@@ -184,6 +205,26 @@ extension World {
         }
         // Twice as late each time.
         wake(link, to: side, at: time + max(200_000_000, time - since))
+    }
+}
+
+extension SimProcess {
+    fileprivate func wants(_ link: SimDataLink.Name) -> Bool {
+        switch link {
+        case .data(let link): driver.wants(link)
+        case .messages(let link): messageThread?.wants(link) == true
+        }
+    }
+
+    /// - Returns: This process' name for the link; nil if it refuses it.
+    fileprivate func accept(
+        _ link: SimDataLink.Name, from opener: SimProcess, at now: Instant
+    ) -> SimDataLink.Name? {
+        switch link {
+        case .data(let link): driver.accept(link.kind, at: now).map { .data($0) }
+        case .messages:
+            messageThread?.relay.accept(from: opener.engine.identity.node).map { .messages($0) }
+        }
     }
 }
 

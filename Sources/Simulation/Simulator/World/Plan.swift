@@ -39,6 +39,8 @@ package struct Plan: Sendable {
     package var ambushShare = 0
     /// Whether operators delete, expire and count keys by pattern.
     package var hasKeyJobs = false
+    /// Whether clients subscribe and publish.
+    package var hasMessages = false
     /// The share of runs, in permille, whose replies wait for replicas (DESIGN D6).
     package var synchronousShare = 333
     /// The share of runs with replicas whose cluster has the durability `sync`.

@@ -3,7 +3,7 @@ package struct TraceLog: Sendable {
     package enum Kind: UInt64, Sendable {
         case timer = 1
         case datagram, frame, refusal, unreachable, started, stopped, disk, call, answer, event
-        case fault, client, phase, replication
+        case fault, client, phase, replication, message
     }
 
     private static let tailLength = 80

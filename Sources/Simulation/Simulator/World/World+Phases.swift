@@ -25,6 +25,7 @@ extension World {
         if violation == nil { healAll() }
         if violation == nil { releaseTheRemoved() }
         if violation == nil { comeToRest() }
+        if violation == nil { expectMessages() }
         if violation == nil { loseOne() }
         if violation == nil { restartAll() }
         if violation == nil {
@@ -96,6 +97,7 @@ extension World {
         startDataClients()
         startOpenSlotWorkload()
         startKeyJobs()
+        startMessageClients()
         for (number, fault) in plan.schedule.faults.enumerated() {
             schedule(.fault(number), at: time + fault.at)
         }

@@ -114,6 +114,7 @@ package final class World: @unchecked Sendable {
     /// The cluster that the warm-up has made.
     package internal(set) var cluster: ClusterID?
     var attacker: (any Attacker)?
+    var messageClients: MessageClients?
     /// Meetings of a scattered run that succeeded.
     var meetings: [Meeting] = []
     /// The nodes that an operator has tried to remove from a cluster of founders.

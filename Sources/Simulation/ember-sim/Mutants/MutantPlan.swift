@@ -38,6 +38,8 @@ enum MutantPlan {
         case .loadReplacesLibrary, .functionNamedTwice, .snapshotLacksFunctions,
             .functionsFollowTopology:
             ["functions"]
+        case .confirmedBeforeEcho, .topicsNotResent, .unsubscribeNotSent, .forwardedPerTopic:
+            ["messages"]
         case .silenceTakenForUpgrade: ["versions"]
         case .sealedServesOn, .tombstoneIgnored: ["joining", "raft-membership"]
         case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,

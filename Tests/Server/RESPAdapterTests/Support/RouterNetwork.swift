@@ -79,7 +79,8 @@ final class RouterNetwork {
         var budget = PatternBudget()
         return payload.withUnsafeBytes { payload in
             Array(channel.utf8).withUnsafeBytes {
-                routers[node].publish(Message(payload, on: $0, isSharded: isSharded), within: &budget)
+                routers[node].publish(
+                    Message(payload, on: $0, isSharded: isSharded), within: &budget)
             }
         }
     }
@@ -144,7 +145,8 @@ final class RouterNetwork {
     }
 
     private func connect(_ opener: End, to node: Int) {
-        guard !refusing.contains(node), let link = routers[node].accept(from: Self.id(opener.node)) else {
+        guard !refusing.contains(node), let link = routers[node].accept(from: Self.id(opener.node))
+        else {
             return broken.append(opener)
         }
         let acceptor = End(node: node, link: link)
