@@ -46,9 +46,13 @@ class Console(Browser):
                   f".find((one) => one.textContent === {json.dumps(label)});"
                   "button?.click(); !!button")
 
-    def act(self, label, plan, **values):
+    def dismiss(self):
+        self.press("Escape")
+        self.wait("!$('dialog')")
+
+    def act(self, label, plan, place="body", **values):
         """Makes a change in its dialog. Both commands there must have the plan that it shows."""
-        self.click(label)
+        self.click(label, place)
         for name, value in values.items():
             self.type(f"dialog [name={name}]", value)
         self.see(plan, ".steps")
@@ -99,7 +103,8 @@ def check_login_and_roles(page, cluster):
     page.see("Healthy")
     assert "Move slots" not in page.run("$('main').innerText")
     assert "Audit" not in page.run("$('nav').innerText")
-    page.open("/slots/5", "Only an admin")
+    for path in ("/keys", "/functions/queue", "/slots/5"):
+        page.open(path, "Only an admin")
     cluster.api("/v1/tokens/watcher", method="DELETE")
 
     page.log_in(cluster.make_token("ops", "operator"))
@@ -143,16 +148,58 @@ def check_pages(page, cluster):
             ("node", f"/nodes/{shard['primary_id']}", "leader known"),
             ("shard", f"/shards/{shard['id']}", "takes over"),
             ("operations", "/operations", "Bootstrap"), ("events", "/events", "has joined"),
-            ("functions", "/functions", "No libraries"),
             ("audit", "/audit", "POST /v1/tokens"), ("unknown", "/nodes/../users", "No such node")):
         page.open(path, text)
         page.portraits(name)
+
+
+def check_settings(page, cluster):
+    def config():
+        return cluster.api("/v1/cluster/config")
+
+    def change(name, label, plan, **values):
+        page.act(label, plan, f'tr:has([title="{label} {name}"])', **values)
+
     page.open("/settings", "None is set")
-    page.act("Set a parameter", "Configure", parameter="maxmemory-samples", value="7")
-    page.see("maxmemory-samples")
+    change("max_lag_ms", "Change", "max_lag_ms from 10000 to 20000", value="20000")
+    page.see("20000")
+    change("replica_migration", "Change", "from true to false", value="false")
+    assert (config()["max_lag_ms"], config()["replica_migration"]) == (20000, False)
+    cluster.api("/v1/cluster/config", {"replica_migration": True}, "PATCH")
+
+    page.click("Set a parameter")
+    page.type("dialog [name=parameter]", "port")
+    page.see("cannot have 'port'", "dialog")
+    page.dismiss()
+    page.act("Set a parameter", "from unset to 1gb", parameter="maxmemory", value="1gb")
+    page.see("1 GiB")
+    page.act("Set a parameter", "to Ex", parameter="notify-keyspace-events", value="Ex")
+    change("notify-keyspace-events", "Change", 'to ""', value="")
+    page.see('""')
+    assert config()["parameters"] == {"maxmemory": str(2**30), "notify-keyspace-events": ""}
     page.portraits("settings")
-    page.act("Unset", "Configure")
+    page.size(*NARROW)
+    assert page.run("$$('.table').every((one) => one.scrollWidth <= one.clientWidth)")
+    page.size(*WIDE)
+    for name in config()["parameters"]:
+        change(name, "Unset", "to unset")
     page.see("None is set")
+
+
+def check_functions(page, cluster):
+    page.open("/functions", "No libraries")
+    code = ("#!lua name=queue\nredis.register_function{\n  function_name = 'peek',\n"
+            f"  callback = function() return 1 end,\n  description = [[{ATTACK}]],\n"
+            "  flags = {'no-writes'}}\n")
+    cluster.api("/v1/functions/queue", {"code": code}, "PUT")
+    for text in ("peek", "no-writes", ATTACK):
+        page.see(text)
+    page.portraits("functions")
+    page.run("$('td a').click()")
+    assert page.wait("$('main pre')?.textContent") == code
+    page.portraits("library")
+    page.act("Delete library", "Delete the library queue")
+    page.see("There is no library")
 
 
 def check_keys(page, cluster):
@@ -165,6 +212,7 @@ def check_keys(page, cluster):
     page.open("/keys?pattern=page:*&type=hash", "No key matches")
     page.open("/keys?view=hot", "user:")
     page.portraits("keys-hot")
+    assert cluster.write(["pa*:1"])
     page.open("/keys?view=memory", "An analysis finds")
     page.click("Analyze keys")
     page.click("Analyze keys", "dialog")
@@ -172,6 +220,13 @@ def check_keys(page, cluster):
     page.see("Memory by prefix")
     page.open("/keys?view=memory", "page:")
     page.portraits("keys-memory")
+    page.click("By length")
+    page.wait("$('[name=longest]').ariaPressed === 'true'")
+    page.see("539 bytes")
+    # The link of a prefix finds its keys, also if the prefix looks like a pattern.
+    page.run("$$('td a').find((link) => link.textContent === 'pa*:').click()")
+    page.see("pa*:1")
+    assert page.run("$$('tbody tr').length") == 1
 
 
 def check_keyboard(page, cluster):
@@ -222,8 +277,7 @@ def check_move(page, cluster):
     page.type("[name=target]", target["id"])
     page.type("[name=slots]", "0-99999")
     page.wait("!!$('.plan .bad') && $('dialog .primary').disabled")
-    page.press("Escape")
-    page.wait("!$('dialog')")
+    page.dismiss()
     # A plan is not applied to a cluster that has changed since.
     page.click("Move slots")
     page.type("[name=target]", target["id"])
@@ -234,8 +288,7 @@ def check_move(page, cluster):
         cluster.api("/v1/nodes/self", {"zone": label}, "PATCH")
     page.click("Move slots", "dialog")
     page.see("so nothing was done", "dialog")
-    page.press("Escape")
-    page.wait("!$('dialog')")
+    page.dismiss()
     page.act("Move slots", "Move 3,000 slots", slots="1000-3999", target=target["id"], rate="100kB",
              reason="größer")
     page.see("running", ".title")
@@ -300,11 +353,58 @@ def check_deletion_by_pattern(page, cluster):
     emberctl = page.run("$('dialog pre').textContent")
     assert page.shell(f"{emberctl} --dry-run -o json")["matches"]["keys_matched"] == 3, emberctl
     page.screenshot("dialog-delete-keys")
+    page.run("$('dialog [name=pattern]').focus()")
+    page.press("Enter")
+    assert page.run("!$('dialog .danger').disabled"), "Enter has confirmed a deletion"
     page.click("Delete keys", "dialog")
     page.see("succeeded", ".title")
     page.see("doomed:1")
     page.screenshot("key-operation")
     assert cluster.api("/v1/key_operations")["operations"][0]["key_operation"]["keys_changed"] == 3
+
+
+def check_expiry_by_pattern(page, cluster):
+    assert cluster.write(["-brief:1", "-brief:2"])
+    page.open("/keys?pattern=-brief:*", "-brief:2")
+    page.click("Expire keys")
+    page.type("dialog [name=ttl]", "12h")
+    page.type("dialog [name=rate]", "1000")
+    page.see("Found 2 keys", "dialog")
+    emberctl = page.run("$('dialog pre').textContent")
+    assert page.shell(f"{emberctl} --dry-run -o json")["matches"]["keys_matched"] == 2, emberctl
+    page.screenshot("dialog-expire-keys")
+    page.click("Expire keys", "dialog")
+    page.see("Expire keys", "h1")
+    path = "/v1/key_operations/" + page.run("location.hash").split("/")[-1]
+    assert cluster.api(path)["key_operation"]["keys_per_second"] == 1000
+    # It must still run when a slow browser pauses it.
+    cluster.api(path, {"keys_per_second": 10}, "PATCH")
+    page.act("Pause", "Pause key operation")
+    page.see("paused", ".title")
+    page.portraits("key-operation-paused")
+    page.act("Resume", "Resume key operation")
+    cluster.api(path, {"keys_per_second": 0}, "PATCH")
+    page.see("succeeded", ".title")
+    page.open("/operations?kind=key_operation", "2 keys changed")
+    page.see("-brief:*")
+    page.portraits("key-operations")
+    page.open("/keys?pattern=-brief:*", "12 h")
+
+
+def check_search_over_empty_pages(page, cluster):
+    """A page of the API visits 100,000 keys, and so many come before the last slot."""
+    last = next(key for number in range(10**6) if slot_of(key := f"last:{number}") == 16383)
+    assert cluster.write([last, *(f"filler:{number}" for number in range(70_000))])
+    assert cluster.api("/v1/keys?pattern=last:*")["keys"] == []
+    page.open("/keys?pattern=last:*", last)
+    assert page.run("!$('.pager')")
+    page.open("/keys?pattern=absent:*", "No key matches")
+    page.open("/keys?pattern=filler:*", "filler:")
+    page.click("Count keys")
+    page.see("Found", "dialog")
+    page.click("Count keys", "dialog")
+    page.see("Found 70,000 keys")
+    cluster.api("/v1/key_operations?wait=60s", {"action": "delete", "pattern": "filler:*"})
 
 
 def check_handovers(page, cluster):

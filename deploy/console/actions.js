@@ -5,7 +5,7 @@
 // - `request(values)`: `{method, path, body}`.
 // - `command(values)`: the arguments of `emberctl` for the same step.
 // - `pin(plan)`: changes to the request, so that the node does what was shown or refuses.
-// - `describe(plan)`: elements that show the plan, in place of its steps.
+// - `describe(plan, values)`: elements that show the plan, in place of its steps.
 // - `role`: the role that it needs, if that is not operator.
 // - `startsOperation`, `needsReason`, `commandLacksReason`, `isDangerous(values)`.
 
@@ -15,6 +15,7 @@ import { plural, shortID, shortOperationID, words } from "./format.js";
 import { live } from "./live.js";
 import { cluster, isDown } from "./model.js";
 import { hasRole } from "./session.js";
+import { option } from "./shell.js";
 import { nodeName } from "./widgets.js";
 
 /** Nothing for a viewer, or without an action. */
@@ -23,13 +24,17 @@ export const actionButton = (action) =>
   hasRole(action.role ?? "operator") &&
   el(
     "button",
-    { key: action.label, disabled: live.lostAt !== null, onclick: () => openChange(action) },
+    {
+      key: action.label,
+      title: action.title,
+      disabled: live.lostAt !== null,
+      onclick: () => openChange(action),
+    },
     action.label,
   );
 
 const post = (path, body) => ({ method: "POST", path, body });
 const ifUnchanged = (plan) => ({ headers: { "If-Match": `"${plan.based_on_revision}"` } });
-const option = (name, value) => (value ? [name, value] : []);
 
 /** In bytes per second, by the words of `emberctl`. Without one the node takes 100 MB/s. */
 const RATES = { "": undefined, "10MB": 1e7, "1MB": 1e6, "100kB": 1e5 };

@@ -16,12 +16,14 @@ const TRY_LIMIT = 4;
 
 export const field = (label, control) => el("label.field", label, control);
 
-/** `options` has pairs of a value and a label. */
+/** `options` has pairs of a value and a label, or texts that are both. */
 export const select = (name, options, { chosen = "", required } = {}) =>
   el(
     "select",
     { name, required },
-    options.map(([value, label]) => el("option", { value, selected: value === chosen }, label)),
+    options
+      .map((one) => (Array.isArray(one) ? one : [one, one]))
+      .map(([value, label]) => el("option", { value, selected: value === chosen }, label)),
   );
 
 /** `action` is described in actions.js. */
@@ -37,7 +39,11 @@ class ChangeDialog {
     this.output = el("div.output");
     this.form = el(
       "form",
-      { oninput: () => this.plan(TYPING_DELAY), onsubmit: (event) => this.submit(event) },
+      {
+        oninput: () => this.plan(TYPING_DELAY),
+        onkeydown: (event) => this.guardEnter(event),
+        onsubmit: (event) => this.submit(event),
+      },
       el("h2", action.title ?? action.label),
       el("p.muted", action.about),
       el(
@@ -86,6 +92,16 @@ class ChangeDialog {
     return !this.isSending && plan?.blockers.length === 0 && plan.plan.length > 0;
   }
 
+  get isDangerous() {
+    return this.attempt && this.action.isDangerous?.(this.attempt.values);
+  }
+
+  /** People press Enter in a field to see the plan. Only the button confirms a dangerous change. */
+  guardEnter(event) {
+    const isInField = event.target.matches("input, select");
+    if (event.key === "Enter" && isInField && this.isDangerous) event.preventDefault();
+  }
+
   async submit(event) {
     event.preventDefault();
     if (!this.canSubmit) return;
@@ -115,8 +131,7 @@ class ChangeDialog {
   }
 
   draw() {
-    const { action, attempt } = this;
-    const isDangerous = attempt && action.isDangerous?.(attempt.values);
+    const { action, attempt, isDangerous } = this;
     patch(
       this.output,
       el("h3", "Plan"),
@@ -153,14 +168,14 @@ async function sendWithRetries(change) {
 
 const sleep = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
-function planView({ plan, error, remark }, { title, describe }) {
+function planView({ values, plan, error, remark }, { title, describe }) {
   const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
   return [
     remark && notice("info", remark),
     !plan && !error && muted("Asking the cluster…"),
     plan?.plan.length === 0 && blockers.length === 0 && muted("There is nothing to do."),
     plan?.plan.length > 0 &&
-      (describe?.(plan) ??
+      (describe?.(plan, values) ??
         el(
           "ol.steps",
           plan.plan.map((one) => step(one, title)),

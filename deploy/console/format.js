@@ -25,6 +25,11 @@ export const bytes = known((value) => {
   return `${threeDigits(value / 1_024 ** power)} ${units[power]}`;
 });
 
+/** The `length` of a value counts these. */
+const ELEMENTS = { string: "byte", hash: "field", set: "member", zset: "member" };
+
+export const valueSize = ({ type, length }) => plural(length, ELEMENTS[type] ?? "item");
+
 export const byteRate = known((value) => `${bytes(value)}/s`);
 
 export const duration = known((ms) => {

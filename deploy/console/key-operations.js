@@ -2,11 +2,12 @@
 
 import { field, select } from "./change-dialog.js";
 import { el } from "./dom.js";
-import { bytes, count, plural } from "./format.js";
+import { bytes, count, duration, plural } from "./format.js";
 import { analysisCards } from "./keys.js";
 import { read } from "./live.js";
 import { hasRole } from "./session.js";
-import { card, facts, muted, pending } from "./widgets.js";
+import { option } from "./shell.js";
+import { card, facts, keyName, pending } from "./widgets.js";
 
 export const TYPES = ["string", "list", "set", "zset", "hash", "stream"];
 const RATES = [
@@ -23,29 +24,32 @@ const CONDITIONS = {
   always: "All that match",
 };
 
-const option = (name, value) => (value ? [name, value] : []);
+export const changesKeys = (action) => action === "delete" || action === "expire";
 
 /** A description as in actions.js. `more` has the fields, the body and the flags of one action. */
 function keyOperation(action, label, about, { pattern = "", type = "" } = {}, more = {}) {
-  const changesKeys = action === "delete" || action === "expire";
+  const isChange = changesKeys(action);
   return {
     label,
     about,
     role: "admin",
     startsOperation: true,
-    commandLacksReason: !changesKeys,
+    commandLacksReason: !isChange,
     fields: () => [
       field(
         "Pattern",
-        el("input", { name: "pattern", value: pattern, required: true, placeholder: "session:*" }),
+        el("input", {
+          name: "pattern",
+          value: pattern || (isChange ? "" : "*"),
+          required: true,
+          placeholder: "session:*",
+          autocomplete: "off",
+        }),
       ),
-      field(
-        "Type",
-        select("type", [["", "Any"], ...TYPES.map((name) => [name, name])], { chosen: type }),
-      ),
+      field("Type", select("type", [["", "Any"], ...TYPES], { chosen: type })),
       more.fields?.(),
       field("Each primary visits", select("rate", RATES)),
-      changesKeys &&
+      isChange &&
         field(
           "A pattern of only wildcards",
           select("all", [
@@ -67,14 +71,15 @@ function keyOperation(action, label, about, { pattern = "", type = "" } = {}, mo
       },
     }),
     command: (values) => [
-      ...["keys", action, values.pattern],
+      // A leading dash would begin an option. With a backslash the pattern means the same.
+      ...["keys", action, values.pattern.replace(/^-/, "\\-")],
       ...option("--type", values.type),
       ...option("--keys-per-second", values.rate),
       ...(values.all ? ["--all-keys"] : []),
       ...(more.flags?.(values) ?? []),
     ],
     describe: ({ matches }) => matches && found(matches),
-    isDangerous: () => changesKeys,
+    isDangerous: () => isChange,
   };
 }
 
@@ -87,17 +92,11 @@ export const analyzeKeys = () =>
     "analyze",
     "Analyze keys",
     "Finds the largest keys, and memory by prefix. It changes nothing.",
-    { pattern: "*" },
+    {},
     {
       fields: () => [
         field("Delimiter", el("input", { name: "delimiter", value: ":", required: true })),
-        field(
-          "Parts in a prefix",
-          select(
-            "depth",
-            ["1", "2", "3", "4"].map((depth) => [depth, depth]),
-          ),
-        ),
+        field("Parts in a prefix", select("depth", ["1", "2", "3", "4"])),
       ],
       body: ({ delimiter, depth }) => ({ analysis: { delimiter, depth: Number(depth) } }),
       flags: ({ delimiter, depth }) => [`--delimiter=${delimiter}`, "--depth", depth],
@@ -117,7 +116,12 @@ export const expireKeys = (filter) =>
     fields: () => [
       field(
         "Time to live",
-        el("input", { name: "ttl", required: true, pattern: "[0-9]+[smhd]", placeholder: "12h" }),
+        el("input", {
+          name: "ttl",
+          required: true,
+          pattern: "[0-9]+[smhd]",
+          placeholder: "Such as 90s, 15m, 12h or 7d",
+        }),
       ),
       field("Change", select("condition", Object.entries(CONDITIONS))),
     ],
@@ -133,7 +137,8 @@ export const expireKeys = (filter) =>
 
 /** The count and the samples of a result. */
 function found({ is_complete, slots_done, slots_total, keys_matched, memory_bytes, samples }) {
-  return [
+  return el(
+    "div.matches",
     el(
       "p",
       el("strong", `Found ${plural(keys_matched, "key")}`),
@@ -141,18 +146,17 @@ function found({ is_complete, slots_done, slots_total, keys_matched, memory_byte
       !is_complete && ` in ${count(slots_done)} of ${plural(slots_total, "slot")} so far`,
       samples.length > 0 && (samples.length < keys_matched ? ", such as:" : ":"),
     ),
-    el(
-      "ul",
-      samples.map(({ key, encoding, is_truncated }) =>
-        el("li", el("code", key, is_truncated && "…"), encoding !== "text" && muted(" (base64)")),
+    samples.length > 0 &&
+      el(
+        "ul",
+        samples.map((name) => el("li", keyName(name))),
       ),
-    ),
-  ];
+  );
 }
 
 /** The order and the counts of a key operation. Only admins see names of keys. */
 export function keyOperationCard({ id, state, request, key_operation: keys }) {
-  const { action, pattern, type, ttl_ms } = request.key_operation;
+  const { action, pattern, type, ttl_ms, condition } = request.key_operation;
   const result =
     hasRole("admin") &&
     read(`/v1/key_operations/${id}/result`, { every: state === "running" ? 1_000 : 5_000 });
@@ -160,13 +164,13 @@ export function keyOperationCard({ id, state, request, key_operation: keys }) {
     "Keys",
     {},
     facts(
-      ["Action", action],
       ["Pattern", el("code", pattern)],
       type && ["Type", type],
-      ttl_ms && ["Time to live", `${count(ttl_ms / 1_000)} s`],
+      ttl_ms && ["Time to live", duration(ttl_ms)],
+      ttl_ms && ["Applies to", CONDITIONS[condition] ?? CONDITIONS[""]],
       ["Visited", count(keys.keys_visited)],
       ["Matched", count(keys.keys_matched)],
-      ["delete", "expire"].includes(action) && ["Changed", count(keys.keys_changed)],
+      changesKeys(action) && ["Changed", count(keys.keys_changed)],
     ),
     result && (result.value ? found(result.value) : pending(result)),
   );

@@ -4,7 +4,7 @@ import { actionButton } from "./actions.js";
 import { withQuery } from "./api.js";
 import { select } from "./change-dialog.js";
 import { el } from "./dom.js";
-import { UNKNOWN, bytes, capitalized, count, duration, plural } from "./format.js";
+import { UNKNOWN, bytes, capitalized, count, duration, valueSize } from "./format.js";
 import { TYPES, analyzeKeys, countKeys, deleteKeys, expireKeys } from "./key-operations.js";
 import { read } from "./live.js";
 import { SLOT_COUNT } from "./model.js";
@@ -12,12 +12,12 @@ import { route, setQuery } from "./route.js";
 import { hasRole } from "./session.js";
 import { pageLinks, table } from "./table.js";
 import {
-  badge,
   card,
   choice,
   chosenValue,
   empty,
   facts,
+  keyName,
   muted,
   nodeLink,
   notice,
@@ -31,10 +31,6 @@ import {
 
 const VIEWS = { browse: "Browse", hot: "Hottest", memory: "Memory" };
 const RANKINGS = { largest: "By memory", longest: "By length" };
-/** What the `length` of a value counts. */
-const UNITS = { string: "byte", hash: "field", set: "member", zset: "member" };
-
-export const valueSize = ({ type, length }) => plural(length, UNITS[type] ?? "item");
 
 export function keysPage() {
   if (!hasRole("admin"))
@@ -43,13 +39,16 @@ export function keysPage() {
   return [pageHead({ title: "Keys", actions: choice("view", VIEWS) }), view()];
 }
 
-function name({ key, encoding, is_truncated }, { isLinked = true } = {}) {
-  const code = el("code", key, is_truncated && "…");
-  if (encoding !== "text") return [code, " ", badge(encoding)];
-  return isLinked && !is_truncated
-    ? el("a", { href: `#${withQuery("/key", { name: key })}` }, code)
-    : code;
-}
+/** A name that is cut or in Base64 cannot be looked up, so it gets no link. */
+const linked = (name, path) =>
+  name.encoding === "text" && !name.is_truncated
+    ? el("a", { href: `#${path}` }, keyName(name))
+    : keyName(name);
+
+const keyLink = (name) => linked(name, withQuery("/key", { name: name.key }));
+
+const prefixLink = (prefix) =>
+  linked(prefix, withQuery("/keys", { pattern: `${prefix.key.replace(/[*?[\\]/g, "\\$&")}*` }));
 
 const percent = (part, whole) => Math.min((100 * part) / (whole || 1), 100);
 const share = (part, whole) => `${percent(part, whole).toFixed(1)}%`;
@@ -57,8 +56,8 @@ const shareBar = (part, whole) =>
   el("div.work", share(part, whole), progressBar(percent(part, whole), "info"));
 
 const rowKey = (row) => `${row.slot} ${row.name.key}`;
-const NAME = { title: "Name", kind: "text", cell: (row) => name(row.name) };
-const SLOT = { title: "Slot", kind: "minor", cell: (row) => slotLink(row.slot) };
+const NAME = { title: "Name", kind: "text", cell: (row) => keyLink(row.name) };
+const SLOT = { title: "Slot", kind: "number.minor", cell: ({ slot }) => slotLink(slot, slot) };
 const VALUE = [
   { title: "Type", cell: (row) => row.type },
   { title: "Size", kind: "number.minor", cell: valueSize },
@@ -69,18 +68,44 @@ const VALUE = [
 
 function browser() {
   const { pattern = "", type = "", page } = route().query;
-  const path = withQuery("/v1/keys", { pattern, type, page_token: page });
-  const list = read(path, { every: 30_000, isCostly: true });
-  // A failover ends sooner than that interval.
-  if (list.error) list.every = 2_000;
+  const { list, slot } = findKeys({ pattern, type }, page);
   const actions = [countKeys, expireKeys, deleteKeys].map((action) =>
     actionButton(action({ pattern, type })),
   );
   return card(
-    "All keys",
-    { tools: [searchForm(pattern, type), actions] },
-    list.value ? browserRows(list.value, page) : pending(list),
+    pattern || type ? "Keys that match" : "All keys",
+    { key: "browser", tools: [searchForm(pattern, type), actions] },
+    list.value
+      ? browserRows(list.value, page)
+      : slot && !list.error
+        ? empty(`Searching… ${share(slot, SLOT_COUNT)} of the slots`)
+        : pending(list),
   );
+}
+
+/**
+ * A page of the API visits a limited number of keys, so it can be empty. Returns the first `list`
+ * from `page` on that has keys or is the last, and the `slot` at which it begins.
+ */
+function findKeys(filter, page) {
+  const scan = (page_token) => {
+    const path = withQuery("/v1/keys", { ...filter, page_token });
+    const list = read(path, { every: 30_000, isCostly: true });
+    // A failover ends sooner than that interval.
+    if (list.error) list.every = 2_000;
+    return list;
+  };
+  const isSkipped = ({ value }) => value?.keys.length === 0 && value.next_page_token;
+  const first = scan(page);
+  if (!isSkipped(first)) return { list: first };
+  // The first page keeps the place of the search, so a new visit begins again.
+  first.lastSkipped ??= first.value;
+  let list = scan(first.lastSkipped.next_page_token);
+  if (isSkipped(list)) {
+    first.lastSkipped = list.value;
+    list = scan(list.value.next_page_token);
+  }
+  return { list, slot: first.lastSkipped.next_slot };
 }
 
 const searchForm = (pattern, type) =>
@@ -94,10 +119,9 @@ const searchForm = (pattern, type) =>
       ariaLabel: "Pattern",
       value: pattern,
     }),
-    Object.assign(
-      select("type", [["", "All types"], ...TYPES.map((one) => [one, one])], { chosen: type }),
-      { ariaLabel: "Type" },
-    ),
+    Object.assign(select("type", [["", "All types"], ...TYPES], { chosen: type }), {
+      ariaLabel: "Type",
+    }),
   );
 
 function search(event) {
@@ -106,11 +130,6 @@ function search(event) {
 }
 
 function browserRows(list, page) {
-  // A page visits a limited number of keys, so the next match may be many pages away.
-  if (list.keys.length === 0 && list.next_page_token) {
-    setQuery({ page: list.next_page_token });
-    return empty(`Searching… ${share(list.next_slot, SLOT_COUNT)} of the slots`);
-  }
   const expiry = { title: "Expires in", kind: "number.minor", cell: (row) => duration(row.ttl_ms) };
   return [
     table([NAME, ...VALUE, expiry, SLOT], list.keys, {
@@ -128,7 +147,7 @@ function hotKeys() {
   const hot = read("/v1/keys/hot?window=2s&top_count=50", { every: 1_000, isCostly: true });
   if (!hot.value) return card("Hottest keys", {}, hot.error ? pending(hot) : empty("Measuring…"));
   const { keys, commands_per_second: total, unreported_node_ids: unreported } = hot.value;
-  const rate = (value) => (value > 0 && value < 1 ? "<1" : count(value));
+  const rate = (value) => (value > 0 && value < 0.5 ? "<1" : count(value));
   const columns = [
     NAME,
     { title: "Reads/s", kind: "number", cell: (row) => rate(row.reads_per_second) },
@@ -159,7 +178,8 @@ function analysis() {
   const operation = list.value?.operations.find(
     ({ request }) => request?.key_operation?.action === "analyze",
   );
-  const result = operation && read(`/v1/key_operations/${operation.id}/result`, { every: 2_000 });
+  const result = operation && read(`/v1/key_operations/${operation.id}/result`);
+  if (operation?.state === "running") result.every = 1_000;
   const head = (...content) => card("Analysis", { tools: actionButton(analyzeKeys()) }, content);
   if (!list.value) return head(pending(list));
   if (!operation) return head(empty("An analysis finds the largest keys, and memory by prefix."));
@@ -169,8 +189,10 @@ function analysis() {
   return [
     head(
       facts(
-        ["Started", time(operation.created_at), " ", operationLink(operation.id)],
-        ["Keys that match", el("code", pattern), type && ` ${type}`],
+        ["Operation", operationLink(operation.id)],
+        ["Started", time(operation.created_at)],
+        ["Pattern", el("code", pattern)],
+        type && ["Type", type],
         !is_complete && [capitalized(operation.state), shareBar(slots_done, slots_total)],
         ["Keys", count(found?.total.key_count)],
         ["Memory", bytes(found?.total.memory_bytes)],
@@ -199,7 +221,7 @@ const usageColumns = (total) => [
 
 function prefixesCard({ prefixes, unlisted, total }) {
   const cell = ({ prefix, uncertain_bytes }) => [
-    prefix?.key ? name(prefix, { isLinked: false }) : muted(prefix ? "no prefix" : "all others"),
+    prefix?.key ? prefixLink(prefix) : muted(prefix ? "no prefix" : "all others"),
     uncertain_bytes > 0 && muted(` up to ${bytes(uncertain_bytes)} more`),
   ];
   const rows = [...prefixes, ...(unlisted.key_count > 0 ? [{ usage: unlisted }] : [])];

@@ -3,7 +3,7 @@
 import { el, patch } from "./dom.js";
 import { auditPage, eventsPage } from "./events.js";
 import { capitalized, clock, count, shortID } from "./format.js";
-import { functionsPage } from "./functions.js";
+import { functionsPage, libraryPage } from "./functions.js";
 import { icon } from "./icons.js";
 import { onShortcut, openHelp, openSearch } from "./keyboard.js";
 import { keysPage } from "./keys.js";
@@ -27,7 +27,7 @@ const SECTIONS = [
   { name: "shards", letter: "s", page: shardsPage, item: shardPage },
   { name: "keys", letter: "k", page: keysPage, role: "admin" },
   { name: "operations", letter: "p", page: operationsPage, item: operationPage },
-  { name: "functions", letter: "f", page: functionsPage },
+  { name: "functions", letter: "f", page: functionsPage, item: libraryPage },
   { name: "events", letter: "e", page: eventsPage },
   { name: "settings", letter: "c", page: settingsPage },
   { name: "audit", letter: "a", page: auditPage, role: "admin" },

@@ -18,7 +18,7 @@ import {
   slotRanges,
   words,
 } from "./format.js";
-import { keyOperationCard } from "./key-operations.js";
+import { changesKeys, keyOperationCard } from "./key-operations.js";
 import { read } from "./live.js";
 import { cluster } from "./model.js";
 import { route } from "./route.js";
@@ -54,6 +54,17 @@ const MOVES_LIMIT = 50;
 
 const isRunning = (operation) => operation.state === "running";
 
+const titleOf = ({ kind, request }) =>
+  capitalized(request?.key_operation ? `${request.key_operation.action} keys` : words(kind));
+
+const subjectOf = ({ subject, request }) =>
+  request?.key_operation ? el("code", request.key_operation.pattern) : subjectLink(subject);
+
+const keysDone = ({ request, key_operation: keys }) =>
+  changesKeys(request?.key_operation.action)
+    ? `${plural(keys.keys_changed, "key")} changed`
+    : `${plural(keys.keys_matched, "key")} matched`;
+
 const stateBadge = (operation) =>
   badge(isRunning(operation) && workOf(operation)?.is_paused ? "paused" : operation.state);
 
@@ -78,7 +89,7 @@ function progress(operation) {
       [
         `${Math.floor(work.percent)}%`,
         migration && `${count(migration.slots_moved)} of ${plural(migration.slots_total, "slot")}`,
-        keys && `${plural(keys.keys_matched, "key")} matched`,
+        keys && keysDone(operation),
         isActive && work.keys_per_second > 0 && `${keys ? "at most " : ""}${rate} keys/s`,
         isActive && work.eta_ms != null && `${duration(work.eta_ms)} left`,
       ]
@@ -93,10 +104,7 @@ function outcome(operation) {
   if (isRunning(operation) || operation.state === "cancelled") return progress(operation);
   if (error) return muted(error.detail);
   if (operation.migration) return muted(`${plural(operation.migration.slots_moved, "slot")} moved`);
-  if (operation.key_operation) {
-    const { action, pattern } = operation.request.key_operation;
-    return muted(`${action} ${pattern}: ${plural(operation.key_operation.keys_matched, "key")}`);
-  }
+  if (operation.key_operation) return muted(keysDone(operation));
   return (
     failover &&
     muted(
@@ -107,8 +115,8 @@ function outcome(operation) {
 }
 
 const COLUMNS = [
-  { title: "Operation", cell: ({ id, kind }) => operationLink(id, capitalized(words(kind))) },
-  { title: "Subject", kind: "minor", cell: ({ subject }) => subjectLink(subject) },
+  { title: "Operation", cell: (operation) => operationLink(operation.id, titleOf(operation)) },
+  { title: "Subject", kind: "text.minor", cell: subjectOf },
   { title: "State", cell: stateBadge },
   { title: "Progress", kind: "text", cell: outcome },
   { title: "Started", kind: "number.minor", cell: ({ created_at }) => time(created_at) },
@@ -156,7 +164,7 @@ export function operationPage(id) {
   const { migration, failover, error } = operation;
   return [
     pageHead({
-      title: `${capitalized(words(operation.kind))} ${shortOperationID(id)}`,
+      title: `${titleOf(operation)} ${shortOperationID(id)}`,
       parent: "operations",
       badges: [stateBadge(operation), failover?.is_acknowledged && badge("acknowledged")],
       actions: (isRunning(operation) ? steering(operation) : [acknowledge(operation)]).map(

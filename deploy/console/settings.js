@@ -3,16 +3,31 @@
 import { actionButton } from "./actions.js";
 import { field, select } from "./change-dialog.js";
 import { el } from "./dom.js";
+import { bytes } from "./format.js";
 import { read } from "./live.js";
 import { table } from "./table.js";
-import { card, pageHead, pending } from "./widgets.js";
+import { card, muted, pageHead, pending } from "./widgets.js";
 
 const PATH = "/v1/cluster/config";
 const CHOICES = { durability: ["async", "sync"], sync_without_replicas: ["refuse", "degrade"] };
+const MEANINGS = {
+  durability: "With sync, a write is acknowledged only when the replicas in sync have it.",
+  sync_without_replicas: "In sync, a primary without replicas refuses writes or takes them alone.",
+  automatic_failover: "The leader replaces a lost primary.",
+  max_lag_ms: "In async, a replica that lags more takes over only in an unsafe failover.",
+  replica_migration: "A shard that has lost all replicas gets one from another shard.",
+  replica_migration_barrier: "A shard that gives a replica away keeps so many.",
+};
+/** These can make a cache evict all its keys, so they need an admin. */
+const EVICTING = ["maxmemory", "maxmemory-policy"];
 
 const patch = (body) => ({ method: "PATCH", path: PATH, body });
-const input = (name, value, placeholder) =>
-  el("input", { name, value, placeholder, required: true, autocomplete: "off" });
+const input = (name, value, more) => el("input", { name, value, autocomplete: "off", ...more });
+const roleFor = (parameter) => (EVICTING.includes(parameter) ? "admin" : "operator");
+
+const shown = (value) => (value == null ? "unset" : el("code", `${value}` || '""'));
+const step = (name, old, next) =>
+  el("ol.steps", el("li", "Change ", el("code", name), " from ", shown(old), " to ", shown(next)));
 
 function changeSetting(name, present) {
   const choices = typeof present === "boolean" ? ["true", "false"] : CHOICES[name];
@@ -25,53 +40,61 @@ function changeSetting(name, present) {
       field(
         "Value",
         choices
-          ? select(
-              "value",
-              choices.map((one) => [one, one]),
-              { chosen: `${present}` },
-            )
-          : input("value", present),
+          ? select("value", choices, { chosen: `${present}` })
+          : input("value", present, { required: true, type: typeof present }),
       ),
     request: ({ value }) => patch({ [name]: typed(value) ?? value }),
     command: ({ value }) => ["config", "set", `${name}=${value}`],
+    describe: (_, { value }) => step(name, present, value),
   };
 }
 
-const setParameter = (name = "", present = "") => ({
+/** `parameters` has the present values. Without a `name` the form asks for one. */
+const setParameter = (parameters, name = "") => ({
   label: name ? "Change" : "Set a parameter",
   title: name ? `Change ${name}` : undefined,
   about: "It takes what CONFIG SET takes, and replaces the value that each node has.",
+  role: roleFor(name),
   fields: () => [
-    field("Name", input("parameter", name, "maxmemory-policy")),
-    field("Value", input("value", present, "allkeys-lru")),
+    field("Name", input("parameter", name, { required: true, placeholder: "maxmemory-policy" })),
+    field("Value", input("value", parameters[name], { placeholder: name ? "" : "allkeys-lru" })),
   ],
   request: ({ parameter, value }) => patch({ parameters: { [parameter]: value } }),
   command: ({ parameter, value }) => ["config", "set", `${parameter}=${value}`],
-  // These two can make a cache evict all its keys.
-  isDangerous: ({ parameter }) => ["maxmemory", "maxmemory-policy"].includes(parameter),
+  describe: (_, { parameter, value }) =>
+    step(parameter, parameters[parameter.toLowerCase()], value),
+  isDangerous: ({ parameter }) => EVICTING.includes(parameter.toLowerCase()),
 });
 
-const unsetParameter = (name) => ({
+const unsetParameter = (parameters, name) => ({
   label: "Unset",
   title: `Unset ${name}`,
   about: "Each node gets the value back that it had before.",
+  role: roleFor(name),
   request: () => patch({ parameters: { [name]: null } }),
   command: () => ["config", "unset", name],
+  describe: () => step(name, parameters[name], null),
 });
 
-function valuesTable(values, actions, none) {
-  const columns = [
-    { title: "Name", kind: "text", cell: ([name]) => el("code", name) },
-    { title: "Value", kind: "text", cell: ([, value]) => `${value}` },
-    {
-      title: "Actions",
-      kind: "number",
-      cell: (row) => actions(...row).map((action) => [" ", actionButton(action)]),
-    },
-  ];
-  // A button keeps its action, so a new value gets a new row.
-  return table(columns, Object.entries(values), { key: (row) => row.join("="), none });
-}
+const NAME = { title: "Name", kind: "words", cell: ([name]) => el("code", name) };
+const VALUE = {
+  title: "Value",
+  kind: "words",
+  cell: ([name, value]) => [
+    shown(value),
+    name === "maxmemory" && muted(` ${value > 0 ? bytes(Number(value)) : "no limit"}`),
+  ],
+};
+const MEANING = { title: "Meaning", kind: "text.minor", cell: ([name]) => muted(MEANINGS[name]) };
+
+const buttons = (actions) => ({
+  title: "",
+  kind: "number.words",
+  cell: ([name]) => actions(name).map((action) => [" ", actionButton(action)]),
+});
+
+const valuesTable = (columns, values, none) =>
+  table(columns, Object.entries(values), { key: ([name]) => name, none });
 
 export function settingsPage() {
   const config = read(PATH);
@@ -83,14 +106,21 @@ export function settingsPage() {
     card(
       "Cluster",
       {},
-      valuesTable(settings, (name, value) => [changeSetting(name, value)]),
+      valuesTable(
+        [NAME, VALUE, MEANING, buttons((name) => [changeSetting(name, settings[name])])],
+        settings,
+      ),
     ),
     card(
       "Parameters of Redis",
-      { tools: actionButton(setParameter()) },
+      { tools: actionButton(setParameter(parameters)) },
       valuesTable(
+        [
+          NAME,
+          VALUE,
+          buttons((name) => [setParameter(parameters, name), unsetParameter(parameters, name)]),
+        ],
         parameters,
-        (name, value) => [setParameter(name, value), unsetParameter(name)],
         "None is set for all nodes, so each node has its own values.",
       ),
     ),

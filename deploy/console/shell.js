@@ -4,6 +4,9 @@
 export const quoted = (text) =>
   /^[\w@%+=:,./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 
+/** The words of an option, or none without a value. */
+export const option = (name, value) => (value ? [name, value] : []);
+
 /** The command names the token by a variable, so that it can be shared. `body` is JSON text. */
 export function curl({ method, url, headers, body }, hasToken) {
   return [

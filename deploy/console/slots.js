@@ -3,8 +3,7 @@
 import { actionButton, moveSlots } from "./actions.js";
 import { withQuery } from "./api.js";
 import { el } from "./dom.js";
-import { bytes, plural } from "./format.js";
-import { valueSize } from "./keys.js";
+import { bytes, plural, valueSize } from "./format.js";
 import { read } from "./live.js";
 import { route } from "./route.js";
 import { hasRole } from "./session.js";
@@ -14,6 +13,7 @@ import {
   card,
   empty,
   facts,
+  keyName,
   muted,
   nodeLink,
   pageHead,
@@ -71,13 +71,8 @@ function keysCard(slot) {
   const path = withQuery(`/v1/slots/${slot}/keys`, { page_token: route().query.page });
   const list = read(path, { every: 10_000, isCostly: true });
   if (!list.value) return card("Keys", {}, pending(list));
-  const cell = ({ key, encoding }) => [
-    el("code", key),
-    " ",
-    encoding !== "text" && badge(encoding),
-  ];
   const columns = [
-    { title: "Name", kind: "text", cell },
+    { title: "Name", kind: "text", cell: keyName },
     { title: "Type", cell: (row) => row.type },
     { title: "Size", kind: "number", cell: valueSize },
     { title: "Memory", kind: "number.minor", cell: (row) => bytes(row.memory_bytes) },

@@ -116,6 +116,12 @@ export function chosenValue(parameter, options) {
   return Object.hasOwn(options, value) ? value : Object.keys(options)[0];
 }
 
+/** The name of a key, as the API gives it. */
+export const keyName = ({ key, encoding, is_truncated }) => [
+  key ? el("code", key, is_truncated && "…") : muted("empty name"),
+  encoding !== "text" && [" ", badge(encoding)],
+];
+
 // Links. The object of one may have left the cluster.
 
 export const nodeName = (id) => cluster.nodes.get(id)?.address ?? shortID(id);
@@ -137,7 +143,8 @@ export function shardLink(id) {
   return el("a.ref", { href: `#/shards/${id}` }, el(`span.swatch.${shard.color}`), shortID(id));
 }
 
-export const slotLink = (slot) => el("a.ref", { href: `#/slots/${slot}` }, `slot ${slot}`);
+export const slotLink = (slot, text = `slot ${slot}`) =>
+  el("a.ref", { href: `#/slots/${slot}` }, text);
 
 export const operationLink = (id, text = shortOperationID(id)) =>
   el("a.ref", { href: `#/operations/${id}` }, text);
