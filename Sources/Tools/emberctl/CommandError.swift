@@ -57,12 +57,12 @@ struct CommandError: Error, CustomStringConvertible {
     }
 
     init(_ problem: ProblemDocument) {
-        let faults = (problem.errors ?? []).map { fault in
-            let place = fault.parameter ?? fault.pointer ?? ""
-            return place.isEmpty ? fault.message : "\(place): \(fault.message)"
+        let faults = problem.errors ?? []
+        let detail = faults.reduce(problem.detail) {
+            $0.replacing($1.line, with: $1.lineInOurTerms)
         }
-        let causes = faults + (problem.blockers ?? []).map(\.message)
-        self.init(problem.detail, details: causes.filter { !problem.detail.contains($0) })
+        let causes = faults.map(\.lineInOurTerms) + (problem.blockers ?? []).map(\.message)
+        self.init(detail, details: causes.filter { !detail.contains($0) })
         self.problem = problem
         hint = problem.blockers?.lazy.compactMap(\.hint).first ?? code?.hint
         if problem.status == 401 || problem.status == 403 {

@@ -39,6 +39,29 @@ extension BlockerDocument {
     }
 }
 
+extension FaultDocument {
+    /// Fields of requests, and the options of `emberctl` that fill them.
+    private static let options = [
+        "/pattern": "pattern", "/type": "--type", "/keys_per_second": "--keys-per-second",
+        "/ttl_ms": "--ttl, in milliseconds", "/analysis/top_count": "--top",
+        "/analysis/depth": "--depth", "/analysis/delimiter": "--delimiter", "/code": "",
+        "top_count": "--top", "window": "--window", "type": "--type",
+    ]
+
+    /// The fault as the node words it.
+    var line: String { line(at: parameter ?? pointer ?? "") }
+
+    /// The fault with the name that its place has on the command line.
+    var lineInOurTerms: String {
+        let place = parameter ?? pointer ?? ""
+        return line(at: Self.options[place] ?? String(place.trimmingPrefix("/parameters/")))
+    }
+
+    private func line(at place: String) -> String {
+        place.isEmpty ? message : "\(place): \(message)"
+    }
+}
+
 extension String {
     /// Parts of the API that the texts of nodes name, and their names in `emberctl`.
     private static let terms: KeyValuePairs<String, String> = [
@@ -52,6 +75,7 @@ extension String {
         "GET /v1/nodes": "'emberctl node list'",
         "GET /v1/tokens": "'emberctl token list'",
         #""merge": true"#: "--merge",
+        "set all_keys": "add --all-keys",
     ]
 
     /// The text of a node, with commands of `emberctl` in place of requests.

@@ -10,8 +10,9 @@ extension OperationDocument {
     }
 
     func detail(in topology: TopologyDocument) -> String {
-        if isRunning { return progress.summary }
-        return error?.detail ?? result(in: topology) ?? topology.name(ofSubject: subject)
+        let state = isRunning ? progress.summary : error?.detail ?? result(in: topology)
+        let text = state ?? topology.name(ofSubject: subject)
+        return request?.key_operation?.pattern.map { "'\($0)': \(text)" } ?? text
     }
 
     /// What it has done, as a clause. Nil if its kind says it all.

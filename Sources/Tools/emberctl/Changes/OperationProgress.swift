@@ -91,6 +91,9 @@ extension OperationDocument {
         if kind == OperationKind.join.rawValue {
             lines.append("'emberctl rebalance' gives the new shard its share of the slots.")
         }
+        if let order = request?.key_operation, ["count", "analyze"].contains(order.action) {
+            lines.append("  Show it:  emberctl keys result \(id)")
+        }
         if request?.import?.source != nil {
             lines.append(
                 "Send the clients to this cluster within ten minutes, and stop the source.")

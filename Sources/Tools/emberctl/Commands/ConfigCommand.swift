@@ -19,7 +19,7 @@ struct ConfigCommand: ParsableCommand {
         func run() throws {
             let settings: [String: SettingValue] = try options.client().get(ConfigCommand.path)
             if let name {
-                let value = try settings.flattened.value(of: name)
+                let value = try settings.flattened.value(of: name.lowercased())
                 return try options.output.print(value) { ["\(value)"] }
             }
             try options.output.print(settings) {
@@ -56,7 +56,7 @@ struct ConfigCommand: ParsableCommand {
                         "'\(text)' is not NAME=VALUE", hint: "write, for example, durability=sync",
                         status: .usage)
                 }
-                guard wanted.updateValue(parts[1], forKey: parts[0]) == nil else {
+                guard wanted.updateValue(parts[1], forKey: parts[0].lowercased()) == nil else {
                     throw CommandError("\(parts[0]) is named twice", status: .usage)
                 }
             }
@@ -75,9 +75,13 @@ struct ConfigCommand: ParsableCommand {
 
         func run() throws {
             var wanted: [String: String?] = [:]
-            for name in names { wanted.updateValue(nil, forKey: name) }
+            for name in names { wanted.updateValue(nil, forKey: name.lowercased()) }
             try ConfigCommand.update(wanted, change, options)
         }
+    }
+
+    private static func shown(_ value: String?) -> String {
+        value == "" ? "''" : value ?? "unset"
     }
 
     /// - Parameter wanted: A nil value removes a parameter.
@@ -91,15 +95,20 @@ struct ConfigCommand: ParsableCommand {
         var steps: [StyledText] = []
         for (name, text) in wanted.sorted(by: { $0.key < $1.key }) {
             // The names of Redis have no underscore. The nodes refuse those that they do not know.
-            if let text, present[name] != nil || name.contains("_") {
+            if present[name] != nil || name.contains("_") {
                 _ = try present.flattened.value(of: name)
+                guard let text else {
+                    throw CommandError(
+                        "\(name) always has a value",
+                        hint: "change it with 'emberctl config set \(name)=VALUE'", status: .usage)
+                }
                 body[name] = SettingValue(text)
             } else {
                 parameters.updateValue(text, forKey: name)
             }
             let old = present.flattened[name]?.description
             guard old != text else { continue }
-            steps.append("change \(name) from \(old ?? "unset") to \(text ?? "unset")")
+            steps.append("change \(name) from \(shown(old)) to \(shown(text))")
         }
         if !parameters.isEmpty { body["parameters"] = .parameters(parameters) }
         var update = Change(try APIRequest("PATCH", path, json: body))
@@ -168,11 +177,13 @@ extension [String: SettingValue] {
     }
 
     fileprivate func value(of name: String) throws -> SettingValue {
-        guard let value = self[name] else {
-            throw CommandError(
-                "there is no setting '\(name)'",
-                hint: "there are: \(keys.sorted().joined(separator: ", "))", status: .usage)
-        }
-        return value
+        if let value = self[name] { return value }
+        let remark =
+            name.contains("_")
+            ? "The parameters of Redis have dashes, as in maxmemory-policy."
+            : "Each node has its own value of a parameter that is not set; CONFIG GET shows it."
+        throw CommandError(
+            "the cluster has no setting '\(name)'", details: [remark],
+            hint: "there are: \(keys.sorted().joined(separator: ", "))", status: .usage)
     }
 }

@@ -34,12 +34,6 @@ struct KeyChangeOptions: ParsableArguments {
     @OptionGroup var change: ChangeOptions
     @OptionGroup var follow: FollowOptions
 
-    func validate() throws {
-        guard allKeys || pattern.contains(where: { $0 != "*" && $0 != "?" }) else {
-            throw ValidationError("The pattern has nothing but wildcards. Add --all-keys.")
-        }
-    }
-
     func request(_ action: KeyOperationRequestDocument.Action) -> KeyOperationRequestDocument {
         var body = selection.request(action, pattern: pattern)
         if allKeys { body.all_keys = true }
@@ -51,7 +45,9 @@ struct KeyChangeOptions: ParsableArguments {
         var operation = Change(try APIRequest("POST", "/v1/key_operations", json: body))
         operation.describe = { plan, _ in
             let step: StyledText = "\(body.summary), in \(Format.count(plan.plan.count, "shard"))"
-            return [step] + (plan.matches?.lines ?? [])
+            guard let matches = plan.matches else { return [step] }
+            let hint: StyledText = "more keys may match; 'emberctl keys count' counts all"
+            return [step] + matches.lines + (matches.is_complete ? [] : [hint])
         }
         // The operation follows the slots, so it does the same in any topology.
         operation.bind = { _, _ in }
@@ -114,6 +110,31 @@ struct KeysCount: ParsableCommand {
     }
 }
 
+struct KeysResult: ParsableCommand {
+    static let configuration = CommandConfiguration(
+        commandName: "result", abstract: "Shows what an operation on keys has found so far.",
+        discussion: "The cluster keeps the results of the last 16 such operations.")
+
+    @Argument(help: "The operation.") var id: String
+    @Option(help: "What makes a key of an analysis large.") var by = KeysAnalyze.Ranking.memory
+    @OptionGroup var options: GlobalOptions
+
+    func run() throws {
+        let client = try options.client()
+        let result = try client.keyResult(of: client.operation(named: id))
+        try options.output.print(result) { result.analysis?.lines(by: by) ?? result.lines }
+        guard result.analysis != nil, !result.is_complete else { return }
+        Terminal.note("\("warning:", .yellow) this is the result \(result.extent)")
+    }
+}
+
+extension APIClient {
+    fileprivate func keyResult(of operation: OperationDocument) throws -> KeyOperationResultDocument
+    {
+        try get("/v1/key_operations/\(operation.id)/result", query: ["consistency": "linearizable"])
+    }
+}
+
 extension KeyOperationRequestDocument {
     /// Runs an operation that changes no key, shows its progress, and returns its result.
     func inspect(with client: APIClient, output: OutputFormat) throws -> KeyOperationResultDocument
@@ -123,8 +144,7 @@ extension KeyOperationRequestDocument {
         let follower = OperationFollower(client: client, output: output)
         let operation = try follower.follow(started.decode())
         if operation.state != OperationState.succeeded.rawValue { try follower.report(operation) }
-        return try client.get(
-            "/v1/key_operations/\(operation.id)/result", query: ["consistency": "linearizable"])
+        return try client.keyResult(of: operation)
     }
 
     /// The order as a clause.
@@ -141,13 +161,13 @@ extension KeyOperationRequestDocument {
 }
 
 extension KeyOperationResultDocument {
+    fileprivate var extent: String {
+        "in \(Format.count(slots_done)) of \(Format.count(slots_total, "slot"))"
+    }
+
     fileprivate var lines: [StyledText] {
         let amount = "\(Format.count(keys_matched, "key")) with \(Format.bytes(memory_bytes))"
-        let head =
-            is_complete
-            ? "found \(amount)"
-            : "found \(amount) in the first \(Format.count(slots_done)) of "
-                + "\(Format.count(slots_total)) slots; 'emberctl keys count' counts all"
+        let head = is_complete ? "found \(amount)" : "found \(amount) \(extent)"
         let isAll = is_complete && keys_matched <= samples.count
         return [StyledText(head + (samples.isEmpty ? "" : isAll ? ":" : ", such as:"))]
             + samples.map { "  \($0.text)" }
@@ -157,11 +177,14 @@ extension KeyOperationResultDocument {
 extension KeyOperationDocument {
     /// The work so far, as a clause.
     func result(of request: KeyOperationRequestDocument?) -> String {
-        let visited = Format.count(keys_visited, "key")
-        return switch request.flatMap({ KeyOperationRequestDocument.Action(rawValue: $0.action) }) {
-        case .delete?: "deleted \(Format.count(keys_changed)) of \(visited)"
-        case .expire?: "set the expiry of \(Format.count(keys_changed)) of \(visited)"
-        case .count?, .analyze?, nil: "matched \(Format.count(keys_matched)) of \(visited)"
-        }
+        let changed = Format.count(keys_changed, "key")
+        let action = request.flatMap { KeyOperationRequestDocument.Action(rawValue: $0.action) }
+        let work =
+            switch action {
+            case .delete?: "deleted \(changed)"
+            case .expire?: "set the expiry of \(changed)"
+            case .count?, .analyze?, nil: "found \(Format.count(keys_matched, "key"))"
+            }
+        return "\(work), visited \(Format.count(keys_visited))"
     }
 }

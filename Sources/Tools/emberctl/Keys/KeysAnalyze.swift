@@ -24,24 +24,24 @@ struct KeysAnalyze: ParsableCommand {
         var body = selection.request(.analyze, pattern: pattern)
         body.analysis = AnalysisOptionsDocument(top_count: top, delimiter: delimiter, depth: depth)
         let result = try body.inspect(with: options.client(), output: options.output)
-        try options.output.print(result) {
-            guard let analysis = result.analysis, analysis.total.key_count > 0 else {
-                return ["No key matches."]
-            }
-            let tables = [analysis.typeTable, analysis.prefixTable, analysis.keyTable(by: by)]
-            return Array(tables.map(\.lines).joined(separator: [""]))
-        }
+        try options.output.print(result) { result.analysis?.lines(by: by) ?? ["No key matches."] }
     }
 }
 
 extension KeyAnalysisDocument {
-    fileprivate var typeTable: Table {
+    func lines(by ranking: KeysAnalyze.Ranking) -> [StyledText] {
+        guard total.key_count > 0 else { return ["No key matches."] }
+        let tables = [typeTable, prefixTable, keyTable(by: ranking)]
+        return Array(tables.map(\.lines).joined(separator: [""]))
+    }
+
+    private var typeTable: Table {
         let rows = types.sorted { $0.usage.memory_bytes > $1.usage.memory_bytes }
             .map { (name: StyledText($0.type), usage: $0.usage) }
         return usageTable("TYPE", rows + [(StyledText("all", .bold), total)])
     }
 
-    fileprivate var prefixTable: Table {
+    private var prefixTable: Table {
         var rows = prefixes.map { (name: $0.label, usage: $0.usage) }
         if unlisted.key_count > 0 { rows.append((StyledText("(all others)", .dim), unlisted)) }
         return usageTable("PREFIX", rows)
@@ -64,7 +64,7 @@ extension KeyAnalysisDocument {
         return table
     }
 
-    fileprivate func keyTable(by ranking: KeysAnalyze.Ranking) -> Table {
+    private func keyTable(by ranking: KeysAnalyze.Ranking) -> Table {
         let numbers = ["MEMORY", "SIZE", "SLOT"]
         var table = Table(["TYPE"] + numbers + ["KEY"], rightAligned: Set(numbers))
         for one in types {

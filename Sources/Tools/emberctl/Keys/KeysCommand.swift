@@ -6,9 +6,8 @@ struct KeysCommand: ParsableCommand {
     static let configuration = CommandConfiguration(
         commandName: "keys", abstract: "Works on the keys of the whole cluster.",
         subcommands: [
-            KeysList.self, KeysWhere.self, KeysHot.self, KeysAnalyze.self,
-            KeysCount.self, KeysDelete.self,
-            KeysExpire.self,
+            KeysList.self, KeysWhere.self, KeysHot.self, KeysAnalyze.self, KeysCount.self,
+            KeysDelete.self, KeysExpire.self, KeysResult.self,
         ], aliases: ["key"])
 }
 

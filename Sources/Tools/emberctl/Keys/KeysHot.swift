@@ -45,7 +45,7 @@ struct KeysHot: ParsableCommand {
     }
 
     private static func rate(_ perSecond: Double) -> String {
-        perSecond > 0 && perSecond < 1
+        perSecond > 0 && perSecond < 0.5
             ? "<1" : Format.count(Int(exactly: perSecond.rounded()) ?? .max)
     }
 }

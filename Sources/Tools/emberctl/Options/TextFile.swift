@@ -20,7 +20,10 @@ enum TextFile {
         while bytes.count <= sizeLimit {
             let count = Glibc.read(descriptor, &buffer, 4_096)
             guard count >= 0 else { throw error("read", path) }
-            guard count > 0 else { return String(decoding: bytes, as: UTF8.self) }
+            guard count > 0 else {
+                if let text = String(validating: bytes, as: UTF8.self) { return text }
+                throw CommandError("\(path) is not UTF-8 text", status: .usage)
+            }
             bytes += buffer[..<count]
         }
         throw CommandError("\(path) is larger than 1 MiB", status: .usage)
