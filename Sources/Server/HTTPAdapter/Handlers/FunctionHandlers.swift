@@ -56,17 +56,13 @@ extension ControlHandlers {
     func deleteLibrary(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let name = request.parameter("name")
-        let outcome = try await result(of: await service.deleteLibrary(named: name))
-        return try reply(
-            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        return try await revocation(result(of: await service.deleteLibrary(named: name)))
     }
 
     func restoreFunctions(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let backup = try request.json(FunctionRestoreRequestDocument.self).snapshot.restoredState
-        let outcome = try await result(of: await service.restoreFunctions(of: backup))
-        return try reply(
-            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        return try await revocation(result(of: await service.restoreFunctions(of: backup)))
     }
 
     private func library(

@@ -58,8 +58,7 @@ extension ControlHandlers {
         guard let outcome = try await result(of: await service.deleteToken(named: name)) else {
             throw missingToken
         }
-        return try reply(
-            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        return try revocation(outcome)
     }
 
     private func token(named name: String, in reading: Reading) throws(Problem) -> Token {

@@ -69,19 +69,21 @@ extension ControlHandlers {
     func deleteUser(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let name = request.parameter("name")
-        let outcome = try await result(of: await service.deleteUser(named: name))
-        return try reply(
-            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        return try await revocation(result(of: await service.deleteUser(named: name)))
     }
 
     func restoreUsers(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         _ = try request.query()
         let body = try request.json(UserRestoreRequestDocument.self)
         let backup = try body.snapshot.restoredState
-        let outcome = try await result(
-            of: await service.restoreUsers(of: backup, wasClosed: body.was_closed ?? false))
-        return try reply(
-            RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
+        return try await revocation(
+            result(
+                of: await service.restoreUsers(of: backup, wasClosed: body.was_closed ?? false)))
+    }
+
+    /// The reply to a deletion or a restore. It names the nodes that have not applied it yet.
+    func revocation(_ outcome: AccessOutcome) throws(Problem) -> HTTPResponse {
+        try reply(RevocationDocument(pending_node_ids: outcome.pendingIDs), from: localReading)
     }
 
     private func changeUser(
