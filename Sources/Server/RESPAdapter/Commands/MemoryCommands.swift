@@ -1,6 +1,5 @@
 import ClusterService
 import Keyspace
-import NIOCore
 import RESPCodec
 import Synchronization
 
@@ -105,11 +104,8 @@ enum MemoryCommands {
         reply.verbatim(Allocator.report ?? "Stats not supported for the current allocator")
     }
 
-    /// Each I/O thread has a heap of its own. The reply does not wait for the other threads.
     static func purge(_ request: Request, into reply: inout ReplyWriter) {
-        let loops = request.server.acceptors.withLock { $0.loops }
-        for loop in loops where !loop.inEventLoop { loop.execute { Allocator.purge() } }
-        Allocator.purge()
+        request.server.purgeHeaps()
         reply.ok()
     }
 

@@ -1,4 +1,6 @@
 import Glibc
+import NIOCore
+import Synchronization
 
 /// The functions of mimalloc that `MEMORY` uses. They are looked up at run time, because only
 /// `ember-node` links that library.
@@ -25,5 +27,22 @@ enum Allocator {
             unsafeBitCast(symbol, to: Print.self)(append, UnsafeMutableRawPointer($0))
         }
         return text
+    }
+}
+
+extension ServerContext {
+    /// Has each I/O thread purge its heap, and does not wait for that. One round runs at a time, so
+    /// a client cannot fill the queues of the threads.
+    func purgeHeaps() {
+        let loops = acceptors.withLock { $0.loops }
+        let round = pendingPurges.compareExchange(
+            expected: 0, desired: loops.count, ordering: .relaxed)
+        guard round.exchanged else { return }
+        for loop in loops {
+            loop.execute {
+                Allocator.purge()
+                self.pendingPurges.subtract(1, ordering: .relaxed)
+            }
+        }
     }
 }

@@ -33,6 +33,8 @@ final class ServerContext: Sendable {
     let listCompressDepth = Atomic<Int>(0)
     /// Redis' `timeout`: a client that is idle for longer is disconnected. 0 means never.
     let idleSecondsMax = Atomic<Int>(0)
+    /// The number of I/O threads that have a `MEMORY PURGE` in their queue.
+    let pendingPurges = Atomic<Int>(0)
     let topology = TopologyReplies()
     let clusterInfo = PreparedText { view, published in
         Array(clusterInfoText(view, isOK: published.isOK(view)).utf8)
