@@ -224,6 +224,14 @@ class Table:
             what, f"{worst:.1f}{unit}", "", "", " ".join(f"{each:.1f}" for each in values),
             *self.verdict(bar, bar is not None and worst <= bar, "≤", unit)))
 
+    def forbid(self, faults):
+        """Adds a row for each count of faults, and exits with status 1 unless all are 0."""
+        for what, count in faults.items():
+            self.limit(what, [count], "", 0)
+        if any(faults.values()):
+            self.show()
+            sys.exit(1)
+
     def least(self, what, values, unit, bar):
         middle = statistics.median(values)
         self.rows.append((

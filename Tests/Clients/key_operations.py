@@ -4,7 +4,6 @@ import collections
 import itertools
 import json
 import random
-import sys
 
 from bench import Cluster, Trouble, main, report, run, wait_until
 from failovers import SHARDS, await_health
@@ -69,11 +68,7 @@ def endure(arguments, table, directory):
         for turn, victim in zip(range(arguments.rounds), itertools.cycle(VICTIMS)):
             source, target = shards[::1 if turn % 2 == 0 else -1]
             faults.update(check_round(cluster, source, target, random.choice(list(DELAYS)), victim))
-    for what, count in faults.items():
-        table.limit(what, [count], "", 0)
-    if faults.total() > 0:
-        table.show()
-        sys.exit(1)
+    table.forbid(faults)
 
 
 if __name__ == "__main__":

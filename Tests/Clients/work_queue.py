@@ -7,7 +7,6 @@ only for what a reply has promised.
 import collections
 import itertools
 import random
-import sys
 import threading
 import time
 
@@ -200,11 +199,7 @@ def endure(kinds, arguments, table, directory):
         for queue in queues:
             faults.update(queue.faults())
     report(f"{sum(len(queue.finished) for queue in queues):,} jobs were finished")
-    for what, count in faults.items():
-        table.limit(what, [count], "", 0)
-    if faults.total() > 0:
-        table.show()
-        sys.exit(1)
+    table.forbid(faults)
 
 
 if __name__ == "__main__":
