@@ -57,4 +57,42 @@ import Testing
         #expect(state.slots.slots(of: move.target) == slot)
         #expect(state.lossOfKeys(since: before) == nil)
     }
+
+    private func process(_ node: NodeID, _ boot: Boot) -> NodeProcess {
+        NodeProcess(id: node, boot: boot, place: BootPlace(rawValue: 1))
+    }
+
+    private mutating func addReplica() {
+        apply(.replicate(second, ShardID(ofFirstPrimary: first), expecting: nil))
+    }
+
+    private mutating func handOver(losing lostBytes: UInt64?) {
+        let shard = ShardID(ofFirstPrimary: first)
+        let account = FailoverAccount(
+            mode: .graceful, cause: .requested, fence: .released, candidates: [], beganAt: 0,
+            lostBytes: lostBytes)
+        apply(
+            .failOver(
+                Failover(
+                    shard: shard, primarySince: state.shards[shard]?.primarySince ?? 0,
+                    successor: process(second, 1), inSync: [InSyncMember(node: second, boot: 1)],
+                    account: account)))
+    }
+
+    @Test(arguments: [0, 100, nil] as [UInt64?])
+    mutating func `a handover keeps the keys only if its record says so`(lostBytes: UInt64?) {
+        addReplica()
+        let before = state
+        handOver(losing: lostBytes)
+        #expect((state.lossOfKeys(since: before) == nil) == (lostBytes == 0))
+    }
+
+    @Test mutating func `a later handover does not hide a restart`() {
+        apply(.admitProcess(process(first, 1), after: .none))
+        let before = state
+        apply(.admitProcess(process(first, 2), after: 1))
+        addReplica()
+        handOver(losing: 0)
+        #expect(state.lossOfKeys(since: before) == "node \(first.short) has restarted")
+    }
 }

@@ -6,15 +6,20 @@ extension ClusterState {
         func hasSlots(_ shard: ShardID) -> Bool {
             !slots.slots(of: shard).isEmpty || !former.slots.slots(of: shard).isEmpty
         }
-        for shard in former.shards where shards[shard.id]?.primary == shard.primary {
+        for shard in former.shards {
+            // The restart of a primary with replicas is a failover. Without them it has no record.
+            guard let primary = shards[shard.id]?.primary,
+                primary == shard.primary || shard.replicas.isEmpty
+            else { continue }
             let boot = former.processes[shard.primary]?.boot
             if let boot, processes[shard.primary]?.boot != boot, hasSlots(shard.id) {
                 return "node \(shard.primary.short) has restarted"
             }
         }
+        // The mode says nothing: a primary can die or restart after a handover was requested.
         let failover = failovers.last { failover in
-            former.failovers[failover.id] == nil && failover.account.mode != .graceful
-                && failover.account.lostBytes != 0 && hasSlots(failover.shard)
+            former.failovers[failover.id] == nil && failover.account.lostBytes != 0
+                && hasSlots(failover.shard)
         }
         if let failover {
             return "node \(failover.formerPrimary.short) has died, and its last keys may be lost"
