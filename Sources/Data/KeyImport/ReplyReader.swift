@@ -26,7 +26,9 @@ package enum Reply: Hashable, Sendable {
         return strings.count == elements.count ? strings : nil
     }
 
-    var error: ImportError? { if case .error(let text) = self { ImportError(text) } else { nil } }
+    var errorText: String? { if case .error(let text) = self { text } else { nil } }
+
+    var error: ImportError? { errorText.map { ImportError($0) } }
 }
 
 /// Cuts what a server answers into replies. Each byte is read once, however the bytes arrive.

@@ -97,6 +97,7 @@ import Testing
             return
         }
         #expect(reason == expected)
+        #expect(try writer.takeRequests() == request("DEL", "\u{1}"))
     }
 
     @Test func `a file that ends too early is damaged`() throws {

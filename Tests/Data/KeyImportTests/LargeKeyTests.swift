@@ -1,4 +1,5 @@
 import EmberCluster
+import Keyspace
 import Testing
 
 @testable import KeyImport
@@ -130,6 +131,34 @@ import Testing
         #expect(clients.world.isEqual)
         #expect(clients.world.refusals.count == 0)
         #expect(clients.world.largestRequest < 70_000)
+    }
+
+    @Test(arguments: [
+        ("RPUSH {t}k @", "RPUSH"), ("HSETEX {t}k PXAT 9000 FIELDS 1 @ 1", "HPEXPIREAT"),
+        ("XADD {t}k #-1 f @", "XSETID"),
+    ])
+    func `a value that is evicted between its pieces begins again`(
+        fill: String, piece: String
+    ) throws {
+        let clients = try Clients(seed: 5, fills: [fill], count: 140)
+        clients.world.evictsBefore = piece
+        try clients.world.cutOver()
+        #expect(clients.world.evictsBefore == nil)
+        #expect(clients.world.isEqual)
+    }
+
+    @Test func `a command that is forwarded to an evicted key leaves no part of its value`() throws
+    {
+        let clients = try Clients(seed: 6, fills: ["HSET {t}hash @ 1"])
+        let world = clients.world
+        world.run()
+        (world.evictsBefore, world.refusals) = ("HSET", ("RESTORE", .max))
+        clients.write("HSET {t}hash new 1")
+        world.run(steps: 100)
+        #expect(world.evictsBefore == nil && world.target.storedKeyCount() == 0)
+        world.refusals.count = 0
+        try world.cutOver()
+        #expect(world.isEqual)
     }
 
     @Test(

@@ -35,6 +35,10 @@ final class LargeKeyWorld {
     var targetClock: Int64 = 1_000
     /// The target refuses so many of the next requests with this name.
     var refusals: (name: String, count: Int) = ("", 0)
+    /// The target evicts the key of the next request with this name that finds its key.
+    var evictsBefore: String?
+    /// The requests of the target's open transaction.
+    private var queued: [[[UInt8]]]?
     /// Runs behind each `DUMP`, before the next request.
     var afterDump: () -> Void = {}
 
@@ -137,7 +141,29 @@ final class LargeKeyWorld {
     private func take(_ words: [[UInt8]], size: Int) -> [UInt8] {
         let name = String(decoding: words[0], as: UTF8.self)
         largestRequest = max(largestRequest, size)
-        if name == "CLIENT" { return Array("+OK\r\n".utf8) }
+        if name == "MULTI" { queued = [] }
+        if name == "CLIENT" || name == "MULTI" { return Array("+OK\r\n".utf8) }
+        if name == "EXEC", let unit = queued.take() {
+            for words in unit { makeRoom(for: words) }
+            return Array("*\(unit.count)\r\n".utf8) + unit.flatMap(answerAtTarget)
+        }
+        guard queued == nil else {
+            queued?.append(words)
+            return Array("+QUEUED\r\n".utf8)
+        }
+        makeRoom(for: words)
+        return answerAtTarget(words)
+    }
+
+    private func makeRoom(for words: [[UInt8]]) {
+        guard String(decoding: words[0], as: UTF8.self) == evictsBefore, target.storedKeyCount() > 0
+        else { return }
+        evictsBefore = nil
+        _ = execute([Array("DEL".utf8), words[1]], in: target, now: targetClock)
+    }
+
+    private func answerAtTarget(_ words: [[UInt8]]) -> [UInt8] {
+        let name = String(decoding: words[0], as: UTF8.self)
         guard name == refusals.name, refusals.count > 0 else {
             return execute(words, in: target, now: targetClock)
         }

@@ -155,6 +155,8 @@ import Testing
             // A large value comes in pieces.
             try await writer.expectInline("APPEND k piece", is: ":5\r\n")
             try await writer.expectInline("RPUSH list piece", is: ":1\r\n")
+            try await writer.expectInline("MULTI", is: ok)
+            try await writer.expectInline("EXEC", is: "*0\r\n")
             try await writer.expectInline("GET k", begins: "-NOPERM")
             try await writer.expectInline("MIGRATE h 1 k 0 1", begins: "-NOPERM")
             gate.setImportPasswords(["first"])

@@ -5,8 +5,17 @@ import RESPCodec
 ///
 /// The cluster executes it later than the source did, and the key or a field may have expired in
 /// between. So the expiry of each key is read behind the command, and the replies are checked. A
-/// cache may have evicted a key, so `EXISTS` stands before the command.
+/// cache may have evicted a key, so `EXISTS` stands before the command. All are one transaction,
+/// because nothing is evicted within one.
 struct ForwardedCommand: Sendable {
+    enum Outcome {
+        /// The command has done here what it did at the source.
+        case confirmed
+        /// A key was absent, so the command may have made a part of its value.
+        case lackedKey
+        case unconfirmed
+    }
+
     private(set) var words: [[UInt8]]
     /// The keys that it changes, with their copies as they are after it.
     private(set) var keys: [(name: [UInt8], copy: LargeKeys.Copy)]
@@ -103,20 +112,29 @@ struct ForwardedCommand: Sendable {
 
     // MARK: Requests and replies
 
-    var replyCount: Int { 2 + keys.count }
+    var replyCount: Int { 4 + keys.count }
 
     /// About what it takes until it is answered.
     var byteCount: Int { words.reduce(200) { $0 + $1.count + 48 } }
 
     func write(to bytes: inout [UInt8]) {
+        bytes += request("MULTI")
         appendRequest([Array("EXISTS".utf8)] + keys.map(\.name), to: &bytes)
         appendRequest(words, to: &bytes)
         for key in keys { appendRequest([Array("PEXPIRETIME".utf8), key.name], to: &bytes) }
+        bytes += request("EXEC")
     }
 
-    /// Whether the command has done here what it did at the source.
-    func isConfirmed(by replies: [Reply]) -> Bool {
-        guard replies[0] == .integer(Int64(keys.count)) else { return false }
+    /// - Parameter reply: To `EXEC`.
+    func outcome(of reply: Reply) -> Outcome {
+        guard case .list(let replies) = reply, replies.count == 2 + keys.count else {
+            return .unconfirmed
+        }
+        guard replies[0] == .integer(Int64(keys.count)) else { return .lackedKey }
+        return isConfirmed(by: replies) ? .confirmed : .unconfirmed
+    }
+
+    private func isConfirmed(by replies: [Reply]) -> Bool {
         switch (name, replies[1]) {
         case (_, .error), ("hsetex", .integer(0)), ("hsetnx", .integer(0)): return false
         case ("hpexpireat", .list(let results)), ("hpersist", .list(let results)):

@@ -27,6 +27,8 @@ struct KeyWriter {
         /// The command that removes the mark of the large value with this number.
         case unmark(of: Int)
         case forward(ForwardedCommand)
+        /// Removes a key that may have a part of its value. The key is written again later.
+        case discard([UInt8])
         case listing(HashSlot)
         case confirmation(replicaCount: Int)
     }
@@ -110,6 +112,7 @@ struct KeyWriter {
                 guard try writePieces(of: key, to: &bytes) else { return bytes }
             case .write(let key): Self.writeWhole(key, to: &bytes)
             case .forward(let command): command.write(to: &bytes)
+            case .discard(let name): appendRequest([Array("DEL".utf8), name], to: &bytes)
             case .listing(let slot):
                 // A node lists any slot, also one that it has given away. So a read before the
                 // listing and one after it show that the node serves the slot.
@@ -175,34 +178,29 @@ struct KeyWriter {
             case nil: throw .protocolBroken
             case .write(let key)?:
                 _ = asked.popFirst()
-                pendingByteCount -= key.byteCount
-                let refusal = try Self.refusal(in: reply)
-                guard let reason = large.endValue() ?? refusal else { return .taken }
-                return .returned(key, reason: reason)
+                return try answer(for: key, reply)
             case .piece(let number, let byteCount)?:
                 _ = asked.popFirst()
-                // A piece that follows a refused one may get any error.
-                let refusal = try large.hasFailed ? nil : Self.refusal(in: reply)
-                if large.answer(of: number, byteCount: byteCount, refusal) { return .advanced }
+                let isProgress = large.answer(of: number, byteCount: byteCount, reply.errorText)
+                if isProgress { return .advanced }
             case .unmark(let number)?:
                 _ = asked.popFirst()
-                var refusal = try large.hasFailed ? nil : Self.refusal(in: reply)
-                if reply == .integer(0) { refusal = "a large value was evicted between its pieces" }
-                _ = large.answer(of: number, byteCount: 0, refusal)
+                if reply == .integer(0) { large.noteLostMark(of: number) }
+                _ = large.answer(of: number, byteCount: 0, reply.errorText)
+            case .discard?: _ = asked.popFirst()
             case .forward(let command)?:
                 parts.append(reply)
                 guard parts.count == command.replyCount else { continue }
-                defer { parts = [] }
+                parts = []
                 _ = asked.popFirst()
-                pendingByteCount -= command.byteCount
-                return .forwarded(command, isConfirmed: command.isConfirmed(by: parts))
+                return answer(for: command, reply)
             case .listing(let slot)?:
                 parts.append(reply)
                 guard parts.count == 3 else { continue }
                 defer { parts = [] }
                 _ = asked.popFirst()
                 listingCount -= 1
-                _ = try Self.refusal(in: parts[1])
+                if let reason = parts[1].errorText { try Self.requireTemporary(reason) }
                 return .listed(slot, parts.allSatisfy { $0.error == nil } ? parts[1].strings : nil)
             case .confirmation(let replicaCount)?:
                 parts.append(reply)
@@ -215,11 +213,26 @@ struct KeyWriter {
         return nil
     }
 
-    /// An error that may pass; nil for any other reply.
-    private static func refusal(in reply: Reply) throws(ImportError) -> String? {
-        guard case .error(let reason) = reply else { return nil }
-        if reason.hasPrefix(permanentError) { throw .notTaken(reason) }
-        return reason
+    /// - Parameter reply: To the last command for the key.
+    private mutating func answer(for key: ImportedKey, _ reply: Reply) throws(ImportError) -> Answer
+    {
+        pendingByteCount -= key.byteCount
+        if large.hasFailed { unsent.append(.discard(key.name)) }
+        guard let reason = large.endValue() ?? reply.errorText else { return .taken }
+        try Self.requireTemporary(reason)
+        return .returned(key, reason: reason)
+    }
+
+    /// - Parameter reply: To `EXEC`.
+    private mutating func answer(for command: ForwardedCommand, _ reply: Reply) -> Answer {
+        pendingByteCount -= command.byteCount
+        let outcome = command.outcome(of: reply)
+        if outcome == .lackedKey { for key in command.keys { unsent.append(.discard(key.name)) } }
+        return .forwarded(command, isConfirmed: outcome == .confirmed)
+    }
+
+    private static func requireTemporary(_ error: String) throws(ImportError) {
+        if error.hasPrefix(permanentError) { throw .notTaken(error) }
     }
 
     /// The connection has ended.
@@ -230,7 +243,7 @@ struct KeyWriter {
         while let request = asked.popFirst() ?? unsent.popFirst() {
             switch request {
             case .write(let key): answers.append(.returned(key, reason: reason))
-            case .piece, .unmark: break
+            case .piece, .unmark, .discard: break
             case .forward(let command): answers.append(.forwarded(command, isConfirmed: false))
             case .listing(let slot): answers.append(.listed(slot, nil))
             case .confirmation: answers.append(.unconfirmed(reason: reason))

@@ -5,17 +5,25 @@ import RESPCodec
 /// numbered in the order in which they begin.
 ///
 /// A cache may evict a value between two of its pieces, and the later ones would make a part of it.
-/// So the first piece gives the key a far expiry time as a mark, which must be there at the end.
+/// So the key gets a mark with its first piece, which must be there at the end.
 struct LargeWrites {
+    private enum Mark {
+        /// A far expiry time.
+        case expiry
+        /// An extra field. A hash would lose an expiry time when its first fields have all expired.
+        case field
+    }
+
     /// `RESTORE` of a larger value would hold its partition for more than a few milliseconds.
     private static let wholeByteLimit = 128 << 10
     /// Bytes of pieces that are not answered. Lower: the primary waits for this node.
     private static let pendingByteLimit = 1 << 20
     /// The year 9000, in Unix milliseconds.
     private static let markTime = Array("221845392000000".utf8)
+    private static let markField = Array("ember-import-incomplete-5f0c9e1b7a3d4862".utf8)
 
-    /// Whether the value that began last has got its mark.
-    private var isMarked = false
+    /// Of the value that began last; nil before its first piece.
+    private var mark: Mark?
     /// Of the value that began last.
     private(set) var number = 0
     private(set) var pendingCommandCount = 0
@@ -29,7 +37,7 @@ struct LargeWrites {
     /// The most commands that it has taken of values which then failed, since the last success.
     private var failedCount = 0
 
-    /// Whether the primary has refused a piece of the value that is being answered.
+    /// Whether a command has failed for the value that is being answered.
     var hasFailed: Bool { failure != nil }
 
     var hasRoom: Bool { pendingByteCount < Self.pendingByteLimit }
@@ -49,12 +57,11 @@ struct LargeWrites {
             if pieces == nil {
                 pieces = try ValuePieces(of: key.name, payload: key.payload ?? [])
                 number += 1
-                isMarked = false
+                mark = nil
                 appendRequest([Array("DEL".utf8), key.name], to: &bytes)
             } else if failure?.number != number, let commands = try pieces?.next() {
                 bytes = commands
-                // A hash also loses its mark if the fields of its first pieces have expired.
-                if !isMarked, pieces?.hasExpiringFields == false { mark(key, in: &bytes) }
+                if mark == nil { addMark(to: key, in: &bytes) }
             } else {
                 pieces = nil
                 return nil
@@ -68,19 +75,28 @@ struct LargeWrites {
         return (bytes, sizes)
     }
 
-    private mutating func mark(_ key: ImportedKey, in commands: inout [UInt8]) {
+    private mutating func addMark(to key: ImportedKey, in commands: inout [UInt8]) {
         var request: [UInt8] = []
-        appendRequest([Array("PEXPIREAT".utf8), key.name, Self.markTime], to: &request)
-        commands.insert(contentsOf: request, at: Self.sizes(ofCommands: commands)[0])
-        isMarked = true
+        if pieces?.hasExpiringFields == true {
+            appendRequest([Array("HSET".utf8), key.name, Self.markField, []], to: &request)
+            commands.insert(contentsOf: request, at: 0)
+            mark = .field
+        } else {
+            appendRequest([Array("PEXPIREAT".utf8), key.name, Self.markTime], to: &request)
+            commands.insert(contentsOf: request, at: Self.sizes(ofCommands: commands)[0])
+            mark = .expiry
+        }
     }
 
     /// Appends the command that removes the mark. It answers 0 if the mark is gone.
     ///
     /// - Returns: False if the value has no mark.
     mutating func unmark(_ key: ImportedKey, in commands: inout [UInt8]) -> Bool {
-        guard isMarked else { return false }
-        appendRequest([Array("PERSIST".utf8), key.name], to: &commands)
+        switch mark {
+        case nil: return false
+        case .expiry: appendRequest([Array("PERSIST".utf8), key.name], to: &commands)
+        case .field: appendRequest([Array("HDEL".utf8), key.name, Self.markField], to: &commands)
+        }
         pendingCommandCount += 1
         return true
     }
@@ -108,6 +124,14 @@ struct LargeWrites {
         guard failure == nil else { return false }
         takenCount += 1
         return takenCount > failedCount
+    }
+
+    /// The value that is being answered has no mark at its end. If its key was there, it is
+    /// evicted. That also explains an error of a later piece, such as `XSETID` without a stream.
+    mutating func noteLostMark(of number: Int) {
+        // The first command is `DEL`, and the second one creates the key.
+        guard failure == nil || takenCount >= 2 else { return }
+        failure = (number, "a large value was evicted between its pieces")
     }
 
     /// The last command of a key is answered.
