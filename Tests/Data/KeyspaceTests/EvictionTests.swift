@@ -98,6 +98,17 @@ import Testing
         #expect(store.write("SETRANGE", "huge", "40000", "x") == ":40001\r\n")
     }
 
+    @Test func `under a volatile policy a write evicts only if that can make it fit`() {
+        let store = cache(.volatileLRU, keyCount: 100)
+        for number in 0..<100 { _ = store.write("SET", "{t}\(number)", "v", "EX", "100") }
+        // The few samples of the first estimate miss this key.
+        _ = store.write("SET", "{t}large", String(repeating: "v", count: 30_000), "EX", "200")
+        _ = store.write("SET", "kept", String(repeating: "v", count: 60_000))
+        #expect(store.write("SET", "new", String(repeating: "v", count: 70_000)) == refusal)
+        #expect(store.keyspace.storedKeyCount() == 102)
+        #expect(store.write("SET", "new", String(repeating: "v", count: 35_000)) == "+OK\r\n")
+    }
+
     @Test func `a value that can never fit evicts nothing`() {
         let store = cache(.allKeysLRU, keyCount: 20)
         _ = store.write("SET", "k", "v")

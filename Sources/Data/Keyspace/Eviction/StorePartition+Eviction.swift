@@ -25,11 +25,11 @@ extension StorePartition {
         return served / servedKeyCount * servedExpiringKeyCount
     }
 
-    /// The memory of dropped keys and of keys with an expiry time. It is estimated from a few of
-    /// the latter, because writes to a full store ask for it.
-    var volatileByteCount: Int {
+    /// The memory of dropped keys and of keys with an expiry time. It is estimated from so many
+    /// of the latter, because writes to a full store ask for it.
+    func volatileByteCount(sampling sampleLimit: Int) -> Int {
         let count = contents.expiries.count
-        let sampleCount = min(count, 8)
+        let sampleCount = min(count, sampleLimit)
         var sampled = 0
         for sample in 0..<sampleCount {
             sampled += contents.expiries.entry(at: sample * count / sampleCount).byteCount

@@ -158,7 +158,7 @@ extension EmbeddedKeyspace {
             usage.fixed += $0.contents.tablesByteCount
             usage.isCache = usage.isCache || $0.hasEvictableKeys
             if $0.clock.eviction.policy.isVolatile {
-                usage.volatile = (usage.volatile ?? 0) + $0.volatileByteCount
+                usage.volatile = (usage.volatile ?? 0) + $0.volatileByteCount(sampling: 8)
             }
         }
         return usage
@@ -212,7 +212,9 @@ extension EmbeddedKeyspace {
         var usage = usage()
         defer { divide(limit, usage) }
         if byteCount <= limit - usage.used { return .enough }
-        guard usage.isCache, byteCount <= limit - usage.fixed else { return .exhausted }
+        guard usage.isCache, byteCount <= limit - usage.fixed,
+            canFree(byteCount - max(0, limit - usage.used), usage)
+        else { return .exhausted }
         // The write gets the error of a store that takes none.
         guard partitions.withPartition(0, { $0.takesWrites }) else { return .enough }
         if let scope {
@@ -228,6 +230,15 @@ extension EmbeddedKeyspace {
             return $0.memory.lowWater
         }
         return used <= lowWater + limit / 32 ? .enough : .afterEviction
+    }
+
+    /// Whether the keys that a volatile policy may evict have about so many bytes.
+    private func canFree(_ byteCount: Int, _ usage: MemoryUsage) -> Bool {
+        guard let estimate = usage.volatile, estimate < byteCount else { return true }
+        // A few samples can miss a large key, so many more are taken before a write is refused.
+        var total = 0
+        forEachPartition { total += $0.volatileByteCount(sampling: 1_024) }
+        return total >= byteCount
     }
 
     /// Evicts for one step if the store is above its limit. Then divides the free memory.
