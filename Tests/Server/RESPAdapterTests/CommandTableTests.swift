@@ -121,6 +121,10 @@ import Testing
                 + "*1\r\n+@slow\r\n*1\r\n$23\r\nnondeterministic_output\r\n*0\r\n*0\r\n")
     }
 
+    @Test func `flags have the order of Redis`() {
+        #expect(describe("shutdown").contains("+stale\r\n+no_multi\r\n+allow_busy\r\n"))
+    }
+
     @Test func `RESP3 clients get sets and maps, and subcommands as an array`() {
         #expect(
             describe("quit", .three)

@@ -147,21 +147,21 @@ package struct CommandFlags: NamedOptions {
     package static let stale = Self(rawValue: 1 << 8)
     /// `MONITOR` shows the command when it begins, and not when it has ended.
     package static let skipMonitor = Self(rawValue: 1 << 9)
-    package static let fast = Self(rawValue: 1 << 10)
-    package static let noAuth = Self(rawValue: 1 << 11)
-    package static let noMandatoryKeys = Self(rawValue: 1 << 12)
-    package static let noAsyncLoading = Self(rawValue: 1 << 13)
+    package static let skipSlowlog = Self(rawValue: 1 << 10)
+    package static let asking = Self(rawValue: 1 << 11)
+    package static let fast = Self(rawValue: 1 << 12)
+    package static let noAuth = Self(rawValue: 1 << 13)
+    package static let noMandatoryKeys = Self(rawValue: 1 << 14)
+    package static let noAsyncLoading = Self(rawValue: 1 << 15)
+    package static let noMulti = Self(rawValue: 1 << 16)
     /// The table sets it: see ``CommandSpec/hasMovableKeys``.
-    static let movableKeys = Self(rawValue: 1 << 14)
-    package static let allowBusy = Self(rawValue: 1 << 15)
-    package static let skipSlowlog = Self(rawValue: 1 << 16)
-    package static let noMulti = Self(rawValue: 1 << 17)
-    package static let asking = Self(rawValue: 1 << 18)
+    static let movableKeys = Self(rawValue: 1 << 17)
+    package static let allowBusy = Self(rawValue: 1 << 18)
 
     static let names: [StaticString] = [
         "write", "readonly", "denyoom", "admin", "pubsub", "noscript", "blocking", "loading",
-        "stale", "skip_monitor", "fast", "no_auth", "no_mandatory_keys", "no_async_loading",
-        "movablekeys", "allow_busy", "skip_slowlog", "no_multi", "asking",
+        "stale", "skip_monitor", "skip_slowlog", "asking", "fast", "no_auth", "no_mandatory_keys",
+        "no_async_loading", "no_multi", "movablekeys", "allow_busy",
     ]
 }
 
