@@ -1,4 +1,5 @@
 package import NIOCore
+import Synchronization
 
 /// Pauses a listener when the process or the system has no descriptor for a new connection.
 ///
@@ -9,21 +10,27 @@ package import NIOCore
 package final class AcceptPause: ChannelInboundHandler {
     package typealias InboundIn = any Channel
 
+    final class Counter: Sendable {
+        let value = Atomic<Int>(0)
+    }
+
     /// Long enough to cost almost no CPU time, short enough for a client that waits in the backlog.
     private static let pause = TimeAmount.milliseconds(100)
 
     private let limit: Int
-    private var openCount = 0
+    let openCount = Counter()
 
     /// - Parameter limit: Maximum number of connections that are open at the same time.
     package init(limit: Int = .max) { self.limit = limit }
 
     package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-        guard openCount < limit else { return unwrapInboundIn(data).close(promise: nil) }
-        openCount += 1
-        let bound = NIOLoopBound(self, eventLoop: context.eventLoop)
-        unwrapInboundIn(data).closeFuture.hop(to: context.eventLoop).whenComplete { _ in
-            bound.value.openCount -= 1
+        guard openCount.value.load(ordering: .relaxed) < limit else {
+            return unwrapInboundIn(data).close(promise: nil)
+        }
+        openCount.value.add(1, ordering: .relaxed)
+        // This runs on the loop of the connection. The loop of the listener may have ended by then.
+        unwrapInboundIn(data).closeFuture.whenComplete { [openCount] _ in
+            openCount.value.subtract(1, ordering: .relaxed)
         }
         context.fireChannelRead(data)
     }

@@ -1,7 +1,11 @@
 import EmberCluster
-import HostSystem
-import RESPAdapter
+import NIOCore
+import NIOPosix
+import Synchronization
 import Testing
+
+@testable import HostSystem
+@testable import RESPAdapter
 
 /// Four I/O threads share one store.
 @Suite struct IOThreadTests {
@@ -108,5 +112,47 @@ import Testing
             }
         }
         await node.stop()
+    }
+
+    @Test func `a command ends the long pause of expiry on an idle thread`() async throws {
+        try await withNode(configure: { $0.threads = 1 }) { node, client in
+            let loop = node.server.context.acceptors.withLock { $0.loops[0] }
+            func isIdle() async throws -> Bool {
+                try await loop.submit { IOThread.current?.state.pointee.idleExpiry != nil }.get()
+            }
+            let end = ContinuousClock.now.advanced(by: .seconds(60))
+            while try await !isIdle() { try #require(ContinuousClock.now < end) }
+            try await client.expect("SET", "k", "v", "EX", "1000", is: "+OK\r\n")
+            #expect(try await !isIdle())
+        }
+    }
+
+    @Test func `a connection can end after the thread of its listener`() async throws {
+        let own = MultiThreadedEventLoopGroup(numberOfThreads: 1)
+        let accepted = own.next().makePromise(of: (any Channel).self)
+        let listener = try await ServerBootstrap(
+            group: own, childGroup: MultiThreadedEventLoopGroup.singleton
+        )
+        .childChannelInitializer { channel in
+            accepted.succeed(channel)
+            return channel.eventLoop.makeSucceededVoidFuture()
+        }
+        .bind(host: "127.0.0.1", port: 0).get()
+        let count = try await listener.eventLoop.submit { () -> AcceptPause.Counter in
+            let handler = AcceptPause()
+            try listener.pipeline.syncOperations.addHandler(handler, position: .first)
+            return handler.openCount
+        }.get()
+        _ = try await RESPClient.connect(port: UInt16(listener.localAddress?.port ?? 0))
+        let connection = try await accepted.futureResult.get()
+        // The listener closes a connection that it has not registered yet.
+        let end = ContinuousClock.now.advanced(by: .seconds(60))
+        while !connection.isActive, ContinuousClock.now < end { await Task.yield() }
+        try await own.shutdownGracefully()
+        let before = count.value.load(ordering: .relaxed)
+        connection.close(promise: nil)
+        try await connection.closeFuture.get()
+        let after = count.value.load(ordering: .relaxed)
+        #expect(before == 1 && after == 0)
     }
 }

@@ -120,18 +120,16 @@ extension RESPConnection {
     func answerLater(_ pending: PendingReply) -> Task<Void, Never>? {
         guard let context = state.pointee.context, !state.pointee.isInExec else { return nil }
         state.pointee.phase = .waiting
-        let (eventLoop, channel, service) = (context.eventLoop, context.channel, service)
-        let connection = NIOLoopBound(self, eventLoop: eventLoop)
-        return Task(executorPreference: thread.executor) {
+        let (executor, service) = (thread.executor, service)
+        let connection = NIOLoopBound(self, eventLoop: context.eventLoop)
+        return Task(executorPreference: executor) {
             let result: Result<LateReply, ClusterError>
             do throws(ClusterError) {
                 result = .success(try await pending.work(service))
             } catch {
                 result = .failure(error)
             }
-            // A stopped server has no event loop any more, but then its connections are closed.
-            guard channel.isActive else { return }
-            eventLoop.execute { connection.value.finish(result) }
+            executor.execute { connection.value.finish(result) }
         }
     }
 

@@ -41,6 +41,8 @@ final class IOThread: @unchecked Sendable {
         /// When this node became primary, as of that command.
         fileprivate(set) var primarySince: Revision = 0
         fileprivate var expiry = ActiveExpiry()
+        /// The timer of the next expiry cycle, while no key has an expiry time.
+        fileprivate(set) var idleExpiry: Scheduled<Void>?
         fileprivate var isEvictionDue = false
         /// The commands that `CLIENT PAUSE` holds back, as of the last refresh.
         private(set) var pause: ClientPause.Scope?
@@ -148,7 +150,8 @@ final class IOThread: @unchecked Sendable {
 
     /// Makes this thread remove expired keys from now on, until its loop ends.
     func expireKeys(after delay: Duration = ActiveExpiry.interval) {
-        eventLoop.scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { [self] in
+        let timer = eventLoop.scheduleTask(in: .nanoseconds(delay.wholeNanoseconds)) { [self] in
+            state.pointee.idleExpiry = nil
             state.pointee.refresh(server, at: 0)
             let (gate, now) = (state.pointee.gate, state.pointee.wallMilliseconds)
             server.pause.endIfOver(at: gate.refreshedAt, in: server.keyspace)
@@ -161,6 +164,7 @@ final class IOThread: @unchecked Sendable {
             evictSoon()
             expireKeys(after: delay)
         }
+        if delay == ActiveExpiry.idleInterval { state.pointee.idleExpiry = timer }
     }
 
     /// Makes this thread evict keys between its clients' turns, until the store is at its limit.
@@ -241,6 +245,11 @@ final class IOThread: @unchecked Sendable {
     }
 
     private func flushAll() {
+        // A command of this turn may have set the first expiry time.
+        if let timer = state.pointee.idleExpiry.take() {
+            timer.cancel()
+            expireKeys()
+        }
         // One write for all commands of the turn, before any of their replies leaves.
         if let persistence = server.persistence {
             state.pointee.timer.restart()
