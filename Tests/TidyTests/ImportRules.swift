@@ -83,8 +83,7 @@ enum ImportRules {
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "DataPath", "HostSystem", "Keyspace", "KeyImport", "RESPCodec", "NIOCore", "NIOPosix",
             "NIOConcurrencyHelpers", "Logging", "Glibc", "Synchronization", "CCycles", "LuaSandbox",
-            "TransportSecurity",
-            "AccessControl", "SecretHashing",
+            "TransportSecurity", "AccessControl", "SecretHashing", "Dispatch",
         ],
         "NodeRuntime": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "SlotMigration", "ShardReplication",

@@ -45,7 +45,7 @@ extension ClusterService {
     ) async throws(ClusterError) -> KeyExport {
         try authorize(.admin)
         guard let exports else { throw .unsupported("this node has no keys") }
-        let loadCount = exports.source.loadCount
+        let loadCount = try await withKeys { exports.source.loadCount }
         let view = try await linearizableView()
         guard try exporter(of: id, isOpen: openRevision != nil, in: view).id == view.selfID,
             let primary = view.state.shards[id]?.primary
@@ -58,8 +58,8 @@ extension ClusterService {
         } else {
             try await catchUp(with: await askPrimary(primary))
         }
-        exports.source.follow(published.routing.owned, at: now())
-        guard let export = exports.open(RDBExport(claim, loadCount: loadCount)) else {
+        try await withKeys { exports.source.follow(published.routing.owned, at: now()) }
+        guard let export = exports.open(RDBExport(claim, loadCount: loadCount), on: keys) else {
             throw .notReady("this node sends \(KeyExports.streamLimit) backups already")
         }
         recordChange(ChangeSummary("back_up", of: "shard:\(id)", "\(claim.slots.count) slots"))

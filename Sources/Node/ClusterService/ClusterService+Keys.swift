@@ -24,6 +24,18 @@ extension ClusterService {
     /// A page takes about so long at most. It is long enough to ride out most failovers.
     private static let pageTimeout = Duration.seconds(2)
 
+    /// Runs work on the store for a request; see ``SlotKeys/perform(_:)``.
+    ///
+    /// - Throws: ``ClusterError/notReady(_:)`` while Redis clients get `-BUSY`. So requests do not
+    ///   pile up behind a script.
+    package func withKeys<Value: Sendable>(
+        _ work: @escaping @Sendable () -> Value
+    ) async throws(ClusterError) -> Value {
+        let scripts = published.serving.scripts
+        guard scripts.slow.busy(at: now(), scripts.settings) == nil else { throw .slowScript }
+        return await keys.perform(work)
+    }
+
     /// Fills one page from as many primaries as it takes. Slots without an owner are left out.
     ///
     /// - Parameters:
@@ -74,7 +86,7 @@ extension ClusterService {
     {
         let reason =
             isSilent
-            ? "does not answer, or runs a release before 0.6.0"
+            ? "does not answer, or runs a slow script or a release before 0.6.0"
             : "does not serve them now, or they are between two nodes"
         return .notReady("node \(node.short) has the keys of slot \(slot), and \(reason)")
     }
@@ -85,16 +97,20 @@ extension ClusterService {
     /// - Throws: ``ClusterError/invalidArgument(pointer:message:)`` if the pattern is too slow.
     package func scanHere<Key>(
         _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget,
-        describe: (ScannedKey) -> Key
-    ) throws(ClusterError) -> KeyPage<Key> {
+        describe: @escaping @Sendable (ScannedKey) -> Key
+    ) async throws(ClusterError) -> KeyPage<Key> {
         guard let store else { throw .unsupported("this node has no keys") }
-        var gate = ServingGate(published.serving)
-        gate.refresh(published.serving, clock: { now() }, follow: { store.follow($0, at: $1) })
-        var scan = KeyScan(filter, from: cursor, budget: budget, now: wallMilliseconds())
-        var keys: [Key] = []
-        let stop = gate.scan(&scan, in: store) { keys.append(describe($0)) }
-        guard stop != .patternTooSlow else { throw .slowPattern }
-        return KeyPage(keys: keys, cursor: scan.cursor, budget: scan.budget)
+        let page = try await withKeys { () -> KeyPage<Key>? in
+            var gate = ServingGate(published.serving)
+            gate.refresh(published.serving, clock: { now() }, follow: { store.follow($0, at: $1) })
+            var scan = KeyScan(filter, from: cursor, budget: budget, now: wallMilliseconds())
+            var keys: [Key] = []
+            let stop = gate.scan(&scan, in: store) { keys.append(describe($0)) }
+            guard stop != .patternTooSlow else { return nil }
+            return KeyPage(keys: keys, cursor: scan.cursor, budget: scan.budget)
+        }
+        guard let page else { throw .slowPattern }
+        return page
     }
 
     /// Samples the commands of this node's clients for a while.
@@ -105,10 +121,10 @@ extension ClusterService {
         for window: Duration, limit: Int
     ) async throws(ClusterError) -> (hot: HotKeys, duration: Duration) {
         guard let store else { throw .unsupported("this node has no keys") }
-        let (id, start) = (control.randomNumber(), now())
-        let isAdmitted = store.beginSampling(id)
+        let id = control.randomNumber()
+        let (isAdmitted, start) = try await withKeys { (store.beginSampling(id), now()) }
         if isAdmitted { try? await Task.sleep(for: window) }
-        let hot = store.endSampling(id, limit: limit)
+        let hot = await keys.perform { store.endSampling(id, limit: limit) }
         guard isAdmitted else {
             throw .notReady("\(HotKeys.samplerLimit) measurements of hot keys run already")
         }
@@ -117,6 +133,8 @@ extension ClusterService {
 }
 
 extension ClusterError {
+    package static var slowScript: ClusterError { .notReady("a slow script holds the keys") }
+
     /// The matcher has given up on the pattern of a scan.
     package static var slowPattern: ClusterError {
         .invalidArgument(pointer: "pattern", message: "takes too long to match; use a shorter one")

@@ -40,19 +40,21 @@ extension ClusterService {
     ///   node serves the slot.
     package func listKeys(
         of slot: HashSlot, only: [UInt8]? = nil, cursor: UInt64, limit: Int, in view: ClusterView
-    ) throws(ClusterError) -> (
+    ) async throws(ClusterError) -> (
         count: Int, keys: [(name: [UInt8], value: ValueDescription)], next: UInt64
     ) {
         guard let primary = view.state.primary(of: slot) else { throw .slotUnassigned(slot) }
         guard primary.id == view.selfID else { throw Self.primaryChanged }
-        let page: (keys: [[UInt8]], next: UInt64) =
-            if let only { (keySlot(only) == slot ? [only] : [], 0) } else {
-                keys.keys(in: slot, from: cursor, limit: limit)
+        return try await withKeys {
+            let page: (keys: [[UInt8]], next: UInt64) =
+                if let only { (keySlot(only) == slot ? [only] : [], 0) } else {
+                    keys.keys(in: slot, from: cursor, limit: limit)
+                }
+            let described = page.keys.compactMap { name in
+                keys.describe(name).map { (name: name, value: $0) }
             }
-        let described = page.keys.compactMap { name in
-            keys.describe(name).map { (name: name, value: $0) }
+            return (keys.keyCount(in: slot), described, page.next)
         }
-        return (keys.keyCount(in: slot), described, page.next)
     }
 }
 

@@ -47,6 +47,9 @@ package struct ValueDescription: Hashable, Sendable {
 }
 
 /// The keys on this node, for the control plane. Answers cover this node's keys only.
+///
+/// A slow script holds its partition for seconds. The few threads of HTTP and of tasks must not
+/// wait for it, so they use the store only within ``perform(_:)`` or ``unlessStalled(_:)``.
 package protocol SlotKeys: Sendable {
     /// Keys, memory and traffic of the slot on this node, even if another node serves it.
     func load(of slot: HashSlot) -> SlotLoad
@@ -56,9 +59,24 @@ package protocol SlotKeys: Sendable {
     func describe(_ key: [UInt8]) -> ValueDescription?
     /// Keys of the slots that this node serves.
     var totalKeyCount: Int { get }
+
+    /// Runs work on the store, on a thread that may wait for a partition.
+    func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value
+    /// Runs a short read of the store, and waits for it. Nil if a slow script is in its way.
+    func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value?
 }
 
 extension SlotKeys {
+    /// For a store without scripts.
+    package func perform<Value: Sendable>(_ work: @escaping @Sendable () -> Value) async -> Value {
+        work()
+    }
+
+    /// For a store without scripts.
+    package func unlessStalled<Value: Sendable>(_ read: @escaping @Sendable () -> Value) -> Value? {
+        read()
+    }
+
     /// Counts the keys in this node's store, even if another node serves the slot.
     package func keyCount(in slot: HashSlot) -> Int { load(of: slot).keyCount }
 }

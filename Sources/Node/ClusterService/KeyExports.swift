@@ -26,13 +26,13 @@ package final class KeyExports: Sendable {
     package init(_ source: any RDBSource & Sendable) { self.source = source }
 
     /// - Returns: Nil if there are as many streams as there may be.
-    func open(_ export: RDBExport) -> KeyExport? {
+    func open(_ export: RDBExport, on keys: any SlotKeys) -> KeyExport? {
         let isAdmitted = streamCount.withLock { count in
             guard count < Self.streamLimit else { return false }
             count += 1
             return true
         }
-        return isAdmitted ? KeyExport(export, in: self) : nil
+        return isAdmitted ? KeyExport(export, in: self, on: keys) : nil
     }
 
     fileprivate func release() { streamCount.withLock { $0 -= 1 } }
@@ -41,11 +41,13 @@ package final class KeyExports: Sendable {
 /// One stream of keys. It counts against the limit until it has ended, or is dropped.
 package final class KeyExport: Sendable {
     private let exports: KeyExports
+    private let keys: any SlotKeys
     /// Nil when the stream has been started.
     private let unstarted: Mutex<RDBExport?>
 
-    fileprivate init(_ export: RDBExport, in exports: KeyExports) {
+    fileprivate init(_ export: RDBExport, in exports: KeyExports, on keys: any SlotKeys) {
         self.exports = exports
+        self.keys = keys
         unstarted = Mutex(export)
     }
 
@@ -60,17 +62,21 @@ package final class KeyExport: Sendable {
     package func run(
         readState: () async -> ClusterState?, send: ([UInt8]) async -> Bool
     ) async -> Bool {
-        guard var export = unstarted.withLock({ $0.take() }) else { return false }
-        defer {
-            export.close(exports.source)
-            exports.release()
-        }
-        while true {
-            switch export.next(from: exports.source) {
-            case .send(let bytes): guard await send(bytes) else { return false }
-            case .confirm: export.confirm(with: await readState())
-            case .end(let isWhole): return isWhole
+        guard let start = unstarted.withLock({ $0.take() }) else { return false }
+        let export = Mutex(start)
+        let source = exports.source
+        var isWhole: Bool?
+        while isWhole == nil {
+            switch await keys.perform({ export.withLock { $0.next(from: source) } }) {
+            case .send(let bytes): if await !send(bytes) { isWhole = false }
+            case .confirm:
+                let state = await readState()
+                export.withLock { $0.confirm(with: state) }
+            case .end(let result): isWhole = result
             }
         }
+        await keys.perform { export.withLock { $0.close(source) } }
+        exports.release()
+        return isWhole == true
     }
 }

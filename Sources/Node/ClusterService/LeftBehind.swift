@@ -11,7 +11,7 @@ package struct LeftBehind: Hashable, Sendable {
     /// The node that has the keys.
     package let node: NodeID
     package let slots: SlotSet
-    /// Only the node itself knows the number; nil when another node answers.
+    /// Only the node itself knows the number; nil when another node answers, or a script is slow.
     package let keyCount: Int?
 }
 
@@ -77,7 +77,7 @@ extension ClusterService {
             guard !left.isEmpty else { return nil }
             let count =
                 shard.primary == view.selfID
-                ? left.slots.reduce(0) { $0 + keys.keyCount(in: $1) } : nil
+                ? keys.unlessStalled { left.slots.reduce(0) { $0 + keys.keyCount(in: $1) } } : nil
             return count == 0
                 ? nil
                 : LeftBehind(shard: shard.id, node: shard.primary, slots: left, keyCount: count)

@@ -3,9 +3,10 @@ package import EmberCluster
 
 extension ClusterService {
     /// The statistics of all slots of this node's shard, by number.
-    package func slotStatistics(in view: ClusterView) -> [SlotStatistics] {
+    package func slotStatistics(in view: ClusterView) async throws(ClusterError) -> [SlotStatistics]
+    {
         let slots = view.selfNode.map { view.state.slots.slots(of: $0.shard) } ?? SlotSet()
-        return SlotStatistics.list(slots) { keys.load(of: $0) }
+        return try await withKeys { SlotStatistics.list(slots) { keys.load(of: $0) } }
     }
 
     /// The statistics of all slots that have an owner, by number, as their primaries report them.

@@ -15,7 +15,6 @@ extension Node {
     func usage(_ resp: RESPServer, _ keyspace: NodeKeyspace) -> NodeUsage.Source {
         return {
             var usage = NodeUsage()
-            guard !resp.isStalled else { return usage }
             usage.memoryBytes = keyspace.bytesUsed()
             usage.memoryByteLimit = keyspace.memoryLimit
             (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
@@ -31,8 +30,18 @@ extension Node {
     ) -> [MetricsSource] {
         let keys = service.keys
         let logQueue = logQueue
+        func unlessStalled(_ source: @escaping MetricsSource) -> MetricsSource {
+            { page in
+                let part = keys.unlessStalled { () -> MetricsText in
+                    var part = MetricsText()
+                    source(&part)
+                    return part
+                }
+                if let part { page.append(part) }
+            }
+        }
         return [
-            { page in if !resp.isStalled { RESPMetrics.write(resp, to: &page) } },
+            unlessStalled { page in RESPMetrics.write(resp, to: &page) },
             { page in RESPMetrics.write(runtime.published.serving.messages.totals, resp, to: &page)
             },
             { page in
@@ -40,8 +49,7 @@ extension Node {
                     "ember_log_lines_dropped_total", "Log lines dropped because nobody read them.",
                     logQueue.droppedTotal.load(ordering: .relaxed))
             },
-            { page in
-                guard !resp.isStalled else { return }
+            unlessStalled { page in
                 page.gauge(
                     "ember_keyspace_keys", "Keys of the slots that this node serves.",
                     keys.totalKeyCount)

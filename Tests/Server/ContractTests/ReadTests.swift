@@ -38,8 +38,10 @@ import Testing
             let paths = try Self.consistentReads()
             #expect(paths.contains("/v1/topology"), "\(paths)")
             for path in paths {
-                #expect(isReady(path), "\(path)")
-                #expect(isReady(path, "consistency=local"), "\(path)")
+                // The number of a slot's keys may have to wait for a script.
+                let isAtHand = path != "/v1/slots/7"
+                #expect(isReady(path) == isAtHand, "\(path)")
+                #expect(isReady(path, "consistency=local") == isAtHand, "\(path)")
                 #expect(!isReady(path, "consistency=linearizable"), "\(path)")
             }
             api.cluster.follow { $0.holdsJobs = true }

@@ -1,16 +1,17 @@
-import NIOCore
 import ClusterEngine
 import ClusterService
+import Dispatch
 import EmberCluster
 import Keyspace
 import LuaSandbox
-import RESPAdapter
+import NIOCore
 import Synchronization
 import TestCertificates
 import Testing
 import TransportSecurity
 
 @testable import DataPath
+@testable import RESPAdapter
 
 /// Scripts that do not end, or that are too many or too large.
 @Suite struct SlowScriptTests {
@@ -121,6 +122,52 @@ import TransportSecurity
             try await late.expect("SCRIPT", "KILL", is: ok)
             #expect(try await client.reply().hasPrefix("-ERR Script killed by user"))
             try await other.expectInline("way", is: "$7\r\nhalfway\r\n")
+        }
+    }
+
+    @Test func `a client that connects together with the script gets BUSY`() async throws {
+        try await withNode(configure: {
+            soonBusy(&$0)
+            $0.threads = 1
+        }) { node, client in
+            try await client.expect("PING", is: "+PONG\r\n")
+            // The thread is held until the script and the connection are there for one poll.
+            let loop = node.server.context.acceptors.withLock { $0.loops[0] }
+            let arrival = DispatchSemaphore(value: 0)
+            await withCheckedContinuation { (held: CheckedContinuation<Void, Never>) in
+                loop.scheduleTask(in: .milliseconds(1)) {
+                    held.resume()
+                    _ = arrival.wait(timeout: .now() + .seconds(60))
+                }
+            }
+            try await client.send(words: ["EVAL", self.loop, "0"])
+            let late = try await node.client()
+            arrival.signal()
+            try await late.expect("PING", begins: "-BUSY")
+            try await late.expect("SCRIPT", "KILL", is: ok)
+            #expect(try await client.reply().hasPrefix("-ERR Script killed by user"))
+            try await node.client().expect("PING", is: "+PONG\r\n")
+        }
+    }
+
+    @Test func `the control plane gives up a read when a script gets in its way`() async throws {
+        try await withNode { node, _ in
+            let (service, keys) = (node.server.context.service, node.server.context.service.keys)
+            let slow = node.control.published.serving.scripts.slow
+            let young = SlowScript(
+                isFunction: false, command: [], startedAt: .distantFuture, hasWritten: false)
+            _ = node.keyspace.partitions.lock(0)
+            slow.add(young)
+            #expect(keys.unlessStalled { keys.totalKeyCount } == nil)
+            slow.remove(young)
+            node.keyspace.partitions.unlock(0)
+            #expect(keys.unlessStalled { keys.totalKeyCount } == 0)
+            let busy = SlowScript(
+                isFunction: false, command: [], startedAt: Instant(nanoseconds: -60_000_000_000),
+                hasWritten: false)
+            slow.add(busy)
+            defer { slow.remove(busy) }
+            await #expect(throws: ClusterError.slowScript) { try await service.withKeys { 1 } }
         }
     }
 

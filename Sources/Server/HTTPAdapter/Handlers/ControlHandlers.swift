@@ -77,7 +77,7 @@ struct ControlHandlers: Sendable {
         router.on(.get, "/v1/slots", "listSlots", choosing: reading(listSlots))
         router.on(.get, "/v1/slots/stats", "listSlotStatistics", deferred: listSlotStatistics)
         router.on(.get, "/v1/slots/{slot}", "getSlot", choosing: reading(getSlot))
-        router.on(.get, "/v1/slots/{slot}/keys", "listSlotKeys", immediate: listSlotKeys)
+        router.on(.get, "/v1/slots/{slot}/keys", "listSlotKeys", deferred: listSlotKeys)
         router.on(.get, "/v1/keyslot", "getKeySlot", choosing: reading(getKeySlot))
         router.on(.get, "/v1/raft", "getRaft", immediate: getRaft)
         router.on(.get, "/v1/raft/members", "listRaftMembers", immediate: listRaftMembers)

@@ -17,8 +17,8 @@ extension ControlHandlers {
     private static let pageByteLimit = 256 << 10
 
     func addKeys(to router: inout Router) {
-        forwarder.offer(Self.keyReport) { request throws(Problem) in
-            .ready(try reportKeys(request))
+        forwarder.offer(Self.keyReport) { request in
+            .later { () async throws(Problem) in try await reportKeys(request) }
         }
         router.on(.get, "/v1/keys", "listKeys", deferred: listKeys)
         addHotKeys(to: &router)
@@ -59,7 +59,9 @@ extension ControlHandlers {
         of node: NodeID, _ filter: KeyFilter, from cursor: ScanCursor, budget: KeyScan.Budget
     ) async throws(ClusterError) -> KeyPage<KeyDocument>? {
         guard node != service.view.selfID else {
-            return try service.scanHere(filter, from: cursor, budget: budget) { KeyDocument($0) }
+            return try await service.scanHere(filter, from: cursor, budget: budget) {
+                KeyDocument($0)
+            }
         }
         var query = [
             "cursor": Array(cursor.text.utf8), "visits": Array("\(budget.visits)".utf8),
@@ -78,7 +80,7 @@ extension ControlHandlers {
         return KeyPage(keys: report.keys, cursor: next, budget: rest)
     }
 
-    private func reportKeys(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+    private func reportKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let query = QueryParameters(request.queryItems)
         let filter = try KeyFilter(query)
         let cursor = try ScanCursor(query.bytes("cursor") ?? [], at: "cursor")
@@ -86,8 +88,8 @@ extension ControlHandlers {
             visits: try query.integer("visits", in: 1...Self.visitLimit) ?? 1,
             keys: try request.pageSize,
             bytes: try query.integer("bytes", in: 1...Self.pageByteLimit) ?? 1)
-        let page: KeyPage<KeyDocument> = try value(
-            of: service.scanHere(filter, from: cursor, budget: budget) { KeyDocument($0) })
+        let page: KeyPage<KeyDocument> = try await result(
+            of: await service.scanHere(filter, from: cursor, budget: budget) { KeyDocument($0) })
         let report = KeyReport(
             keys: page.keys, cursor: page.cursor?.text, visits: page.budget.visits,
             bytes: page.budget.bytes)

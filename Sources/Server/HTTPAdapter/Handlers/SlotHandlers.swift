@@ -39,12 +39,15 @@ extension ControlHandlers {
         return try reply(document, from: reading)
     }
 
-    func getSlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {
+    func getSlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> Route.Answer {
         let slot = try slot(in: request)
         _ = try request.query("consistency")
-        let document = SlotDocument(
-            slot, reading.view, keyCount: service.keys.keyCount(in: slot))
-        return try reply(document, from: reading, taggedBy: reading.view.state.revision)
+        return .later { () async throws(Problem) in
+            let count = try await result(
+                of: await service.withKeys { service.keys.keyCount(in: slot) })
+            let document = SlotDocument(slot, reading.view, keyCount: count)
+            return try reply(document, from: reading, taggedBy: reading.view.state.revision)
+        }
     }
 
     func getKeySlot(_ request: HTTPRequest, _ reading: Reading) throws(Problem) -> HTTPResponse {

@@ -7,13 +7,13 @@ import EmberCluster
 import HTTPServer
 
 extension ControlHandlers {
-    func listSlotKeys(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
+    func listSlotKeys(_ request: HTTPRequest) async throws(Problem) -> HTTPResponse {
         let only = try request.listQuery("key").bytes("key")
         let (limit, cursor) = (try request.pageSize, try request.pageStart?.number ?? 0)
         let slot = try slot(in: request)
         let reading = localReading
-        let found = try value(
-            of: service.listKeys(
+        let found = try await result(
+            of: await service.listKeys(
                 of: slot, only: only, cursor: cursor, limit: limit, in: reading.view))
         let document = SlotKeyListDocument(
             slot: slot.index, node_id: reading.view.selfID.description, key_count: found.count,
@@ -30,7 +30,9 @@ extension ControlHandlers {
         _ = (try request.pageSize, try request.pageStart)
         let (reading, isOfNode) = (localReading, query.bytes("node_id") != nil)
         let slots =
-            if isOfNode { service.slotStatistics(in: reading.view) } else {
+            if isOfNode {
+                try await result(of: await service.slotStatistics(in: reading.view))
+            } else {
                 try await statisticsOfCluster()
             }
         let page = try request.page(of: slots) { $0.key(in: order) }

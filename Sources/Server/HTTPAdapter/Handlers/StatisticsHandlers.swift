@@ -57,11 +57,16 @@ extension ControlHandlers {
 
     func reportUsage(_ request: HTTPRequest) throws(Problem) -> HTTPResponse {
         let reading = localReading
-        return try reply(ownUsage(in: reading.view), from: reading)
+        guard let document = ownUsage(in: reading.view) else { throw problem(.slowScript) }
+        return try reply(document, from: reading)
     }
 
-    private func ownUsage(in view: ClusterView) -> NodeUsageDocument {
-        let own = usage()
+    /// Nil while a slow script runs.
+    private func ownUsage(in view: ClusterView) -> NodeUsageDocument? {
+        let keys = service.keys
+        guard let (own, keyCount) = keys.unlessStalled({ (usage(), keys.totalKeyCount) }) else {
+            return nil
+        }
         var replicas: [LinkedReplicaDocument] = []
         if let id = view.selfNode?.shard,
             let (shard, status) = try? service.replication(of: id, in: view)
@@ -69,7 +74,7 @@ extension ControlHandlers {
             replicas = shard.replicas.map { LinkedReplicaDocument($0, status) }
         }
         return NodeUsageDocument(
-            key_count: service.keys.totalKeyCount, memory_bytes: own.memoryBytes,
+            key_count: keyCount, memory_bytes: own.memoryBytes,
             memory_limit_bytes: own.memoryByteLimit, commands_total: own.commandCount,
             connected_clients: own.clientCount, replicas: replicas)
     }

@@ -84,13 +84,23 @@ final class BusyResponder {
     private func acceptConnections(on thread: IOThread) {
         // The lock keeps the listeners open.
         server.acceptors.withLock { acceptors in
-            for (listener, loop, tls) in acceptors.listeners where loop.inEventLoop {
+            for (listener, channel, tls) in acceptors.listeners {
+                guard channel.eventLoop.inEventLoop else { continue }
+                Self.pauseForTurn(channel)
                 for _ in 0..<Self.acceptLimit {
                     guard let socket = listener.accept() else { break }
                     RESPServer.adopt(socket, server, thread, tls)
                 }
             }
         }
+    }
+
+    /// The event loop may already know that the listener has a connection, and NIO asserts that it
+    /// finds one. It drops that event if the listener does not read until the end of the turn.
+    private static func pauseForTurn(_ listener: any Channel) {
+        guard (try? listener.syncOptions?.getOption(.autoRead)) == true else { return }
+        _ = listener.setOption(.autoRead, value: false)
+        listener.eventLoop.execute { _ = listener.setOption(.autoRead, value: true) }
     }
 
     private func serveConnections(of thread: IOThread, during script: SlowScript) {
@@ -110,6 +120,6 @@ final class BusyResponder {
 
 /// The places where a server takes new connections. Both lists are empty after it has stopped.
 struct Acceptors: Sendable {
-    var listeners: [(socket: RawSocket, loop: any EventLoop, tls: TLSContext?)] = []
+    var listeners: [(socket: RawSocket, channel: any Channel, tls: TLSContext?)] = []
     var loops: [any EventLoop] = []
 }

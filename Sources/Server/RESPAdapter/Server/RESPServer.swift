@@ -76,9 +76,7 @@ package final class RESPServer: Sendable {
                     .bind(host: settings.host, port: Int(port)).get()
                 listeners.append(listener)
                 if let socket = try await listener.eventLoop.submit({ RawSocket(listener) }).get() {
-                    context.acceptors.withLock {
-                        $0.listeners.append((socket, listener.eventLoop, tls))
-                    }
+                    context.acceptors.withLock { $0.listeners.append((socket, listener, tls)) }
                 }
             }
             return RESPServer(
@@ -105,7 +103,7 @@ package final class RESPServer: Sendable {
     /// Bytes of requests that are kept for clients which do not read their replies.
     package var heldBytes: Int { context.heldBytes.load(ordering: .relaxed) }
 
-    /// The work of the server since its start.
+    /// The work of the server since its start. This locks all partitions.
     package var totals: RESPServerTotals { context.statistics.totals(of: context.keyspace) }
 
     /// The commands that clients have sent since the start, in the order of their table.
@@ -119,9 +117,6 @@ package final class RESPServer: Sendable {
 
     /// Clients that were disconnected since the start, because they did not read their pushes.
     package var slowSubscribers: Int { context.pushLimits.disconnections.load(ordering: .relaxed) }
-
-    /// Whether a script may hold a partition for seconds. ``totals`` would wait for it.
-    package var isStalled: Bool { context.scripts.slow.isStalling(at: NodeClock.now()) }
 
     /// Whether `CLIENT PAUSE` holds commands back.
     package var isPaused: Bool { context.pause.scope(at: NodeClock.now()) != nil }

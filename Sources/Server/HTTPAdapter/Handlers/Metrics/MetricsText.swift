@@ -31,7 +31,7 @@ package struct MetricsText: Sendable {
     }
 
     /// Adds the families of a page that was written before.
-    mutating func append(_ other: MetricsText) {
+    package mutating func append(_ other: MetricsText) {
         precondition(families.isDisjoint(with: other.families), "a metric family twice")
         families.formUnion(other.families)
         text += other.text

@@ -1,0 +1,72 @@
+import Testing
+
+extension RealProcesses {
+    @Suite struct SlowScripts {
+        private func withPrimary(
+            _ options: [String], _ body: (TestNode) async throws -> Void
+        ) async throws {
+            try await withNodes(1, options: options) { nodes in
+                let client = nodes[0].client
+                #expect(try await client.redis("CLUSTER", "ADDSLOTSRANGE", "0", "16383") == "OK")
+                try await eventually(
+                    "it serves", holds: { try await client.redis("SET", "k", "old") == "OK" })
+                try await body(nodes[0])
+            }
+        }
+
+        @Test func `a node starts again after a script that it cannot undo`() async throws {
+            try await withPrimary(["--script-time-limit-ms", "20"]) { node in
+                let client = node.client
+                let script = "redis.call('FLUSHALL') redis.call('SET', 'new', 1) while true do end"
+                // The connection closes without a reply.
+                await #expect(throws: Loopback.Failure.self) {
+                    try await Loopback.resp(
+                        "EVAL \"\(script)\" 0", port: client.port, within: timeout)
+                }
+                try await eventually(
+                    "it has read its files", holds: { try await client.redis("GET", "k") == "old" })
+                #expect(try await client.redis("DBSIZE") == "1")
+                #expect(node.logText.contains("the node starts again"))
+                #expect(node.ending == nil && node.children.count == 1)
+                #expect(try await node.terminate() == .exited(0))
+            }
+        }
+
+        @Test func `requests for keys that wait for a script hold up no others`() async throws {
+            let options = ["--busy-reply-threshold-ms", "0", "--script-time-limit-ms", "600000"]
+            try await withPrimary(options) { node in
+                let client = node.client
+                let waiting = [
+                    "/v1/keys", "/v1/keys/hot", "/v1/slots/7629", "/v1/slots/7629/keys",
+                    "/v1/slots/stats?node_id=self",
+                ].flatMap { [$0, $0, $0] }
+                try await withThrowingTaskGroup(of: Void.self) { group in
+                    defer { node.destroy() }
+                    group.addTask {
+                        _ = try? await client.redis("EVAL", "while 1 do end", "1", "k")
+                    }
+                    try await eventually(
+                        "the script is slow",
+                        holds: { try await !metrics(client).contains("ember_keyspace_keys") })
+                    let urls = waiting.map { "http://127.0.0.1:\(client.httpPort)\($0)" }
+                    group.addTask {
+                        _ = try? await run(["curl", "-s", "-Z", "--parallel-immediate"] + urls)
+                    }
+                    let line = "ember_http_requests_suspended \(waiting.count)\n"
+                    try await eventually(
+                        "all wait", holds: { try await metrics(client).contains(line) })
+                    for path in [
+                        "/livez", "/readyz", "/v1/topology", "/v1/nodes/stats",
+                        "/v1/cluster?consistency=linearizable",
+                    ] {
+                        #expect(try await client.get(path).status == 200, "\(path)")
+                    }
+                }
+            }
+        }
+
+        private func metrics(_ client: NodeClient) async throws -> String {
+            try await client.get("/metrics").text
+        }
+    }
+}
