@@ -18,6 +18,8 @@ struct TransactionRun {
     private let byteLimit: Int
     /// Where the replies of the server's commands belong, as positions in the writer.
     private var gaps: [Int] = []
+    /// For each gap, the end of the messages that scripts have published before it.
+    private var messageEnds: [Int] = []
     private var scriptsLackMemory = false
 
     init(_ transaction: Transaction, _ reply: borrowing ReplyWriter) {
@@ -44,7 +46,7 @@ struct TransactionRun {
         defer { reply.byteLimit = byteLimit }
         let (now, routing) = (thread.wallMilliseconds, transaction.routing)
         let diskByteLimit = thread.gate.mayServe ? thread.gate.writeByteLimit : 0
-        var gaps: [Int] = []
+        var (gaps, messageEnds) = ([Int](), [Int]())
         thread.scriptThread?.scriptRunner.beginTransaction(
             in: unit, mayWrite: transaction.hasWrites, lacksMemory: scriptsLackMemory)
         reply.array(transaction.count)
@@ -52,6 +54,7 @@ struct TransactionRun {
             guard Self.isInUnit(id, thread) else {
                 if let new = thread.protocolVersion(setBy: id, frame) { reply.version = new }
                 thread.didSkip(id, frame)
+                messageEnds.append(thread.scriptThread?.scriptRunner.messageEnd ?? 0)
                 return gaps.append(reply.count)
             }
             let mark = reply.count
@@ -67,14 +70,16 @@ struct TransactionRun {
             call.tracker = thread.tracker
             unit.execute(call, into: &reply)
         }
-        self.gaps = gaps
+        (self.gaps, self.messageEnds) = (gaps, messageEnds)
     }
 
-    /// Sends the messages of scripts, and fills the gaps that the first pass has left.
+    /// Fills the gaps that the first pass has left, and sends the messages of scripts in between.
     func executeOthers(
         _ thread: some CommandThread, isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) {
-        if let scripts = thread.scriptThread { scripts.scriptRunner.endTransaction(scripts) }
+        let scripts = thread.scriptThread
+        scripts?.scriptRunner.endTransaction()
+        defer { if let scripts { scripts.scriptRunner.publishMessages(scripts) } }
         guard let start = gaps.first else { return }
         defer { reply.byteLimit = byteLimit }
         let rest = Array(reply.bytes[start...])
@@ -83,6 +88,7 @@ struct TransactionRun {
         var gap = 0
         transaction.forEach { id, frame in
             guard !Self.isInUnit(id, thread) else { return }
+            if let scripts { scripts.scriptRunner.publishMessages(upTo: messageEnds[gap], scripts) }
             let mark = reply.count
             if Self.admits(id, frame, thread, isOverdue, into: &reply) {
                 thread.executeOther(id, frame, into: &reply)

@@ -154,6 +154,47 @@ import Testing
         }
     }
 
+    @Test func `the messages of a transaction and of its scripts keep their order`() async throws {
+        try await withNode { node, client in
+            let subscriber = try await node.client()
+            try await subscriber.run("SUBSCRIBE a")
+            try await client.run("MULTI")
+            for (first, second) in [("v", "w"), ("x", "y")] {
+                try await client.run(
+                    "PUBLISH a \(first)", "EVAL \"redis.call('PUBLISH', 'a', '\(second)')\" 0")
+            }
+            try await client.run("EXEC")
+            try await expect(subscriber, "message a v", "message a w", "message a x", "message a y")
+        }
+    }
+
+    @Test func `the scripts of a transaction share the limit for messages`() async throws {
+        try await withNode(configure: { $0.scriptEffectByteLimit = 5_000 }) { _, client in
+            let line = "EVAL \"return redis.call('PUBLISH', 'a', string.rep('x', 3000))\" 0"
+            try await client.run("MULTI", line, line)
+            try await client.expectInline("EXEC", begins: "*2\r\n:0\r\n-ERR the script was stopped")
+            try await client.expectInline(line, is: ":0\r\n")
+        }
+    }
+
+    @Test(arguments: ["UNSUBSCRIBE", "RESET", "QUIT"])
+    func `subscriptions all end, also if that takes several turns`(line: String) async throws {
+        try await withNode { node, client in
+            let (subscriber, names) = (try await node.client(), (0..<1_100).map { "c\($0)" })
+            try await subscriber.send(words: ["SUBSCRIBE"] + names)
+            for _ in names { _ = try await subscriber.reply() }
+            try await subscriber.send(line + "\r\nPING\r\n")
+            if line == "UNSUBSCRIBE" {
+                for _ in 1..<names.count { _ = try await subscriber.reply() }
+            }
+            let last = try await subscriber.reply()
+            #expect(line == "UNSUBSCRIBE" ? last.hasSuffix(":0\r\n") : last.hasPrefix("+"))
+            if line != "QUIT" { try await subscriber.expectReply(is: "+PONG\r\n") }
+            try await client.wait { node.server.subscribers == 0 }
+            try await client.expectInline("PUBSUB CHANNELS", is: "*0\r\n")
+        }
+    }
+
     @Test func `a subscriber can be killed by its type, and leaves nothing`() async throws {
         try await withNode { node, client in
             let subscriber = try await node.client()

@@ -21,6 +21,8 @@ final class ScriptRun: ScriptHost {
     struct Message {
         let id: CommandID
         let words: [[UInt8]]
+
+        var byteCount: Int { words.reduce(ScriptRun.messageByteCount) { $0 + $1.count } }
     }
 
     /// Memory of a write or a message beside its arguments, in bytes.
@@ -51,13 +53,15 @@ final class ScriptRun: ScriptHost {
     private var hasRead = false
     private(set) var messages: [Message] = []
     /// The size of the writes and messages. It stands for the effects in a store without a sink.
-    private var byteCount = 0
+    /// The messages of earlier scripts of the transaction count too.
+    private var byteCount: Int
 
     init(_ traits: ScriptTraits, _ runner: ScriptRunner, _ thread: any ScriptThread) {
         (self.traits, self.thread) = (traits, thread)
         (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
         (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
         (isInTransaction, effectByteLimit) = (runner.isInTransaction, runner.effectByteLimit)
+        byteCount = runner.messageByteCount
     }
 
     // MARK: Lua's host

@@ -23,7 +23,8 @@ package final class ScriptRunner {
     /// Whether `EXEC` has passed the checks of a write.
     private var transactionMayWrite = false
     /// The messages of scripts that have ended. They leave after their unit.
-    private var messages: [ScriptRun.Message] = []
+    private var messages: ArraySlice<ScriptRun.Message> = []
+    private(set) var messageByteCount = 0
 
     /// - Parameter seed: For `math.random`.
     package init(_ serving: ServingState, _ partitions: any LockablePartitions, seed: UInt64) {
@@ -34,6 +35,8 @@ package final class ScriptRunner {
     }
 
     var isInTransaction: Bool { transactionLacksMemory != nil }
+    /// The position behind the messages of the scripts that have ended so far.
+    var messageEnd: Int { messages.endIndex }
 
     // MARK: Requests
 
@@ -98,19 +101,28 @@ package final class ScriptRunner {
         }
     }
 
-    /// The following scripts are part of this unit, until ``endTransaction(_:)``.
+    /// The following scripts are part of this unit, until ``endTransaction()``.
     func beginTransaction(in transaction: borrowing KeyspaceUnit, mayWrite: Bool, lacksMemory: Bool)
     {
         (transactionMayWrite, transactionLacksMemory) = (mayWrite, lacksMemory)
         unit.join(transaction)
     }
 
-    /// Call it after the unit of the transaction has ended.
-    func endTransaction(_ thread: any ScriptThread) {
+    /// Call it after the unit of the transaction has ended. Its messages still wait then.
+    func endTransaction() {
         guard transactionLacksMemory.take() != nil else { return }
         unit.leave()
         watch.end(keepingTime: false)
-        publishMessages(thread)
+    }
+
+    /// - Parameter end: An earlier ``messageEnd``; nil for all messages.
+    func publishMessages(upTo end: Int? = nil, _ thread: any ScriptThread) {
+        guard !messages.isEmpty else { return }
+        while messages.startIndex < end ?? messages.endIndex {
+            let message = messages.removeFirst()
+            withCommandFrame(message.words) { thread.publish(message.id, $0) }
+        }
+        if messages.isEmpty { (messages, messageByteCount) = ([], 0) }
     }
 
     // MARK: Steps
@@ -209,7 +221,10 @@ package final class ScriptRunner {
         } else {
             unit.commit()
             if run.hasWritten { thread.acknowledgeWrite() }
-            if !run.messages.isEmpty { messages += run.messages }
+            for message in run.messages {
+                messages.append(message)
+                messageByteCount += message.byteCount
+            }
         }
         if !isInTransaction { unit.release() }
         watch.end(keepingTime: isInTransaction)
@@ -218,14 +233,6 @@ package final class ScriptRunner {
         case .refused(let error): error.withUnsafeBytes { reply.raw($0) }
         case nil: if !isInTransaction { publishMessages(thread) }
         }
-    }
-
-    private func publishMessages(_ thread: any ScriptThread) {
-        guard !messages.isEmpty else { return }
-        for message in messages {
-            withCommandFrame(message.words) { thread.publish(message.id, $0) }
-        }
-        messages = []
     }
 }
 

@@ -31,7 +31,7 @@ enum ConnectionCommands {
 
     static func reset(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         client.endSession()
-        client.subscriber.reset()
+        guard client.subscriber.reset() else { return }
         client.logOut()
         client.options.replyMode = .on
         client.options.readsCopies = false

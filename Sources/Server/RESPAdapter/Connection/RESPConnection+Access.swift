@@ -76,7 +76,8 @@ extension RESPConnection {
         if state.pointee.isSubscribed, let permissions = state.pointee.access.permissions,
             !permissions.isUnrestricted, !Subscriber(self).isPermitted(by: permissions)
         {
-            Subscriber(self).reset()
+            info.pushes.close()
+            Subscriber(self).close()
             (state.pointee.access.isRevoked, state.pointee.closesWhenServed) = (true, true)
         }
         let changesUsers = [.setUser, .deleteUser].contains(state.pointee.lastCommand)

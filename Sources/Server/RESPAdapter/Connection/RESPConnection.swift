@@ -66,7 +66,7 @@ final class RESPConnection: ChannelInboundHandler {
         endLateCall(with: nil)
         endLimits()
         Client(self).endSession()
-        Subscriber(self).reset()
+        Subscriber(self).close()
         thread.pushes.remove(self)
         server.registry.remove(info)
         // A list of waiting connections may keep this object for a while.

@@ -2,6 +2,7 @@ import AccessControl
 import DataPath
 import EmberCluster
 import Keyspace
+import NIOCore
 import RESPCodec
 import Synchronization
 
@@ -13,6 +14,10 @@ struct Subscriber {
     static let costLimit = Topic.totalCostLimit / 2
     static let limitError = CommandError.line(
         "ERR the subscriptions of a client take at most \(costLimit >> 20) MiB")
+
+    /// Subscriptions of one kind that end before other clients have their turn. They take some
+    /// milliseconds, and a client may have 650,000.
+    private static let removalsPerTurn = 1_024
 
     private let connection: RESPConnection
     private var state: UnsafeMutablePointer<ConnectionState> { connection.state }
@@ -55,16 +60,27 @@ struct Subscriber {
     }
 
     func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) {
-        let topics = topics(of: kind)
+        let topics = topics(of: kind, limit: state.pointee.isInExec ? .max : Self.removalsPerTurn)
         if topics.isEmpty { confirm(nil, kind, isSubscription: false, into: &reply) }
         unsubscribe(from: topics, into: &reply)
+        if state.pointee.topics.count(of: kind) > 0 { continueInNextTurn() }
     }
 
-    /// Ends all subscriptions without a confirmation: the client leaves, or sends `RESET`.
-    func reset() {
+    /// `RESET` ends all subscriptions without a confirmation.
+    ///
+    /// - Returns: False if some are left, and the command is executed again.
+    func reset() -> Bool {
+        removeSome()
+        if state.pointee.isSubscribed { continueInNextTurn() }
+        return !state.pointee.isSubscribed
+    }
+
+    /// The client gets no pushes any more.
+    func close() {
+        removeSome()
         guard state.pointee.isSubscribed else { return }
-        for topic in Topic.Kind.allCases.flatMap(topics) { remove(topic) }
-        publishCounts()
+        // A task that is due at once would run before the sockets are read.
+        connection.thread.eventLoop.assumeIsolated().scheduleTask(in: .milliseconds(1)) { close() }
     }
 
     // MARK: Changes of the cluster
@@ -94,8 +110,24 @@ struct Subscriber {
 
     // MARK: Steps
 
-    private func topics(of kind: Topic.Kind) -> [Topic] {
-        state.pointee.topics.entries(of: kind).map(\.topic)
+    private func topics(of kind: Topic.Kind, limit: Int) -> [Topic] {
+        state.pointee.topics.entries(of: kind).prefix(limit).map(\.topic)
+    }
+
+    private func topics(of kind: Topic.Kind) -> [Topic] { topics(of: kind, limit: .max) }
+
+    private func removeSome() {
+        guard state.pointee.isSubscribed else { return }
+        for kind in Topic.Kind.allCases {
+            for topic in topics(of: kind, limit: Self.removalsPerTurn) { remove(topic) }
+        }
+        publishCounts()
+    }
+
+    /// The present command is executed again after other clients have had their turn.
+    private func continueInNextTurn() {
+        state.pointee.isPostponed = true
+        connection.giveWay()
     }
 
     private func remove(_ topic: Topic) {
