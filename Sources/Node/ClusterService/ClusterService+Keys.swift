@@ -73,7 +73,7 @@ extension ClusterService {
                 // The next page meets the obstacle.
                 break
             } else if now() < end, !Task.isCancelled {
-                try? await Task.sleep(for: .milliseconds(10))
+                await control.sleep(for: .milliseconds(10))
             } else {
                 guard cursor == start else { break }
                 throw Self.obstacle(at: cursor.slot, on: node, isSilent: part == nil)

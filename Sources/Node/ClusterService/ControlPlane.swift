@@ -17,6 +17,9 @@ package protocol ControlPlane: Sendable {
     /// The clock of views and leases: monotonic, counting suspend.
     func now() -> Instant
 
+    /// Returns when the time has passed on that clock, or the task is cancelled.
+    func sleep(for duration: Duration) async
+
     /// Milliseconds since 1970, to date jobs.
     func wallMilliseconds() -> Int64
 
@@ -28,6 +31,8 @@ extension ControlPlane {
     package func call(_ call: EngineCall) async throws(ClusterError) -> EngineAnswer {
         try await self.call(call, in: nil)
     }
+
+    package func sleep(for duration: Duration) async { try? await Task.sleep(for: duration) }
 }
 
 /// The type and the size of a key's value.

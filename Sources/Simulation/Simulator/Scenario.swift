@@ -347,6 +347,9 @@ package struct Scenario: Sendable {
         ) {
             .messages(&$0)
         },
+        Scenario(name: "scans", summary: "all keys are listed while they move and primaries fail") {
+            .scanning(&$0)
+        },
         Scenario(name: "blackouts", summary: "all machines lose power while slots change hands") {
             random in
             var plan = Plan(nodeCount: 3)

@@ -8,7 +8,7 @@
 // a key that it does not find there is at the target, and stays there while the opening lasts. The
 // fingerprint of such a half includes the opening. A scan waits while the keys move back.
 
-package import EmberCluster
+@_spi(Mutants) package import EmberCluster
 
 /// A key that a scan has found. It is valid only during the call that shows it.
 package struct ScannedKey {
@@ -121,7 +121,8 @@ package struct KeyScan {
         var fingerprint: UInt64 = 0
         if table.count > 0 {
             fingerprint = partition.fingerprint(opening: part.opening)
-            let start = cursor.fingerprint == fingerprint ? cursor.position : 0
+            var start = cursor.fingerprint == fingerprint ? cursor.position : 0
+            if Mutant.scanKeepsPosition.isPlanted { start = cursor.position }
             var room = Self.holdLimit
             next = table.list(from: start, until: { room <= 0 || budget.isSpent }) { entry in
                 // A long name takes long to match and to copy.
@@ -137,6 +138,7 @@ package struct KeyScan {
                 body(ScannedKey(entry: entry, expiry: expiry, now: time))
             }
         }
+        if Mutant.scanSkipsTarget.isPlanted, next == 0 { return endSlot() }
         switch (part, next) {
         case (.source(let opening), 0): self.cursor = ScanCursor(cursor.slot, opening: opening)
         case (_, 0): endSlot()

@@ -1,7 +1,7 @@
 package import ClusterEngine
 package import ClusterService
 package import EmberCluster
-import Keyspace
+package import Keyspace
 
 /// The simulated node as the service layer sees it: the counterpart of `NodeRuntime`.
 ///
@@ -30,6 +30,10 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
 
     package func now() -> Instant { node.clock.now(at: world.time) }
 
+    package func sleep(for duration: Duration) async {
+        await world.sleep(duration.wholeNanoseconds)
+    }
+
     package func wallMilliseconds() -> Int64 { node.clock.wallMilliseconds(at: world.time) }
 
     package func randomNumber() -> UInt64 { world.jobRandom.next() }
@@ -38,7 +42,7 @@ package final class SimControl: ControlPlane, @unchecked Sendable {
 /// The keys of a simulated node, for the service layer.
 ///
 /// Confined to the thread that runs the world.
-package struct SimKeys: SlotKeys, @unchecked Sendable {
+package struct SimKeys: SlotKeys, InspectedKeyspace, @unchecked Sendable {
     private let process: SimProcess
 
     init(_ process: SimProcess) { self.process = process }
@@ -60,5 +64,21 @@ package struct SimKeys: SlotKeys, @unchecked Sendable {
     package var totalKeyCount: Int {
         process.keyspace.follow(process.published.routing.owned, at: .zero)
         return process.keyspace.totalKeyCount()
+    }
+
+    package func follow(_ owned: OwnedSlots, at now: Instant) {
+        process.keyspace.follow(owned, at: now)
+    }
+
+    package func advance(
+        _ scan: inout KeyScan, opening: Revision?, _ body: (ScannedKey) -> Void
+    ) -> ScanStop? {
+        process.keyspace.advance(&scan, opening: opening, body)
+    }
+
+    package func beginSampling(_ id: UInt64) -> Bool { process.keyspace.beginSampling(id) }
+
+    package func endSampling(_ id: UInt64, limit: Int) -> HotKeys {
+        process.keyspace.endSampling(id, limit: limit)
     }
 }

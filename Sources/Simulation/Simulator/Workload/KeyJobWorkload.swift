@@ -42,7 +42,7 @@ extension World {
     func startKeyJobs() {
         guard plan.hasKeyJobs else { return }
         var random = streams.stream("key jobs")
-        for node in nodes { writeJobKeys(at: node) }
+        for node in nodes { write(JobKeys.allCases.flatMap { $0.names(in: plan) }, at: node) }
         for keys in JobKeys.allCases {
             var order = keys.order
             order.rateLimit = random.pick([0, 25, 25, 80])
@@ -68,11 +68,11 @@ extension World {
         }
     }
 
-    private func writeJobKeys(at node: SimNode) {
+    /// Sets those of the keys that the node serves.
+    func write(_ names: [[UInt8]], at node: SimNode) {
         guard let process = node.process else { return }
         refresh(node, process)
-        for name in JobKeys.allCases.flatMap({ $0.names(in: plan) })
-        where process.gate.admits(keySlot(name)) {
+        for name in names where process.gate.admits(keySlot(name)) {
             _ = execute("SET", name, "1", at: node)
         }
         for checker in checkers { checker.moved(node, in: self) }

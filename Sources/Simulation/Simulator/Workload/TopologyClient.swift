@@ -1,6 +1,7 @@
 import ClusterEngine
 import ClusterService
 import EmberCluster
+import Keyspace
 
 /// The service layer of one process, with the port beneath it.
 struct ServiceAPI: Sendable {
@@ -12,8 +13,9 @@ extension World {
     func api(of node: SimNode) -> ServiceAPI? {
         guard let process = node.process else { return nil }
         let control = SimControl(world: self, node: node, process: process)
+        let keys = SimKeys(process)
         return ServiceAPI(
-            service: ClusterService(control: control, keys: SimKeys(process)), control: control)
+            service: ClusterService(control: control, keys: keys, store: keys), control: control)
     }
 
     /// Runs service code on the world's own thread.

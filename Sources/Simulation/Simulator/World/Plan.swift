@@ -41,6 +41,8 @@ package struct Plan: Sendable {
     package var hasKeyJobs = false
     /// Whether clients subscribe and publish.
     package var hasMessages = false
+    /// Clients that scan the keys of the whole cluster.
+    package var scanClients = 0
     /// The share of runs, in permille, whose replies wait for replicas (DESIGN D6).
     package var synchronousShare = 333
     /// The share of runs with replicas whose cluster has the durability `sync`.

@@ -98,6 +98,7 @@ extension World {
         startOpenSlotWorkload()
         startKeyJobs()
         startMessageClients()
+        startScanClients()
         for (number, fault) in plan.schedule.faults.enumerated() {
             schedule(.fault(number), at: time + fault.at)
         }

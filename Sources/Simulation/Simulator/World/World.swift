@@ -123,7 +123,7 @@ package final class World: @unchecked Sendable {
     var misdirected: UInt64 = 0
     /// Whether the network has stopped losing packets, as in the phases that check liveness.
     var isHealed = false
-    private var isOver = false
+    private(set) var isOver = false
 
     package init(plan: Plan, seed: UInt64, keepsText: Bool = false) {
         self.plan = plan

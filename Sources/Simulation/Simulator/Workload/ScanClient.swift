@@ -1,0 +1,97 @@
+// Clients list all keys as `GET /v1/keys` does, while keys and slots move and primaries fail. The
+// product's service fills each page. Only its requests to other nodes are simulated.
+
+import ClusterEngine
+import ClusterService
+import EmberCluster
+import Keyspace
+
+/// Scans again and again, and asks another node for each page.
+///
+/// Confined to the thread that runs the world.
+final class ScanClient: @unchecked Sendable {
+    /// These keys are written before the faults, and no client touches them. Each slot takes
+    /// several pages.
+    static let keys = DataClient.keys.flatMap { tag in
+        (0..<12).map { Array("{".utf8) + tag + Array("}scanned:\($0)".utf8) }
+    }
+    private static let filter = KeyFilter(pattern: Array("*}scanned:*".utf8))
+
+    private unowned let world: World
+    private let number: Int
+    private var random: SplitMix64
+
+    init(number: Int, in world: World) {
+        self.world = world
+        self.number = number
+        random = world.streams.stream("scan client \(number)")
+    }
+
+    func run() async {
+        while !world.isWorkloadOver { await scan(thinkTime: random.pick([10, 100]) * 1_000_000) }
+    }
+
+    /// The last scan goes on after the workload, without pauses.
+    private func scan(thinkTime: Int64) async {
+        world.scanChecker?.began(by: number)
+        // The cursor is kept as text, as a client keeps it.
+        var token: [UInt8]?
+        while !world.isOver {
+            let pause = world.isWorkloadOver ? 0 : random.exponential(mean: thinkTime)
+            await world.sleep(1_000_000 + pause)
+            let cursor = token?.withUnsafeBytes { ScanCursor(text: $0) }
+            guard let page = await page(at: cursor, from: random.pick(world.nodes)) else {
+                continue
+            }
+            world.counters.operations += 1
+            world.scanChecker?.received(page, after: cursor, by: number, in: world)
+            guard let next = page.cursor else { return }
+            token = Array(next.text.utf8)
+        }
+    }
+
+    /// Nil if the node does not answer, or answers with an error.
+    private func page(at cursor: ScanCursor?, from node: SimNode) async -> KeyPage<[UInt8]>? {
+        guard let process = node.process, let service = service(of: node) else { return nil }
+        let budget = KeyScan.Budget(visits: .max, keys: 1 + random.below(6))
+        return try? await service.scanKeys(Self.filter, from: cursor, budget: budget) {
+            id, cursor, budget throws(ClusterError) in
+            await world.sleep(100_000 + random.exponential(mean: 200_000))
+            guard node.process === process else { throw .notReady("the process has ended") }
+            guard let owner = world.nodes.first(where: { $0.identity?.node == id }),
+                !world.network.isBlocked(node.index, owner.index)
+            else { return nil }
+            return try self.service(of: owner)?.scanHere(Self.filter, from: cursor, budget: budget)
+            {
+                Array($0.name)
+            }
+        }
+    }
+
+    private func service(of node: SimNode) -> ClusterService? {
+        node.process?.isOpen == true && !node.isPaused ? world.api(of: node)?.service : nil
+    }
+}
+
+extension World {
+    func startScanClients() {
+        guard plan.scanClients > 0 else { return }
+        for node in nodes { write(ScanClient.keys, at: node) }
+        for number in 0..<plan.scanClients {
+            let client = ScanClient(number: number, in: self)
+            spawn { await client.run() }
+        }
+    }
+}
+
+extension Plan {
+    /// Scans meet open slots, migrations, handovers and restarts. Other clients are few and slow.
+    static func scanning(_ random: inout SplitMix64) -> Plan {
+        var plan = openingSlots(&random)
+        (plan.scanClients, plan.openSlotClients, plan.thinkTime) = (3, 1, 100_000_000)
+        plan.addSlotMoves(count: 6, &random)
+        plan.addFaults([.crash], count: 2, &random)
+        plan.addHandovers(&random)
+        return plan
+    }
+}
