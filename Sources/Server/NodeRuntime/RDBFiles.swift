@@ -107,24 +107,25 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
     /// - Returns: The size of the file.
     @discardableResult
     private func write(_ name: String) throws(KeyFilesError) -> Int {
+        let loadCount = keyspace.loadCount
         if let obstacle { throw obstacle }
         do throws(KeyFilesError) {
             try onDisk { () throws(DiskError) in try disk.create(name) }
             var file = RDBFile(
                 now: NodeClock.wallMilliseconds() / 1_000,
                 libraries: functions().libraries.map(\.code))
-            var size = 0
             for slot in (0..<HashSlot.count).lazy.compactMap({ HashSlot($0) }) {
-                let isWhole = try keyspace.copyKeys(of: slot, to: &file) {
-                    file throws(KeyFilesError) in
+                try keyspace.copyKeys(of: slot, to: &file) { file throws(KeyFilesError) in
                     guard file.pendingByteCount >= 1 << 20 else { return }
-                    size += try append(file.take(), to: name, at: size)
+                    try write(at: file.offset, of: name, file.take())
                 }
-                guard isWhole else { throw .failed("slot \(slot) was emptied meanwhile") }
             }
-            size += try append(file.finish(), to: name, at: size)
-            // Meanwhile the node may have begun to copy the keys of a primary.
-            guard keyspace.isWhole else { throw .loading }
+            try write(at: file.offset, of: name, file.finish())
+            // A slot that was taken back may have left bytes behind the end.
+            let size = file.offset
+            try onDisk { () throws(DiskError) in try disk.truncate(name, to: size) }
+            // Meanwhile the node may have given up its keys to copy those of a primary.
+            guard keyspace.loadCount == loadCount else { throw .loading }
             return size
         } catch {
             try? disk.remove(name)
@@ -132,12 +133,9 @@ final class RDBFiles<Partitions: PartitionAccess & Sendable, Storage: Disk & Sen
         }
     }
 
-    private func append(
-        _ bytes: [UInt8], to name: String, at offset: Int
-    ) throws(KeyFilesError) -> Int {
+    private func write(at offset: Int, of name: String, _ bytes: [UInt8]) throws(KeyFilesError) {
         guard hasRoom(for: bytes.count) else { throw .noRoom }
         try onDisk { () throws(DiskError) in try disk.write(bytes, to: name, at: offset) }
-        return bytes.count
     }
 
     @discardableResult

@@ -181,7 +181,7 @@ final class LargeKeyWorld {
             return Array("+CONTINUE\r\n".utf8)
         case "PSYNC":
             var file = RDBFile(now: 1)
-            _ = source.copyKeys(of: Self.slot, to: &file) { _ in }
+            source.copyKeys(of: Self.slot, to: &file) { _ in }
             let bytes = file.finish()
             peer.sent = log.count
             return Array("+FULLRESYNC h \(log.count)\r\n$\(bytes.count)\r\n".utf8) + bytes

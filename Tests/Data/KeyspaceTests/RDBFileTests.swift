@@ -8,10 +8,9 @@ import Testing
         var file = RDBFile(now: store.now / 1_000)
         var bytes: [UInt8] = []
         for number in 0..<HashSlot.count {
-            let isWhole = store.keyspace.copyKeys(of: HashSlot(number)!, to: &file) { file in
+            store.keyspace.copyKeys(of: HashSlot(number)!, to: &file) { file in
                 if file.pendingByteCount > 1_000 { bytes += file.take() }
             }
-            if !isWhole { Issue.record("slot \(number) is lost") }
         }
         return bytes + file.finish()
     }
@@ -48,18 +47,35 @@ import Testing
         let item = String(repeating: "x", count: 1_000)
         for _ in 0..<200 { _ = store.send("RPUSH", "{t}from", item) }
         var (file, pieceCount) = (RDBFile(now: 1), 0)
-        let isWhole = store.keyspace.copyKeys(of: keySlot("t"), to: &file) { _ in
+        store.keyspace.copyKeys(of: keySlot("t"), to: &file) { _ in
             pieceCount += 1
             _ = store.send("LMOVE", "{t}from", "{t}to", "RIGHT", "LEFT")
         }
-        #expect(isWhole && pieceCount > 3)
+        #expect(pieceCount > 3)
         let server = try RedisServer(isCluster: false, snapshot: file.finish())
         let lengths = ["{t}from", "{t}to"].map { [Array("LLEN".utf8), Array($0.utf8)] }
         #expect(try server.replies(to: lengths) == Array(":200\r\n:0\r\n".utf8))
-        let survivesFlush = store.keyspace.copyKeys(of: keySlot("t"), to: &file) { _ in
-            _ = store.send("FLUSHALL")
+    }
+
+    @Test(arguments: [false, true])
+    func `a slot that is emptied meanwhile is saved as empty`(isWrittenInPart: Bool) {
+        let store = StoreHarness()
+        _ = store.send("SET", "before", "1")
+        for _ in 0..<200 { _ = store.send("RPUSH", "list", String(repeating: "x", count: 1_000)) }
+        var (file, bytes, pieceCount) = (RDBFile(now: 1), [UInt8](), 0)
+        store.keyspace.copyKeys(of: keySlot("before"), to: &file) { _ in }
+        var expected = file
+        store.keyspace.copyKeys(of: keySlot("list"), to: &file) { file in
+            if isWrittenInPart { bytes += file.take() }
+            pieceCount += 1
+            if pieceCount == 3 { _ = store.send("FLUSHALL") }
         }
-        #expect(!survivesFlush)
+        #expect(pieceCount == 3)
+        _ = store.send("SET", "after", "2")
+        store.keyspace.copyKeys(of: keySlot("after"), to: &file) { _ in }
+        store.keyspace.copyKeys(of: keySlot("after"), to: &expected) { _ in }
+        bytes.removeLast(bytes.count - file.offset)
+        #expect(bytes + file.finish() == expected.finish())
     }
 
     @Test func `a store without keys gives a file that redis-server loads`() throws {

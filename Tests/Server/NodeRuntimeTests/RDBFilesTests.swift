@@ -2,6 +2,8 @@ import ClusterService
 import EmberCluster
 import Keyspace
 import RESPAdapter
+import RESPCodec
+import Synchronization
 import Testing
 
 @testable import NodeRuntime
@@ -38,6 +40,35 @@ import Testing
         await #expect(throws: KeyFilesError.loading) { _ = try await files.copy() }
         keyspace.take(.replica)
         try await files.save()
+    }
+
+    /// The file gets its first piece within this value.
+    private func setLargeValue() {
+        let words = [Array("SET".utf8), Array("k".utf8), [UInt8](repeating: 1, count: 3 << 20)]
+        withCommandFrame(words) { frame in
+            var reply = ReplyWriter()
+            let id = CommandTable.standard.resolve(frame, into: &reply)!
+            keyspace.execute(KeyspaceCall(id, frame, slot: keySlot("k"), now: 0), into: &reply)
+        }
+    }
+
+    @Test func `a flush during a save leaves no part of a value in the file`() async throws {
+        let emptyByteCount = try await files.copy().byteCount
+        setLargeValue()
+        disk.beforeWrite.withLock { [keyspace] in $0 = { keyspace.removeAll() } }
+        try await files.save()
+        #expect(try folder.bytes(of: "node/dump.rdb").count == emptyByteCount)
+    }
+
+    @Test func `a save fails if a whole copy replaces the keys meanwhile`() async throws {
+        setLargeValue()
+        disk.beforeWrite.withLock { [keyspace] in
+            $0 = {
+                keyspace.beginLoading()
+                keyspace.take(.replica)
+            }
+        }
+        await #expect(throws: KeyFilesError.loading) { try await files.save() }
     }
 
     @Test func `a start removes the copies of a former process, and no other file`() async throws {

@@ -14,9 +14,12 @@ package import EmberCluster
 
 /// Composes an RDB file, piece by piece.
 package struct RDBFile: Sendable {
-    private var checksum = CRC64()
+    /// The place in the file of the next piece. It goes back when a slot is taken back.
+    package private(set) var offset = 0
     /// The bytes that were composed since the last ``take()``.
-    fileprivate var bytes: [UInt8]
+    private var bytes: [UInt8] = []
+    /// Of the whole file so far.
+    private var checksum = CRC64()
 
     /// Begins the file.
     ///
@@ -24,7 +27,7 @@ package struct RDBFile: Sendable {
     ///   - now: Unix seconds.
     ///   - libraries: The sources of the function libraries.
     package init(now: Int64, libraries: [[UInt8]] = []) {
-        bytes = Self.header(now: now) + FunctionPayload.records(of: libraries)
+        append(Self.header(now: now) + FunctionPayload.records(of: libraries))
     }
 
     /// Size of the piece that ``take()`` would return now.
@@ -32,15 +35,28 @@ package struct RDBFile: Sendable {
 
     /// Returns the next piece of the file.
     package mutating func take() -> [UInt8] {
-        defer { bytes = [] }
-        checksum.update(with: bytes)
-        return bytes
+        offset += bytes.count
+        return exchange(&bytes, with: [])
     }
 
     /// Returns the last piece of the file.
     package mutating func finish() -> [UInt8] {
-        let piece = take()
-        return piece + Self.trailer(completing: &checksum)
+        bytes += Self.trailer(completing: &checksum)
+        return take()
+    }
+
+    fileprivate mutating func append(_ piece: [UInt8]) {
+        bytes += piece
+        checksum.update(with: piece)
+    }
+
+    fileprivate var end: (offset: Int, checksum: CRC64) { (offset + bytes.count, checksum) }
+
+    /// Takes back everything behind an earlier ``end``.
+    fileprivate mutating func rewind(to end: (offset: Int, checksum: CRC64)) {
+        offset = min(offset, end.offset)
+        bytes.removeLast(bytes.count - (end.offset - offset))
+        checksum = end.checksum
     }
 }
 
@@ -101,23 +117,25 @@ extension RDBFile {
 
 extension EmbeddedKeyspace {
     /// Adds the keys of the slot as they are now, if it is served here. Clients go on meanwhile.
+    /// If the slot is emptied before its end, its pieces are taken back: the file has it as empty.
     ///
     /// - Parameter flush: Is called after each piece, under no lock, and may take from the file.
-    /// - Returns: False if the slot has lost its keys meanwhile. The file is of no use then.
     package func copyKeys<Failure>(
         of slot: HashSlot, to file: inout RDBFile,
         flush: (inout RDBFile) throws(Failure) -> Void
-    ) throws(Failure) -> Bool {
+    ) throws(Failure) {
         let snapshot = withPartition(of: slot) { partition -> SlotSnapshot? in
             guard partition.keeping.isServed(layout.place(of: slot)),
                 partition.keyCount(in: slot) > 0
             else { return nil }
             return partition.snapshot(of: slot, as: .rdb, byteLimit: RDBSlotReader.usualByteLimit)
         }
-        guard let snapshot else { return true }
-        return try drain(snapshot) { piece throws(Failure) in
-            file.bytes += piece
+        guard let snapshot else { return }
+        let start = file.end
+        let isWhole = try drain(snapshot) { piece throws(Failure) in
+            file.append(piece)
             try flush(&file)
         }
+        if !isWhole { file.rewind(to: start) }
     }
 }

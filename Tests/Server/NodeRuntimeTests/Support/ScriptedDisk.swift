@@ -16,6 +16,7 @@ final class ScriptedDisk: Disk, Sendable {
     let isReadable = Atomic<Bool>(true)
     /// How often somebody has asked for the free space.
     let checkCount = Atomic<Int>(0)
+    let beforeWrite = Mutex<(@Sendable () -> Void)?>(nil)
 
     init(_ disk: FileDisk) { self.disk = disk }
 
@@ -49,6 +50,7 @@ final class ScriptedDisk: Disk, Sendable {
     }
     func create(_ name: String) throws(DiskError) { try disk.create(name) }
     func write(_ bytes: [UInt8], to name: String, at offset: Int) throws(DiskError) {
+        beforeWrite.withLock { $0 }?()
         try disk.write(bytes, to: name, at: offset)
     }
     func truncate(_ name: String, to byteCount: Int) throws(DiskError) {
