@@ -23,7 +23,8 @@ extension KeyLogError: CustomStringConvertible {
         case .unknownFormat: "\(fault); start the version that wrote it"
         case .contradictory:
             "\(fault). Move the folder 'keys' away. The node then starts without keys, and gets "
-                + "them from another member of its shard; without one, restore a backup."
+                + "them from another member of its shard; without one, restore a backup, or "
+                + "start it once with --repair-keys to skip the writes that fail."
         }
     }
 

@@ -2,7 +2,7 @@
 // a copy that did not reach its end.
 
 import EmberCluster
-import Keyspace
+package import Keyspace
 
 /// What the records of a journal say, as far as they are read.
 struct Recovery {
@@ -37,7 +37,7 @@ extension ReplicatedStore {
             backlog.journal = nil
             backlog.restart(at: 0)
         }
-        (fallback, isCopying, cluster) = (nil, false, nil)
+        (fallback, isCopying, incompleteSlot, cluster) = (nil, false, nil, nil)
     }
 
     /// Executes a record of the journal that is on the disk. The store was empty before the first
@@ -47,17 +47,20 @@ extension ReplicatedStore {
     ///   bytes. It may do so later, but keeps the order of effects on one partition.
     package func recover(
         _ kind: StoreJournal.Kind, _ body: UnsafeRawBufferPointer,
-        by others: ((UnsafeRawBufferPointer) throws(LinkEnd) -> Int)? = nil
+        by others: ((UnsafeRawBufferPointer, ExpectedFailures) throws(LinkEnd) -> Int)? = nil
     ) throws(LinkEnd) {
         switch kind {
         case .effects, .copy:
-            if kind == .copy {
-                EffectHead.forEachUnit(in: body) { head, _ in
-                    if let slot = head.slot { recovery?.copiedSlot = slot.index }
-                }
-                if recovery?.skipsCopies == true { return }
+            if kind == .copy, let slot = EffectHead.lastSlot(in: body) {
+                recovery?.copiedSlot = slot.index
+                if incompleteSlot != nil { incompleteSlot = slot.index }
             }
-            let count = if let others { try others(body) } else { try execute(body) }
+            if kind == .copy, recovery?.skipsCopies == true { return }
+            let failures = kind == .copy ? .ofAppend : failuresOfStream
+            let count =
+                if let others { try others(body, failures) } else {
+                    try execute(body, ignoring: failures)
+                }
             guard count == body.count else { throw .malformed("a unit that is cut") }
             if kind == .effects { _ = log.withBacklog { $0.append(body) } }
         case .place, .restart, .base, .whole:
@@ -66,6 +69,8 @@ extension ReplicatedStore {
                 recovery?.skipsCopies = true
                 recovery?.copiedSlot = 0
             }
+            if recovery?.place == nil, kind == .base || kind == .restart { incompleteSlot = 0 }
+            if kind == .whole { incompleteSlot = nil }
             recovery?.place = place
             (histories, cluster) = (place.histories, place.cluster)
             if place.offset != offset { log.withBacklog { $0.restart(at: place.offset) } }
@@ -83,7 +88,7 @@ extension ReplicatedStore {
         acceptsLoss: Bool = false
     ) {
         guard let found = recovery.take() else { preconditionFailure("no recovery has begun") }
-        self.writer = writer
+        (self.writer, incompleteSlot) = (writer, nil)
         judge(found.place, lacking: loss)
         let isAccepted = isDamaged && acceptsLoss
         if isAccepted { isDamaged = false }

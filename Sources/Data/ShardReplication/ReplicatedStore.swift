@@ -47,6 +47,9 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     var fallback: Fallback?
     /// Whether the memory has a part of another store's keys.
     var isCopying = false
+    /// The slot that a copy or a base has reached, while one fills the store. The slots before it
+    /// are whole.
+    var incompleteSlot: Int?
     /// Copies of another store that have begun.
     package private(set) var copyCount = 0
     /// Whether an effect of the primary could not be executed, so that only a copy helps.
@@ -215,7 +218,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Empties the store. Clients read nothing until ``endCopy(_:)``.
     func beginCopy(at offset: UInt64) {
         forget()
-        isCopying = true
+        (isCopying, incompleteSlot) = (true, 0)
         copyCount += 1
         log.withBacklog { $0.restart(at: offset) }
         note(.restart)
@@ -231,7 +234,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// The former files are given up with this record.
     private func noteEndOfCopy() {
         note(.whole, settingAside: fallback?.setAsideNumber)
-        (fallback, isCopying) = (nil, false)
+        (fallback, isCopying, incompleteSlot) = (nil, false, nil)
     }
 
     /// Executes the whole units of a part of the stream.
@@ -243,7 +246,7 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
             refusedByteCount = effects.count
             throw .outgrown
         }
-        let count = try execute(effects)
+        let count = try execute(effects, ignoring: failuresOfStream)
         guard count > 0 else { return 0 }
         _ = log.withBacklog { $0.append(UnsafeRawBufferPointer(rebasing: effects[..<count])) }
         return count
@@ -254,9 +257,10 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// - Returns: Their number of bytes.
     func apply(copy: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
         try checkRoom()
-        let count = try execute(copy)
+        let count = try execute(copy, ignoring: .ofAppend)
         guard count > 0 else { return 0 }
         let units = UnsafeRawBufferPointer(rebasing: copy[..<count])
+        incompleteSlot = EffectHead.lastSlot(in: units)?.index ?? incompleteSlot
         log.withBacklog { $0.journal?.append(.copy, units) }
         return count
     }
@@ -294,9 +298,13 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
         }
     }
 
-    func execute(_ units: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
+    var failuresOfStream: ExpectedFailures { incompleteSlot.map { .fromSlot($0) } ?? .never }
+
+    func execute(
+        _ units: UnsafeRawBufferPointer, ignoring failures: ExpectedFailures = .never
+    ) throws(LinkEnd) -> Int {
         do throws(EffectError) {
-            return try reader.apply(units, to: keyspace)
+            return try reader.apply(units, to: keyspace, ignoring: failures)
         } catch {
             // Some units may be executed, and nobody knows which.
             forget()

@@ -81,7 +81,11 @@ private final class RunningCopy {
     private func followStream() throws {
         let stream = Array(source.tape.bytes[applied...])
         applied += stream.count
-        guard kind == .migration else { return _ = try reader.apply(stream, to: receiver.store) }
+        guard kind == .migration else {
+            let first = RandomWriter.slots.dropFirst(copiedCount).map(\.index).min()
+            let failures = first.map(ExpectedFailures.fromSlot) ?? .never
+            return _ = try reader.apply(stream, to: receiver.store, ignoring: failures)
+        }
         var copied = SlotSet()
         for slot in RandomWriter.slots.prefix(copiedCount) { copied.insert(slot) }
         var units: [[UInt8]?] = []

@@ -333,9 +333,12 @@ extension EffectTests {
 }
 
 extension EffectReader {
-    mutating func apply(_ bytes: [UInt8], to store: borrowing StoreHarness) throws -> Int {
+    mutating func apply(
+        _ bytes: [UInt8], to store: borrowing StoreHarness,
+        ignoring failures: ExpectedFailures = .never
+    ) throws -> Int {
         let keyspace = store.keyspace
-        return try bytes.withUnsafeBytes { try apply($0, to: keyspace) }
+        return try bytes.withUnsafeBytes { try apply($0, to: keyspace, ignoring: failures) }
     }
 }
 

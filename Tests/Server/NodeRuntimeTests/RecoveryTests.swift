@@ -55,6 +55,13 @@ import Testing
             }
         }
 
+        /// Journals a unit that the store has not executed.
+        func forge(_ effect: String, in slot: HashSlot) {
+            let head = EffectHead(.commands, slot: slot, bodyByteCount: effect.utf8.count)
+            let unit = withUnsafeBytes(of: head.word) { Array($0) } + Array(effect.utf8)
+            unit.withUnsafeBytes { unit in _ = store.log.withBacklog { $0.append(unit) } }
+        }
+
         /// Many small values whose order matters.
         mutating func fill(_ count: Int, using generator: inout SplitMix64) throws {
             for number in 0..<count {
@@ -79,14 +86,18 @@ import Testing
         return settings
     }
 
-    private func recover(from disk: FileDisk) throws(KeyLogError) -> Store {
+    private func recover(
+        from disk: FileDisk, acceptsLoss: Bool = false
+    ) throws(KeyLogError) -> Store {
         let store = Self.store()
-        _ = try store.recover(from: disk, Self.settings) { false }
+        store.keyspace.takeRecovered(in: nil)
+        _ = try store.recover(from: disk, Self.settings, acceptsLoss: acceptsLoss) { false }
         return store
     }
 
     private func recoverAlone(from disk: FileDisk) throws(KeyLogError) -> Store {
         let store = Self.store()
+        store.keyspace.takeRecovered(in: nil)
         _ = try KeyLog.recover(on: disk, settings: Self.settings) { kind, body throws(LinkEnd) in
             try store.recover(kind, body)
         }
@@ -146,11 +157,7 @@ import Testing
         var generator = SplitMix64(seed: 2)
         writer.send(in: keySlot("text"), ["SET", "text", "a"])
         try writer.fill(4_000, using: &generator)
-        let head = EffectHead(.commands, slot: keySlot("text"), bodyByteCount: effect.utf8.count)
-        let unit = withUnsafeBytes(of: head.word) { Array($0) } + Array(effect.utf8)
-        unit.withUnsafeBytes { unit in
-            _ = writer.store.log.withBacklog { $0.append(unit) }
-        }
+        writer.forge(effect, in: keySlot("text"))
         try writer.fill(4_000, using: &generator)
 
         let alone = #expect(throws: KeyLogError.self) { _ = try recoverAlone(from: disk) }
@@ -165,6 +172,31 @@ import Testing
             return
         }
         #expect(place >= offset)
+    }
+
+    /// The slots of the keys `b`, `c` and `a` are in this order. The effect comes when the base has
+    /// copied `b` and `c`, or after its end.
+    @Test(arguments: [("a", false, false), ("b", false, true), ("a", true, true)])
+    func `an effect may fail only on a slot that the base has not reached`(
+        key: String, isAfterBase: Bool, isFault: Bool
+    ) throws {
+        let folder = try TemporaryDirectory()
+        let disk = try FileDisk("keys", in: folder)
+        var writer = try Writer(to: disk)
+        for key in ["a", "b", "c"] { writer.send(in: keySlot(key), ["RPUSH", key, "1"]) }
+        let failing = "*4\r\n$4\r\nLSET\r\n$1\r\n\(key)\r\n$1\r\n9\r\n$1\r\nx\r\n"
+        #expect(writer.store.beginBase())
+        for _ in 0..<10_000 { _ = writer.store.copyNext(byteLimit: 1_000) }
+        if !isAfterBase { writer.forge(failing, in: keySlot(key)) }
+        for _ in 0..<10_000 { _ = writer.store.copyNext(byteLimit: 1_000) }
+        if isAfterBase { writer.forge(failing, in: keySlot(key)) }
+        try writer.commit()
+
+        if isFault {
+            let error = #expect(throws: KeyLogError.self) { _ = try recover(from: disk) }
+            #expect(error?.description.contains("index out of range") == true)
+        }
+        #expect(try recover(from: disk, acceptsLoss: isFault).keyspace.storedKeyCount() == 3)
     }
 
     @Test func `a recovery that nobody needs ends`() throws {

@@ -11,6 +11,24 @@ package enum EffectError: Error, Hashable, Sendable {
     case refused(String)
 }
 
+/// The effects that may fail without a sign that the stores differ (see SlotCopy.swift).
+package enum ExpectedFailures: Hashable, Sendable {
+    case never
+    /// A copy has not brought the keys of this slot and of the later ones yet.
+    case fromSlot(Int)
+    /// The units are of a copy. Below feature level 5 it repeats effects, so an `APPEND` can make a
+    /// string too long.
+    case ofAppend
+
+    fileprivate func include(_ command: CommandID, in slot: HashSlot) -> Bool {
+        switch self {
+        case .never: false
+        case .fromSlot(let first): slot.index >= first
+        case .ofAppend: CommandTable.standard[command].fullName == "append"
+        }
+    }
+}
+
 /// Executes effects of another store: on a replica, from a file, at the target of a migration.
 ///
 /// Owner: who reads the stream.
@@ -26,6 +44,8 @@ package struct EffectReader: ~Copyable {
     private var parser = RequestParser(limits: Self.limits)
     private var prefetch = KeyPrefetch()
     private var reply = ReplyWriter(capacity: 256)
+    /// Of the present call.
+    private var expected = ExpectedFailures.never
 
     package init() {}
 
@@ -37,8 +57,9 @@ package struct EffectReader: ~Copyable {
     /// - Returns: The number of bytes of these units. The rest is the beginning of the next one.
     package mutating func apply<Partitions>(
         _ stream: UnsafeRawBufferPointer, arrivingIn arriving: SlotSet? = nil,
-        to keyspace: EmbeddedKeyspace<Partitions>
+        to keyspace: EmbeddedKeyspace<Partitions>, ignoring expected: ExpectedFailures = .never
     ) throws(EffectError) -> Int {
+        self.expected = expected
         var position = 0
         var fetched = 0
         while position + EffectHead.byteCount <= stream.count {
@@ -91,6 +112,7 @@ package struct EffectReader: ~Copyable {
             } else {
                 refusal = execute(body, isOfCopy: false, in: held)
             }
+            if isArriving, refusal != nil { held.discardOriginal() }
         }
         if let refusal { throw .refused(refusal) }
     }
@@ -113,13 +135,15 @@ package struct EffectReader: ~Copyable {
             partition.apply(command, frame, in: slot, into: &reply)
             partition.effects?.endUnit(slot: slot)
         }
-        if let refusal { throw .refused(refusal) }
+        if let refusal = refusal(of: command, in: slot) { throw .refused(refusal) }
         return true
     }
 
-    /// The store's error reply to the last command; nil if it was executed.
-    private var refusal: String? {
-        guard reply.bytes.first == UInt8(ascii: "-") else { return nil }
+    /// The store's error reply to the last command; nil if it was executed, or may fail.
+    private func refusal(of command: CommandID, in slot: HashSlot) -> String? {
+        guard reply.bytes.first == UInt8(ascii: "-"), !expected.include(command, in: slot) else {
+            return nil
+        }
         return String(decoding: reply.bytes.dropFirst().dropLast(2), as: UTF8.self)
     }
 
@@ -148,10 +172,10 @@ package struct EffectReader: ~Copyable {
             position += count
             if case .slot(let slot) = CommandTable.standard.routing(of: frame, for: command) {
                 unit.apply(command, frame, in: slot, isOfCopy: isOfCopy, into: &reply)
+                if let refusal = refusal(of: command, in: slot) { return refusal }
             } else {
                 unit.removeAll()
             }
-            if let refusal { return refusal }
         }
         return nil
     }

@@ -77,6 +77,13 @@ package struct EffectHead: Hashable, Sendable {
         }
     }
 
+    /// The slot of the last whole unit that has one.
+    package static func lastSlot(in units: UnsafeRawBufferPointer) -> HashSlot? {
+        var last: HashSlot?
+        forEachUnit(in: units) { head, _ in last = head.slot ?? last }
+        return last
+    }
+
     var word: UInt64 {
         let number = slot.map { UInt64($0.rawValue) } ?? Self.severalSlots
         return (UInt64(bodyByteCount) | number &<< 40 | UInt64(kind.rawValue) &<< 56).littleEndian

@@ -60,12 +60,13 @@ extension KeyspaceUnit {
         }
     }
 
-    /// Whether the slot takes keys from another shard. If not, the unit from there does nothing.
+    /// Whether the slot takes keys from another shard.
     func admitsArrival(in slot: HashSlot) -> Bool {
-        let isArriving = keyspace.withPartition(of: slot) { $0.isArriving(slot) }
-        if !isArriving { output?.discardOriginal() }
-        return isArriving
+        keyspace.withPartition(of: slot) { $0.isArriving(slot) }
     }
+
+    /// The unit is refused. Replicas and the disk do not get it, because it would fail there too.
+    func discardOriginal() { output?.discardOriginal() }
 
     func removeAll() { keyspace.removeAll() }
 

@@ -6,7 +6,7 @@
 // A migration leaves the other effects out. Replicas and the key log get the whole stream:
 //
 // - An effect on a slot whose copy has not begun may do anything, or fail. The first part of the
-//   copy empties the slot.
+//   copy empties the slot. On a slot that is whole, an effect that fails is an error.
 // - After a unit of the kind `copyPart`, the receiver skips effects on the slot until `copyEnd`.
 //
 // Below feature level 5 these two kinds are not sent, so the receiver executes each effect twice.

@@ -208,9 +208,7 @@ extension StorePartition {
         dispatch(KeyspaceCall(command, arguments, slot: slot, now: .min), into: &reply)
         events?.isMuted = false
         events?.handOver()
-        // Effects may fail on a slot whose copy has not come yet.
-        if !role.isReadable, !isOfCopy { reply.removeAll() }
-        guard !snapshots.isEmpty else { return }
+        guard !snapshots.isEmpty, reply.bytes.first != UInt8(ascii: "-") else { return }
         scratch.removeAll()
         scratch.command(arguments)
         record((scratch.bytes, UnsafeRawBufferPointer(start: nil, count: 0)), in: slot)

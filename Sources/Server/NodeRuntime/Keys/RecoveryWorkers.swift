@@ -13,6 +13,7 @@ extension ReplicatedStore where Partitions: Sendable {
     /// - Parameters:
     ///   - writer: Describes this process in the files, for the next recovery.
     ///   - acceptsLoss: Whether the operator wants what is left of damaged files to be served.
+    ///     Effects that fail are skipped then.
     ///   - isEnded: Whether nobody needs the keys any more.
     /// - Throws: ``KeyLogError``. If an effect cannot be executed, it names the file, and an offset
     ///   that may be some records behind the effect.
@@ -25,7 +26,9 @@ extension ReplicatedStore where Partitions: Sendable {
         let recovered = try KeyLog.recover(on: disk, settings: settings, acceptsLoss: acceptsLoss) {
             kind, body throws(LinkEnd) in
             if isEnded() { throw .roleChanged }
-            try recover(kind, body, by: workers.execute)
+            try recover(kind, body) { units, failures throws(LinkEnd) in
+                try workers.execute(units, ignoring: acceptsLoss ? .fromSlot(0) : failures)
+            }
         } endFile: { () throws(LinkEnd) in
             try workers.finish()
         }
@@ -55,18 +58,21 @@ private final class RecoveryWorkers<Partitions: PartitionAccess & Sendable> {
     /// Has the whole units executed, now or later. An error may be that of an earlier call.
     ///
     /// - Returns: The number of bytes of these units.
-    func execute(_ units: UnsafeRawBufferPointer) throws(LinkEnd) -> Int {
+    func execute(
+        _ units: UnsafeRawBufferPointer, ignoring failures: ExpectedFailures
+    ) throws(LinkEnd) -> Int {
         var position = 0
         while let head = EffectHead(UnsafeRawBufferPointer(rebasing: units[position...])) {
             let end = position + head.unitByteCount
             guard end <= units.count else { break }
             let unit = UnsafeRawBufferPointer(rebasing: units[position..<end])
             if let slot = head.slot, unit.count <= RecoveryWorker.batchByteLimit {
-                try workers[keyspace.layout.partition(of: slot) % workers.count].add(unit)
+                let worker = workers[keyspace.layout.partition(of: slot) % workers.count]
+                try worker.add(unit, ignoring: failures)
             } else {
                 // It concerns several workers, or is too large for a batch.
                 try finish()
-                try reader.execute(unit, in: keyspace)
+                try reader.execute(unit, in: keyspace, ignoring: failures)
             }
             position = end
         }
@@ -83,6 +89,36 @@ private final class RecoveryWorkers<Partitions: PartitionAccess & Sendable> {
     func end() { for worker in workers { worker.end() } }
 }
 
+/// Units in their order, in runs that expect the same failures.
+private struct UnitBatch {
+    private(set) var bytes: [UInt8] = []
+    private var runs: [(start: Int, failures: ExpectedFailures)] = []
+
+    init() { bytes.reserveCapacity(RecoveryWorker.batchByteLimit) }
+
+    mutating func add(_ unit: UnsafeRawBufferPointer, ignoring failures: ExpectedFailures) {
+        if runs.last?.failures != failures { runs.append((bytes.count, failures)) }
+        bytes += unit
+    }
+
+    func execute(
+        by reader: inout EffectReader, in keyspace: EmbeddedKeyspace<some PartitionAccess>
+    ) throws(LinkEnd) {
+        try bytes.withUnsafeBufferPointer { all throws(LinkEnd) in
+            for (index, run) in runs.enumerated() {
+                let end = index + 1 < runs.count ? runs[index + 1].start : all.count
+                let units = UnsafeRawBufferPointer(all)[run.start..<end]
+                try reader.execute(.init(rebasing: units), in: keyspace, ignoring: run.failures)
+            }
+        }
+    }
+
+    mutating func removeAll() {
+        bytes.removeAll(keepingCapacity: true)
+        runs.removeAll(keepingCapacity: true)
+    }
+}
+
 /// A thread that executes one batch of units while the next one is gathered.
 ///
 /// `@unchecked`: `isBusy` guards what the thread uses. The rest belongs to the thread that gathers.
@@ -93,26 +129,24 @@ private final class RecoveryWorker: @unchecked Sendable {
     /// Whether it is the thread's turn.
     private let isBusy = ConditionLock(value: false)
     /// The units that the thread executes. An empty batch ends the thread.
-    private var batch: [UInt8] = []
+    private var batch = UnitBatch()
     private var failure: LinkEnd?
 
-    private var next: [UInt8] = []
+    private var next = UnitBatch()
     private var thread: pthread_t?
 
     init(_ keyspace: EmbeddedKeyspace<some PartitionAccess & Sendable>) {
-        batch.reserveCapacity(Self.batchByteLimit)
-        next.reserveCapacity(Self.batchByteLimit)
         thread = startThread { self.run(keyspace) }
     }
 
-    func add(_ unit: UnsafeRawBufferPointer) throws(LinkEnd) {
-        if next.count + unit.count > Self.batchByteLimit { try handOver() }
-        next += unit
+    func add(_ unit: UnsafeRawBufferPointer, ignoring failures: ExpectedFailures) throws(LinkEnd) {
+        if next.bytes.count + unit.count > Self.batchByteLimit { try handOver() }
+        next.add(unit, ignoring: failures)
     }
 
     /// Waits for the end of the last batch, and has the next one executed.
     func handOver() throws(LinkEnd) {
-        guard !next.isEmpty else { return }
+        guard !next.bytes.isEmpty else { return }
         try wait()
         isBusy.lock()
         swap(&batch, &next)
@@ -137,15 +171,13 @@ private final class RecoveryWorker: @unchecked Sendable {
         var isEnded = false
         while !isEnded {
             isBusy.lock(whenValue: true)
-            isEnded = batch.isEmpty
+            isEnded = batch.bytes.isEmpty
             do throws(LinkEnd) {
-                try batch.withUnsafeBufferPointer { units throws(LinkEnd) in
-                    try reader.execute(UnsafeRawBufferPointer(units), in: keyspace)
-                }
+                try batch.execute(by: &reader, in: keyspace)
             } catch {
                 failure = error
             }
-            batch.removeAll(keepingCapacity: true)
+            batch.removeAll()
             isBusy.unlock(withValue: false)
         }
     }
@@ -153,10 +185,11 @@ private final class RecoveryWorker: @unchecked Sendable {
 
 extension EffectReader {
     fileprivate mutating func execute(
-        _ units: UnsafeRawBufferPointer, in keyspace: EmbeddedKeyspace<some PartitionAccess>
+        _ units: UnsafeRawBufferPointer, in keyspace: EmbeddedKeyspace<some PartitionAccess>,
+        ignoring failures: ExpectedFailures
     ) throws(LinkEnd) {
         do throws(EffectError) {
-            _ = try apply(units, to: keyspace)
+            _ = try apply(units, to: keyspace, ignoring: failures)
         } catch {
             throw .storesDiffer("\(error)")
         }

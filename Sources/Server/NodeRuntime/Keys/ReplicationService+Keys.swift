@@ -88,6 +88,8 @@ extension ReplicationService {
             log: log)
         self.keyDisk.withLock { $0 = keyDisk }
         keyDisk.start()
+        // The files may hold effects that were skipped. The next start would stop at them again.
+        if acceptsLoss { keyDisk.requestBase() }
         return keyDisk
     }
 
