@@ -15,6 +15,9 @@ public struct ReplyWriter: ~Copyable {
     /// Given back by ``removeAll()`` when a large reply made the block larger than this.
     private static let retainedCapacity = 256 << 10
 
+    /// A reply up to this size needs none of the memory that all clients share.
+    private static let smallByteCount = 64 << 10
+
     /// Decides the form of nulls, maps, sets, doubles and verbatim strings.
     package var version: RESPVersion
     private var base: UnsafeMutableRawPointer
@@ -27,6 +30,10 @@ public struct ReplyWriter: ~Copyable {
     /// Whether a string was left out. The bytes are no valid reply then, until
     /// ``replaceOverflow(since:isOfWrite:)``.
     package private(set) var hasOverflowed = false
+    /// The bytes that can wait for the client now. Its connection is closed if there are more.
+    package var spareByteCount: (@Sendable () -> Int)?
+    /// Whether the command has left its keys unchanged because of the overflow.
+    private var isRefused = false
 
     package init(version: RESPVersion = .two, capacity: Int = 4_096) {
         precondition(capacity > 0, "capacity \(capacity)")
@@ -60,7 +67,14 @@ public struct ReplyWriter: ~Copyable {
     @inline(never)
     package mutating func replaceOverflow(since mark: Int, isOfWrite: Bool) {
         truncate(to: mark)
-        hasOverflowed = false
+        defer { (hasOverflowed, isRefused) = (false, false) }
+        guard !isRefused else {
+            return error(
+                """
+                ERR the command was not executed, because its reply exceeds a limit \
+                (--client-buffer-mb, --client-buffers-mb, --max-memory); ask for less at a time
+                """)
+        }
         error(
             isOfWrite
                 ? "ERR the command was executed, but its reply exceeds the limit for one request"
@@ -68,6 +82,24 @@ public struct ReplyWriter: ~Copyable {
                 ERR the reply exceeds the limit for one request (--client-buffer-mb, \
                 --max-memory); ask for less at a time
                 """)
+    }
+
+    /// Whether the client will get the reply. A command that answers with the data that it removes
+    /// asks this first. After false it changes nothing, and the reply has overflowed.
+    ///
+    /// - Parameter byteCount: Of one string that is still to be written.
+    @inline(__always)
+    package mutating func admitsRemoval(adding byteCount: Int? = nil) -> Bool {
+        if byteCount != nil { _ = admitsString() }
+        let total = count &+ (byteCount ?? 0)
+        return !hasOverflowed && total <= Self.smallByteCount || admitsLargeRemoval(total)
+    }
+
+    @inline(never)
+    private mutating func admitsLargeRemoval(_ byteCount: Int) -> Bool {
+        if !hasOverflowed, byteCount <= spareByteCount?() ?? .max { return true }
+        (hasOverflowed, isRefused) = (true, true)
+        return false
     }
 
     /// Whether another string may be written.

@@ -9,8 +9,8 @@ import RESPCodec
 
 /// One execution of a transaction.
 ///
-/// Every permitted write is executed. Reads get an error when the replies have become too large,
-/// and slow reads also when the time is over.
+/// Reads and pops get an error when the replies have become too large, and slow reads also when the
+/// time is over. Every other permitted write is executed.
 struct TransactionRun {
     private let transaction: Transaction
     /// Of the writer before the transaction.

@@ -7,6 +7,7 @@ import Testing
 final class BlockedClient: @unchecked Sendable {
     private let keyspace: EmbeddedKeyspace<UnguardedPartitions>
     private let now: Int64
+    private let replyByteLimit: Int
     private(set) var waiter: Waiter!
     var isConnected = true
     private(set) var isWoken = false
@@ -14,7 +15,7 @@ final class BlockedClient: @unchecked Sendable {
     private(set) var reply = ""
 
     init(_ store: borrowing StoreHarness, _ line: String, byteLimit: Int = .max) {
-        (keyspace, now) = (store.keyspace, store.now)
+        (keyspace, now, replyByteLimit) = (store.keyspace, store.now, store.replyByteLimit)
         waiter = Waiter(isConnected: { self.isConnected }, wake: { self.isWoken = true })
         waiter.byteLimit = byteLimit
         withCommandFrame(line.split(separator: " ").map { Array($0.utf8) }, execute)
@@ -36,6 +37,7 @@ final class BlockedClient: @unchecked Sendable {
 
     private func execute(_ frame: CommandFrame) {
         var writer = ReplyWriter()
+        writer.byteLimit = replyByteLimit
         let command = CommandTable.standard.resolve(frame, into: &writer)!
         var call = KeyspaceCall(command, frame, slot: HashSlot(0)!, now: now)
         call.waiter = .passUnretained(waiter)
@@ -92,6 +94,42 @@ final class BlockedClient: @unchecked Sendable {
         #expect(clients.map(\.served) == [["1"], ["1"], ["1"]])
         #expect(store.send("LLEN", "a") == ":1\r\n")
         #expect(store.send("EXISTS", "b", "c") == ":0\r\n")
+    }
+
+    @Test func `a waiter whose reply is too large leaves the items to the next one`() {
+        var store = makeStore()
+        store.replyByteLimit = 30
+        let clients = ["BLMPOP 0 1 k LEFT COUNT 9", "BLPOP k 0"].map { BlockedClient(store, $0) }
+        _ = store.send("RPUSH", "k", "1", "2", "3", "4", "5", "6")
+        #expect(clients[0].servedText?.hasPrefix("-ERR the command was not executed") == true)
+        #expect(clients[1].served == ["k", "1"])
+        #expect(store.send("LLEN", "k") == ":5\r\n")
+    }
+
+    @Test(arguments: ["BLMOVE k k LEFT RIGHT 0", "BRPOPLPUSH k k 0", "BLMPOP 0 1 k LEFT COUNT 2"])
+    func `one write copies a large item for few waiters, and the others come by themselves`(
+        line: String
+    ) {
+        var store = makeStore()
+        store.replyByteLimit = 100
+        let clients = (0..<4).map { _ in BlockedClient(store, line) }
+        let item = [UInt8](repeating: 120, count: 9 << 20)
+        _ = store.reply(to: [Array("RPUSH".utf8), Array("k".utf8), item, item])
+        #expect(clients.allSatisfy { $0.isWoken })
+        #expect(
+            clients.map { store.keyspace.suspend($0.waiter) != nil } == [true, true, false, false])
+        clients[2].retry()
+        #expect(clients[2].waiter.request == nil)
+        #expect(store.send("LLEN", "k") == ":2\r\n")
+    }
+
+    @Test func `large items that leave their list are popped in the order of the waiters`() {
+        let store = makeStore()
+        let clients = (0..<4).map { _ in BlockedClient(store, "BLPOP k 0") }
+        let item = [UInt8](repeating: 120, count: 9 << 20)
+        _ = store.reply(to: [Array("RPUSH".utf8), Array("k".utf8), item, item, item])
+        #expect(clients.map(\.isWoken) == [true, true, true, false])
+        #expect(store.send("LLEN", "k") == ":0\r\n")
     }
 
     @Test func `a move to another type fails, and leaves the item to the next waiter`() {

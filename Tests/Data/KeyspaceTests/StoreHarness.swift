@@ -10,6 +10,7 @@ struct StoreHarness: ~Copyable {
     /// Puts every key into slot 0, so that requests over several keys run as they do outside a
     /// cluster.
     var usesOneSlot = false
+    var replyByteLimit = Int.max
 
     init(partitionCount: Int = 4, seed: UInt64 = 1) {
         keyspace = EmbeddedKeyspace(
@@ -46,11 +47,13 @@ struct StoreHarness: ~Copyable {
     /// - Parameter waiter: Lets the command block. The reply is empty if it does.
     func reply(to words: [[UInt8]], waiter: Waiter? = nil) -> [UInt8] {
         var reply = ReplyWriter(version: version)
+        reply.byteLimit = replyByteLimit
         withCommandFrame(words) { frame in
             guard var call = call(frame, into: &reply) else { return }
             call.waiter = waiter.map { .passUnretained($0) }
             keyspace.execute(call, into: &reply)
         }
+        if reply.hasOverflowed { reply.replaceOverflow(since: 0, isOfWrite: true) }
         return Array(reply.bytes)
     }
 

@@ -191,7 +191,9 @@ import Testing
         }
     }
 
-    @Test func `a transaction whose replies are too large executes all its writes`() async throws {
+    @Test func `a transaction whose replies are too large loses no write and no value`()
+        async throws
+    {
         try await withNode(configure: smallReplies) { _, client in
             try await client.expect("SET", "k", value, is: "+OK\r\n")
             let commands = ["GET k", "GET k", "DUMP k", "INCR {k}n", "GETDEL k"]
@@ -200,8 +202,8 @@ import Testing
             #expect(lines[2] == value)
             #expect(lines[3].hasPrefix(Self.tooLarge) && lines[4].hasPrefix(Self.tooLarge))
             #expect(lines[5] == ":1")
-            #expect(lines[6].hasPrefix("-ERR the command was executed"))
-            try await client.expect("MGET", "k", "{k}n", is: "*2\r\n$-1\r\n$1\r\n1\r\n")
+            #expect(lines[6].hasPrefix("-ERR the command was not executed"))
+            try await client.expect("EXISTS", "k", "{k}n", is: ":2\r\n")
         }
     }
 
@@ -220,6 +222,25 @@ import Testing
                 reader.pour(reader.request(["MGET"] + Array(repeating: "k", count: 100)))
             }
             try await client.wait { node.server.connections == 2 }
+        }
+    }
+
+    @Test func `nothing is popped for a reply that the memory of all clients cannot take`()
+        async throws
+    {
+        try await withNode(
+            configure: {
+                ($0.heldInputLimit, $0.totalHeldInputLimit) = (1 << 20, 1 << 20)
+                ($0.outputPauseBytes, $0.stallLimit) = (1 << 10, .seconds(600))
+            }
+        ) { node, client in
+            try await client.expect("RPUSH", "list", value, is: ":1\r\n")
+            try await client.expect("SET", "k", value, is: "+OK\r\n")
+            let reader = try await node.client(reads: false)
+            reader.pour(reader.request(["MGET"] + Array(repeating: "k", count: 100)))
+            try await client.wait { node.server.unreadByteCount > 1 << 20 }
+            try await client.expect("LPOP", "list", begins: "-ERR the command was not executed")
+            try await client.expect("LLEN", "list", is: ":1\r\n")
         }
     }
 

@@ -55,9 +55,10 @@ func timeoutArgument(
 extension StorePartition {
     /// Memory of one key's place in a queue, and of the queue, without the key.
     private static let queueByteCount = 256
-    /// When the replies to the waiters of one unit exceed this size, readers of streams compose
-    /// their replies themselves. Otherwise one large entry would be copied for all at once.
-    private static let servedByteLimit = 16 << 20
+    /// Reads of streams, moves and refused pops leave their data in the store. When those of one
+    /// unit have copied so many bytes, the other waiters run their commands themselves. Otherwise
+    /// one large element would be copied for all of them in one hold.
+    private static let copiedByteLimit = 16 << 20
 
     /// For tests: the number of clients that are in the queues.
     package var waiterCount: Int { waiters.count }
@@ -89,7 +90,7 @@ extension StorePartition {
                 arguments: rewritten.map { withCommandFrame($0, StoredFrame.init) }
                     ?? StoredFrame(call.arguments),
                 keys: keys, type: type, version: reply.version, replyByteLimit: reply.byteLimit,
-                ticket: waiters.lastTicket)
+                spareByteCount: reply.spareByteCount, ticket: waiters.lastTicket)
             enqueue(waiter)
         }
         waiter.state = .waiting
@@ -202,20 +203,20 @@ extension StorePartition {
     /// because each waiter is served once.
     private mutating func serveWaiters() {
         var reply = ReplyWriter(capacity: 256)
-        var servedByteCount = 0
+        var copiedByteCount = 0
         var next = 0
         while next < waiters.ready.count {
             let (queue, slot, time) = waiters.ready[next]
             next += 1
             waiters.writeTime = time
-            serve(queue, in: slot, at: time, servedByteCount: &servedByteCount, using: &reply)
+            serve(queue, in: slot, at: time, copiedByteCount: &copiedByteCount, using: &reply)
         }
         waiters.writeTime = nil
         waiters.ready = []
     }
 
     private mutating func serve(
-        _ queue: WaitQueue, in slot: HashSlot, at time: Int64, servedByteCount: inout Int,
+        _ queue: WaitQueue, in slot: HashSlot, at time: Int64, copiedByteCount: inout Int,
         using reply: inout ReplyWriter
     ) {
         defer { queue.isReady = false }
@@ -229,7 +230,7 @@ extension StorePartition {
             guard let waiter = member.waiter, let request = waiter.request,
                 waiter.state == .waiting, request.type == type || request.type == .stream
             else { continue }
-            let hasRoom = request.type != .stream || servedByteCount < Self.servedByteLimit
+            let hasRoom = copiedByteCount < Self.copiedByteLimit
             var mayRun = hasRoom && (!request.command.isWrite || waiter.isConnected())
             if Mutant.popForGoneClient.isPlanted { mayRun = true }
             guard mayRun else {
@@ -237,9 +238,8 @@ extension StorePartition {
                 continue
             }
             waiters.readyPosition = member.position
-            run(request, of: waiter, at: time, using: &reply)
+            copiedByteCount += run(request, of: waiter, at: time, using: &reply)
             waiters.readyPosition = nil
-            servedByteCount += reply.count
             type = storedType(of: queue, in: slot, at: time)
         }
     }
@@ -252,11 +252,13 @@ extension StorePartition {
         return find(queue.key.bytes, in: slot, now: time, isRead: true).entry?.type
     }
 
+    /// - Returns: The size of the reply, or 0 if its data has left the store.
     private mutating func run(
         _ request: Waiter.Request, of waiter: Waiter, at time: Int64, using reply: inout ReplyWriter
-    ) {
+    ) -> Int {
         reply.removeAll()
         (reply.version, reply.byteLimit) = (request.version, request.replyByteLimit)
+        reply.spareByteCount = request.spareByteCount
         let readyCount = waiters.ready.count
         request.withFrame { frame in
             var call = KeyspaceCall(request.command, frame, slot: request.slot, now: time)
@@ -265,6 +267,9 @@ extension StorePartition {
         }
         if Mutant.servedPopNotRecorded.isPlanted { effects?.handOver(slot: request.slot) }
         endCommand(in: request.slot)
+        // Of the blocking commands on lists, only the moves need memory.
+        let isPop = request.type != .stream && !request.command.mayNeedMemory
+        let copiedByteCount = isPop && !reply.hasOverflowed ? 0 : reply.count
         if reply.hasOverflowed {
             reply.replaceOverflow(since: 0, isOfWrite: request.command.isWrite)
         }
@@ -273,10 +278,11 @@ extension StorePartition {
             while waiters.ready.count > readyCount {
                 waiters.ready.removeLast().queue.isReady = false
             }
-            return
+            return 0
         }
         dequeue(waiter)
         waiter.state = .served(Array(reply.bytes))
         waiter.wake()
+        return copiedByteCount
     }
 }

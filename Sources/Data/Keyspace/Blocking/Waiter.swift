@@ -34,6 +34,7 @@ public final class Waiter: @unchecked Sendable {
         let type: ValueType
         let version: RESPVersion
         let replyByteLimit: Int
+        let spareByteCount: (@Sendable () -> Int)?
         /// Waiters with lower tickets are served first.
         let ticket: UInt64
 

@@ -103,7 +103,7 @@ extension StorePartition {
         if options.returnsOld {
             guard let found = find(call, 1, as: .string, into: &reply) else { return }
             place = found
-            writeOldValue(call, at: place, into: &reply)
+            guard writeOldValue(call, at: place, into: &reply) else { return }
         } else {
             place = find(call, 1)
         }

@@ -62,15 +62,14 @@ extension StorePartition {
 
     mutating func getset(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeOldValue(call, at: place, into: &reply)
+        guard writeOldValue(call, at: place, into: &reply) else { return }
         propagateString(of: overwrite(call, at: place, with: call.arguments[2]))
         notify(.string, "set", call.arguments[1])
     }
 
     mutating func getdel(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
         guard let place = find(call, 1, as: .string, into: &reply) else { return }
-        writeOldValue(call, at: place, into: &reply)
-        if let entry = place.entry { delete(entry) }
+        if writeOldValue(call, at: place, into: &reply), let entry = place.entry { delete(entry) }
     }
 
     mutating func setnx(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -98,11 +97,15 @@ extension StorePartition {
     }
 
     /// A write that answers with the old value counts as a read too, as in Redis.
+    ///
+    /// - Returns: False if the reply cannot take the value, which must stay then.
     mutating func writeOldValue(
         _ call: KeyspaceCall, at place: Place, into reply: inout ReplyWriter
-    ) {
+    ) -> Bool {
         countRead(at: place, of: call.arguments[1])
+        if let entry = place.entry, !reply.admitsRemoval(adding: entry.valueCount) { return false }
         writeValue(at: place, into: &reply)
+        return true
     }
 
     @inline(__always)

@@ -88,6 +88,12 @@ extension StorePartition {
     mutating func didChange(_ entry: Entry) {
         noteChange(of: entry)
         if entry.type == .hash { indexExpiries(of: entry) }
+        countMemory(of: entry)
+    }
+
+    /// Accounts for the present size of an object.
+    @inline(__always)
+    mutating func countMemory(of entry: Entry) {
         guard entry.isObject else { return }
         let (byteCount, overhead) = entry.reference._withUnsafeGuaranteedRef {
             ($0.byteCount, $0.copyOverhead(keyByteCount: entry.keyCount))

@@ -165,9 +165,8 @@ extension RESPConnection {
             let unread = try? options.getOption(.bufferedWritableBytes)
         else { return false }
         let waiting = unread + state.pointee.heldReplyBytes
-        // A pipeline of small replies stops below this size.
         let isNew = state.pointee.unreadOutput.bytes == 0
-        countUnread(waiting > 4 * server.settings.outputPauseBytes ? waiting : 0)
+        countUnread(waiting > server.uncountedReplyBytes ? waiting : 0)
         let own = state.pointee.unreadOutput.bytes
         let others = server.unreadBytes.load(ordering: .relaxed) - own
         var limit = server.settings.outputByteLimit
@@ -200,5 +199,18 @@ extension RESPConnection {
         let written = context.eventLoop.makePromise(of: Void.self)
         written.futureResult.whenComplete { _ in channel.close(promise: nil) }
         context.writeAndFlush(Self.wrapOutboundOut(ByteBuffer()), promise: written)
+    }
+}
+
+extension ServerContext {
+    /// Unread replies of one client up to this size are not in ``unreadBytes``. A pipeline of small
+    /// replies stops below it.
+    fileprivate var uncountedReplyBytes: Int { 4 * settings.outputPauseBytes }
+
+    /// The largest reply that ``RESPConnection/isOutputTooLarge(_:)`` would let wait now.
+    var spareReplyBytes: Int {
+        let unread = unreadBytes.load(ordering: .relaxed)
+        let shared = unread > 0 ? settings.totalHeldInputLimit - unread : .max
+        return min(settings.outputByteLimit, max(uncountedReplyBytes, shared))
     }
 }

@@ -115,6 +115,7 @@ final class IOThread: @unchecked Sendable {
         // A reply begins behind those of its batch.
         state.pointee.reply.byteLimit =
             server.settings.outputPauseBytes + server.settings.replyByteLimit
+        state.pointee.reply.spareByteCount = { [weak server] in server?.spareReplyBytes ?? .max }
         waits = WaitQueues(server, on: eventLoop, state: state)
         pushes = PushQueue(server.pushLimits, on: eventLoop, executor: executor)
         scripts = ScriptRunner(

@@ -94,6 +94,9 @@ package final class RESPServer: Sendable {
     /// Open connections.
     package var connections: Int { context.registry.count }
 
+    /// Memory of the large replies that clients have not read.
+    package var unreadByteCount: Int { context.unreadBytes.load(ordering: .relaxed) }
+
     /// The most connections that the server takes.
     package var connectionLimit: Int { context.settings.connectionLimit }
 

@@ -65,6 +65,9 @@ extension StorePartition {
         else { return }
         var hash = place.entry.map { removeExpired(request.names, of: $0, call) }
         let change = request.expiry ?? otherwise
+        if answersValues, change.deletes(at: call.time) {
+            guard admitsRemoval(request, of: hash, call, into: &reply) else { return }
+        }
         var changed: [Int] = []
         reply.array(request.count)
         for position in request.names {
@@ -88,6 +91,21 @@ extension StorePartition {
             change.deletes(at: call.time) ? "hdel" : change == .remove ? "hpersist" : "hexpire"
         didChangeFields(of: hash, by: event)
         propagate(change, ofFields: changed, call)
+    }
+
+    /// Whether the reply can take the values of the fields. It is composed as a trial.
+    private func admitsRemoval(
+        _ request: FieldRequest, of hash: Entry?, _ call: KeyspaceCall,
+        into reply: inout ReplyWriter
+    ) -> Bool {
+        let mark = reply.count
+        defer { reply.truncate(to: mark) }
+        reply.array(request.count)
+        for position in request.names {
+            let field = namedField(of: hash, call, at: position)
+            if let field { reply.bulk(field.value) } else { reply.null() }
+        }
+        return reply.admitsRemoval()
     }
 
     private mutating func changeExpiry(

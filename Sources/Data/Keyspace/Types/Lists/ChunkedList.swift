@@ -51,6 +51,10 @@ struct ChunkedList {
         return pack.next()
     }
 
+    /// The size of the chunk at one end of a list that is not empty.
+    @inline(__always)
+    func chunkByteCount(at end: ListEnd) -> Int { ring[slot(at: end)]!.used }
+
     // MARK: The ends
 
     @inline(__always)

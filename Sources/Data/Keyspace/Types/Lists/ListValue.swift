@@ -91,6 +91,12 @@ extension Entry {
     /// The length of a list.
     var itemCount: Int { isObject ? object(as: ListObject.self).list.count : ItemRun(value).count }
 
+    /// The item at this end has at most so many bytes.
+    @inline(__always)
+    func itemByteLimit(at end: ListEnd) -> Int {
+        isObject ? object(as: ListObject.self).list.chunkByteCount(at: end) : valueCount
+    }
+
     /// Calls `body` with the items at these indices, beginning at one end, while it returns true.
     @inline(__always)
     func forEachItem(

@@ -14,13 +14,34 @@ extension StorePartition {
             return reply.error("ERR value is out of range, must be positive")
         }
         guard let place = find(call, 1, as: .list, into: &reply) else { return }
-        guard var entry = place.entry else { return hasCount ? reply.nullArray() : reply.null() }
+        guard let entry = place.entry else { return hasCount ? reply.nullArray() : reply.null() }
         let count = hasCount ? min(Int(limit), entry.itemCount) : 1
         if hasCount { reply.array(count) }
-        guard count > 0 else { return }
-        pop(count, at: end, ofList: &entry) { reply.bulk($0) }
+        if count > 0, pop(count, at: end, ofList: entry, into: &reply) { propagate(call) }
+    }
+
+    /// Writes and removes so many items.
+    ///
+    /// - Returns: False if the reply cannot take them. The list is unchanged then.
+    @inline(__always)
+    private mutating func pop(
+        _ count: Int, at end: ListEnd, ofList entry: Entry, into reply: inout ReplyWriter
+    ) -> Bool {
+        var entry = entry
+        if count == 1 {
+            guard reply.admitsRemoval(adding: entry.itemByteLimit(at: end)) else { return false }
+            pop(1, at: end, ofList: &entry) { reply.bulk($0) }
+        } else {
+            let start = end == .head ? 0 : entry.itemCount - count
+            entry.forEachItem(start..<start + count, from: end) { item in
+                reply.bulk(item)
+                return !reply.hasOverflowed
+            }
+            guard reply.admitsRemoval() else { return false }
+            removeItems(count, at: end, ofList: &entry)
+        }
         didShorten(list: entry, by: end.popEvent)
-        propagate(call)
+        return true
     }
 
     // MARK: From the first of several lists
@@ -58,13 +79,12 @@ extension StorePartition {
     ) -> Bool {
         for position in readyKeys(among: keys) {
             guard let place = find(call, position, as: .list, into: &reply) else { return true }
-            guard var entry = place.entry else { continue }
+            guard let entry = place.entry else { continue }
             let (key, count) = (call.arguments[position], limit.map { min($0, entry.itemCount) })
             reply.array(2)
             reply.bulk(key)
             if let count { reply.array(count) }
-            pop(count ?? 1, at: end, ofList: &entry) { reply.bulk($0) }
-            didShorten(list: entry, by: end.popEvent)
+            guard pop(count ?? 1, at: end, ofList: entry, into: &reply) else { return true }
             propagate(end == .head ? "LPOP" : "RPOP", key) {
                 if let count { $0.add(Int64(count)) }
             }

@@ -112,6 +112,7 @@ extension StorePartition {
         guard var set = place.entry else { return reply.null() }
         withRandomMember(of: set) { partition, name in
             reply.bulk(name)
+            guard reply.admitsRemoval() else { return }
             if Mutant.randomPopRepeated.isPlanted {
                 partition.propagate(call)
             } else {
@@ -119,7 +120,7 @@ extension StorePartition {
             }
             partition.removeMember(name, fromSet: &set)
         }
-        didRemoveMembers(fromSet: set, by: "spop")
+        if !reply.hasOverflowed { didRemoveMembers(fromSet: set, by: "spop") }
     }
 
     private mutating func spopMany(_ call: KeyspaceCall, into reply: inout ReplyWriter) {
@@ -128,22 +129,36 @@ extension StorePartition {
         }
         guard let place = find(call, 1, as: .set, into: &reply) else { return }
         guard var set = place.entry, count > 0 else { return reply.set(0) }
-        notify(.set, "spop", set.key)
         guard count < setCount(set) else {
             writeMembers(of: set, into: &reply)
+            guard reply.admitsRemoval() else { return }
+            notify(.set, "spop", set.key)
             return delete(set)
         }
         reply.set(Int(count))
         var popped: [UInt8] = []
         for _ in 0..<count {
+            guard !reply.hasOverflowed else { break }
             withRandomMember(of: set) { partition, name in
                 reply.bulk(name)
                 Pack.append(name, to: &popped)
                 partition.removeMember(name, fromSet: &set)
             }
         }
+        guard reply.admitsRemoval() else { return putBack(popped, intoSet: set) }
+        notify(.set, "spop", set.key)
         didChange(set)
         propagate("SREM", call.arguments[1], names: popped)
+    }
+
+    /// Undoes the removal of the names in a ``Pack``. Their size is known only after the draw.
+    private mutating func putBack(_ names: [UInt8], intoSet set: Entry) {
+        var set = set
+        names.withUnsafeBytes { names in
+            var pack = Pack(names)
+            while !pack.isAtEnd { _ = addMember(pack.next(), toSet: &set) }
+        }
+        countMemory(of: set)
     }
 
     @inline(__always)

@@ -266,6 +266,7 @@ extension StorePartition {
         let set = SortedSet(entry)
         let ranks = end == .lowest ? 0..<count : set.count - count..<set.count
         set.visit(ranks, reversed: end == .highest) { reply.member($0, form) }
+        guard reply.admitsRemoval() else { return }
         propagate(end == .lowest ? "ZPOPMIN" : "ZPOPMAX", entry.key) { $0.add(Int64(count)) }
         removeRanks(ranks, ofSortedSet: entry, by: end == .lowest ? "zpopmin" : "zpopmax")
     }
@@ -291,7 +292,11 @@ extension ReplyWriter {
     mutating func member(_ member: ScoredMember, _ form: MemberForm) -> Bool {
         if form == .pairs { array(2) }
         bulk(member.name)
-        if form != .names { double(member.score) }
+        guard form != .names else { return !hasOverflowed }
+        // The score belongs to its name, so one member of any size fits.
+        let limit = exchange(&byteLimit, with: .max)
+        double(member.score)
+        byteLimit = limit
         return !hasOverflowed
     }
 
