@@ -59,10 +59,10 @@ final class ScanClient: @unchecked Sendable {
             await world.sleep(100_000 + random.exponential(mean: 200_000))
             guard node.process === process else { throw .notReady("the process has ended") }
             guard let owner = world.nodes.first(where: { $0.identity?.node == id }),
-                !world.network.isBlocked(node.index, owner.index)
+                !world.network.isBlocked(node.index, owner.index),
+                let primary = self.service(of: owner)
             else { return nil }
-            return try self.service(of: owner)?.scanHere(Self.filter, from: cursor, budget: budget)
-            {
+            return try await primary.scanHere(Self.filter, from: cursor, budget: budget) {
                 Array($0.name)
             }
         }
