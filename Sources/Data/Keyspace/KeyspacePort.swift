@@ -20,6 +20,8 @@ public struct KeyspaceCall {
     public var waiter: Unmanaged<Waiter>?
     /// Set if the client uses `CLIENT TRACKING`.
     public var tracker: Tracker
+    /// Whether a script has sent the command.
+    public var isScripted: Bool
     /// The disk has room for fewer bytes than this. It concerns commands that store more than their
     /// request has; the caller checks the size of the request itself.
     public let diskByteLimit: Int
@@ -38,6 +40,7 @@ public struct KeyspaceCall {
         time = now
         waiter = nil
         tracker = Tracker()
+        isScripted = false
         self.diskByteLimit = diskByteLimit
     }
 

@@ -141,6 +141,29 @@ import Testing
         }
     }
 
+    @Test func `a script without flags may use the keys that it has found`() async throws {
+        try await withNode { _, client in
+            for key in ["bar", "foo", "b"] { try await client.expect("SET", key, "v", is: ok) }
+            let script =
+                "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do "
+                + "redis.call('DEL', key) end return redis.call('DBSIZE')"
+            try await client.expect("EVAL", script, "0", "b*", is: ":1\r\n")
+            try await client.run("SET b v", "SET bar v", "MULTI")
+            try await client.expect("EVAL", script, "0", "b*", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: "*1\r\n:1\r\n")
+            try await client.expect("SET", "b", "v", is: ok)
+            try await client.expect("EVAL", "#!lua\n" + script, "0", "*", begins: otherSlot)
+        }
+    }
+
+    @Test func `a set is sorted for a script, also BY nosort`() async throws {
+        try await withNode { _, client in
+            try await client.expect("SADD", "k", "b", "c", "a", is: ":3\r\n")
+            let script = "return table.concat(redis.call('SORT_RO', KEYS[1], 'BY', 'nosort'))"
+            try await client.expect("EVAL", script, "1", "k", is: "$3\r\nabc\r\n")
+        }
+    }
+
     @Test func `no command waits for the partition of its own script`() async throws {
         let script = "redis.pcall(unpack(ARGV)) return 1"
         try await withNode { _, client in

@@ -130,11 +130,12 @@ extension ScriptRun {
         }
         if gate.admitsAnySlot(isWrite: isWrite) {
             thread.dependOnKeys()
-            if isWrite, unit.scope == nil { unit.hold(.allSlots) }
-            return true
+            return enterAllSlots(isWrite: isWrite)
         }
         // As in Redis, a replica answers reads. Its store refuses them while it is not whole.
-        if !isWrite, gate.routing.isReplica, !gate.routing.isSealed { return true }
+        if !isWrite, gate.routing.isReplica, !gate.routing.isSealed {
+            return enterAllSlots(isWrite: false)
+        }
         if gate.mustWait { return wait(for: .service, into: &reply) }
         let mark = reply.count
         gate.refuseAnySlot(into: &reply)
@@ -143,10 +144,17 @@ extension ScriptRun {
 
     // MARK: Slots
 
+    /// As in Redis, a script without a shebang may use the keys that it has found on the node.
+    private func enterAllSlots(isWrite: Bool) -> Bool {
+        if traits.flags == nil { usesAllSlots = true }
+        if unit.scope == nil, isWrite || usesAllSlots { unit.hold(.allSlots) }
+        return true
+    }
+
     /// The script touches its first slot, or another one than before.
     private func move(to slot: HashSlot, isWrite: Bool, into reply: inout ReplyWriter) -> Bool {
         let isFirst = current == nil
-        guard isFirst || traits.has(.allowCrossSlotKeys),
+        guard isFirst || usesAllSlots,
             unit.scope == nil || unit.scope == .allSlots || unit.scope == .slot(slot)
         else {
             reply.error(Self.crossSlotError)
@@ -176,7 +184,7 @@ extension ScriptRun {
         case .copy, .readWhenDown: break
         }
         if unit.scope == nil {
-            unit.hold(traits.has(.allowCrossSlotKeys) ? .allSlots : .slot(slot))
+            unit.hold(usesAllSlots ? .allSlots : .slot(slot))
         }
         if case .copy = access, !unit.withUnit({ $0.isCopy(of: slot) }) {
             return redirect(slot, into: &reply)

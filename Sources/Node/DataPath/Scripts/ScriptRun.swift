@@ -46,6 +46,8 @@ final class ScriptRun: ScriptHost {
     var lacksMemory = false
     /// The slot of the last command on keys, and this node's part in it.
     var current: (slot: HashSlot, access: SlotAccess)?
+    /// Whether the script may use all slots of the node.
+    var usesAllSlots: Bool
     /// The keys of open slots that the script may use.
     var admittedKeys: Set<[UInt8]> = []
     var interruption: Interruption?
@@ -58,6 +60,7 @@ final class ScriptRun: ScriptHost {
 
     init(_ traits: ScriptTraits, _ runner: ScriptRunner, _ thread: any ScriptThread) {
         (self.traits, self.thread) = (traits, thread)
+        usesAllSlots = traits.has(.allowCrossSlotKeys)
         (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
         (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
         (isInTransaction, effectByteLimit) = (runner.isInTransaction, runner.effectByteLimit)
@@ -207,7 +210,7 @@ final class ScriptRun: ScriptHost {
         var call = KeyspaceCall(
             id, frame, slot: routing.slot ?? HashSlot(0)!, now: now,
             diskByteLimit: gate.mayServe ? gate.writeByteLimit : 0)
-        call.tracker = tracker
+        (call.tracker, call.isScripted) = (tracker, true)
         if !id.isWrite { hasRead = true }
         if routing == .anywhere {
             unit.executeWithoutKeys(call, into: &reply)

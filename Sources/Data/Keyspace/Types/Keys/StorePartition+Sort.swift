@@ -85,7 +85,7 @@ private struct SortedElements {
     private var items: [Item] = []
 
     /// Nil if an element must be a number and is none.
-    init?(of entry: Entry?, _ options: SortOptions) {
+    init?(of entry: Entry?, _ options: SortOptions, isScripted: Bool) {
         guard let entry else { return }
         if entry.type == .list {
             forEachItem(ofList: entry) { append($0) }
@@ -94,8 +94,9 @@ private struct SortedElements {
         } else {
             forEachMember(ofSortedSet: entry) { name, _ in append(name) }
         }
-        // The order of a set differs between stores, so a stored result is always sorted.
-        if !options.keepsOrder || entry.type == .set && options.destination != nil {
+        // The order of a set differs between stores, so a stored result is always sorted. Redis
+        // also sorts it for a script.
+        if !options.keepsOrder || entry.type == .set && (options.destination != nil || isScripted) {
             guard options.isAlphabetic || options.keepsOrder || parseScores() else { return nil }
             sort()
             if options.isDescending { items.reverse() }
@@ -152,7 +153,7 @@ extension StorePartition {
         if let type = source?.type, type != .list, type != .set, type != .sortedSet {
             return reply.refuseWrongType()
         }
-        guard let elements = SortedElements(of: source, options) else {
+        guard let elements = SortedElements(of: source, options, isScripted: call.isScripted) else {
             return reply.error("ERR One or more scores can't be converted into double")
         }
         guard let destination = options.destination else {
