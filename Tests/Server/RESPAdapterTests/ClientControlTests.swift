@@ -85,6 +85,7 @@ import Testing
             try await writer.send("SET k v\r\nGET k\r\n")
             try await transaction.send("EXEC\r\n")
             try await client.waitForInfo("blocked_clients", toBe: "2")
+            #expect(try await client.askInline("CLIENT LIST").contains(" flags=b "))
             // A shorter pause does not end the longer one.
             try await client.run("CLIENT PAUSE 0 WRITE", "MULTI", "GET k")
             try await client.expectInline("EXEC", is: "*1\r\n$-1\r\n")
@@ -94,6 +95,7 @@ import Testing
             try await writer.expectReply(is: "+OK\r\n")
             try await writer.expectReply(is: "$1\r\nv\r\n")
             try await transaction.expectReply(is: "*1\r\n+OK\r\n")
+            #expect(try await field("flags", of: writer) == "N")
             let fields = try await client.info("all")
             #expect(fields["blocked_clients"] == "0" && fields["paused_actions"] == "none")
             #expect(fields["cmdstat_set"]?.hasPrefix("calls=2,") == true)

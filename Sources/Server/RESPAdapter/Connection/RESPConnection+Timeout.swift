@@ -10,7 +10,7 @@ extension ServerContext {
         let limit = Duration.seconds(idleSecondsMax.load(ordering: .relaxed))
         guard limit > .zero else { return }
         for client in registry.clients where client.idleTime(at: now) > limit {
-            guard !client.isBlocked.load(ordering: .relaxed), !client.isSubscriber,
+            guard !client.isWaiting, !client.isSubscriber,
                 !client.details.withLock({ $0.isMonitor })
             else { continue }
             let channel = client.channel

@@ -37,7 +37,11 @@ final class ClientInfo: Sendable {
     let transactionLength = Atomic<Int>(-1)
     /// Whether a command waits for keys, or `WAIT` for replicas.
     let isBlocked = Atomic<Bool>(false)
+    /// Whether a command waits for the end of `CLIENT PAUSE`.
+    let isPaused = Atomic<Bool>(false)
     private let commandCode = Atomic<UInt16>(CommandID.hello.rawValue)
+
+    var isWaiting: Bool { isBlocked.load(ordering: .relaxed) || isPaused.load(ordering: .relaxed) }
 
     init(id: UInt64, channel: any Channel, isTLS: Bool, at now: Instant) {
         self.id = id
@@ -75,7 +79,7 @@ final class ClientInfo: Sendable {
         var flags = details.isMonitor ? "O" : ""
         if counts != SubscriptionCounts() { flags += "P" }
         if queued >= 0 { flags += "x" }
-        if isBlocked.load(ordering: .relaxed) { flags += "b" }
+        if isWaiting { flags += "b" }
         if details.tracking != nil { flags += "t" }
         if details.tracking?.isRedirectBroken == true { flags += "R" }
         if details.tracking?.isBroadcast == true { flags += "B" }

@@ -96,6 +96,7 @@ final class WaitQueues {
     /// Resumes the connection when the pause or the routing has changed.
     func resumeWhenUnpaused(_ connection: RESPConnection) {
         paused.append(connection)
+        connection.info.isPaused.store(true, ordering: .relaxed)
         server.statistics.pausedClients.wrappingAdd(1, ordering: .relaxed)
         if paused.count == 1 { pollPause(state.pointee.pause, state.pointee.gate.routing) }
     }
@@ -111,7 +112,10 @@ final class WaitQueues {
             self.server.statistics.pausedClients.wrappingSubtract(
                 connections.count - self.paused.count, ordering: .relaxed)
             guard self.paused.isEmpty else { return self.pollPause(scope, routing) }
-            for connection in connections { connection.takeTurn() }
+            for connection in connections {
+                connection.info.isPaused.store(false, ordering: .relaxed)
+                connection.takeTurn()
+            }
         }
     }
 
