@@ -50,9 +50,15 @@ import Testing
         #expect(isUnchanged(after: ["SET", "k", "text", "EX", "100"]) { _ = $0.send(command) })
     }
 
-    @Test func `a new group changes a watched stream`() {
-        let entry = ["XADD", "k", "1", "f", "v"]
-        #expect(!isUnchanged(after: entry) { _ = $0.send("XGROUP", "CREATE", "k", "g", "0") })
+    @Test func `consumers do not change a watched stream, but a group that creates it does`() {
+        let create = ["XGROUP", "CREATE", "k", "g", "0", "MKSTREAM"]
+        #expect(!isUnchanged { _ = $0.send(create) })
+        let isKept = isUnchanged(after: ["XADD", "k", "1", "f", "v"]) {
+            #expect($0.send(create) == "+OK\r\n")
+            _ = $0.send("XREADGROUP", "GROUP", "g", "c", "STREAMS", "k", ">")
+            #expect($0.send("XACK", "k", "g", "1") == ":1\r\n")
+        }
+        #expect(isKept)
     }
 
     @Test func `a key that is missing changes when it is made, not when it is removed`() {
@@ -102,6 +108,15 @@ import Testing
             #expect(removal == (writes ? .changed : .done))
             #expect(store.send("GET", "k") == expected)
         }
+    }
+
+    @Test func `a stream whose groups change on its way is not removed`() throws {
+        let store = StoreHarness()
+        let slot = keySlot(Array("k".utf8))
+        _ = store.send("XADD", "k", "1", "f", "v")
+        let parcel = try #require(store.keyspace.pack(Array("k".utf8), in: slot, now: store.now))
+        _ = store.send("XGROUP", "CREATE", "k", "g", "0")
+        #expect(store.keyspace.remove(parcel, in: slot, now: store.now) == .changed)
     }
 
     @Test func `watches of several slots are checked under one hold`() {

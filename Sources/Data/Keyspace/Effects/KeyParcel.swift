@@ -30,7 +30,7 @@ extension EmbeddedKeyspace {
     package func pack(_ key: [UInt8], in slot: HashSlot, now: Int64) -> KeyParcel? {
         let found = withPartition(of: slot) { partition in
             partition.detach(key, in: slot, now: now).map { taken in
-                (taken, key.withUnsafeBytes { partition.watch($0, in: slot, now: now) })
+                (taken, key.withUnsafeBytes { partition.watchWhole($0, in: slot, now: now) })
             }
         }
         guard let ((value, expiry), watch) = found else { return nil }

@@ -91,6 +91,16 @@ extension StorePartition {
         countMemory(of: entry)
     }
 
+    /// Counts a change of a stream's groups or counters. As in Redis, `WATCH` and client-side
+    /// caching do not see it, so consumers do not disturb producers.
+    mutating func didChangeGroups(of stream: Entry) {
+        let slot = HashSlot(Int(stream.slot))!
+        changes &+= 1
+        if hasWaiters { signalWaiters(of: stream.key, hash: stream.hash, in: slot) }
+        if !watches.isEmpty { watches.changeGroups(of: stream.key, hash: stream.hash, in: slot) }
+        countMemory(of: stream)
+    }
+
     /// Accounts for the present size of an object.
     @inline(__always)
     mutating func countMemory(of entry: Entry) {

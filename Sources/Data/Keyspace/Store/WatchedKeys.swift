@@ -13,6 +13,8 @@ package final class WatchedKey: @unchecked Sendable {
     package let slot: HashSlot
     fileprivate let hash: UInt32
     fileprivate let key: [UInt8]
+    /// Whether a change of a stream's groups counts. As in Redis, it does not for `WATCH`.
+    fileprivate var seesGroups = false
     fileprivate var isChanged = false
     /// Its position among the watches with the same slot and hash; nil when it is not in the table.
     fileprivate var position: Int?
@@ -84,6 +86,15 @@ struct WatchedKeys {
             }
             watched.isChanged = true
             return true
+        }
+    }
+
+    /// Somebody has changed the groups of the stream. No journal undoes that.
+    mutating func changeGroups(of key: UnsafeRawBufferPointer, hash: UInt32, in slot: HashSlot) {
+        guard slots[slot]?[hash] != nil else { return }
+        removeAll(slot, hash) { watched in
+            watched.isChanged = watched.seesGroups && watched.isKey(key, in: slot)
+            return watched.isChanged
         }
     }
 
@@ -172,6 +183,15 @@ extension StorePartition {
             key, hash: hash, slot: slot,
             wasExpired: hasExpiredEntry(key, hash: hash, in: slot, now: now))
         watches.insert(watched)
+        return watched
+    }
+
+    /// Remembers the key with the groups of a stream, which a move must not lose.
+    mutating func watchWhole(
+        _ key: UnsafeRawBufferPointer, in slot: HashSlot, now: Int64
+    ) -> WatchedKey {
+        let watched = watch(key, in: slot, now: now)
+        watched.seesGroups = true
         return watched
     }
 

@@ -185,7 +185,7 @@ extension StorePartition {
         _ claim: Claim, of call: KeyspaceCall, in place: GroupPlace, movesGroup: Bool
     ) {
         guard movesGroup || !claim.claimed.isEmpty || !claim.dropped.isEmpty else { return }
-        didChange(place.entry)
+        didChangeGroups(of: place.entry)
         if !claim.claimed.isEmpty {
             propagateDelivery(claim.claimed, to: claim.consumer, at: call.time, in: place)
         } else if movesGroup {

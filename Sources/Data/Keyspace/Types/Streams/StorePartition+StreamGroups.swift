@@ -50,7 +50,7 @@ extension StorePartition {
         guard entry.stream.value.add(group) else {
             return reply.error("BUSYGROUP Consumer Group name already exists")
         }
-        didChange(entry)
+        if place.entry == nil { didChange(entry) } else { didChangeGroups(of: entry) }
         notify(.stream, "xgroup-create", call.arguments[2])
         propagate(call)
         reply.ok()
@@ -70,7 +70,7 @@ extension StorePartition {
             group.lastDeliveredID = id
             group.entriesRead = options.entriesRead
         }
-        didChange(place.entry)
+        didChangeGroups(of: place.entry)
         notify(.stream, "xgroup-setid", call.arguments[2])
         propagate(call)
         reply.ok()
@@ -80,7 +80,7 @@ extension StorePartition {
         guard let entry = streamOfSubcommand(call, into: &reply) else { return }
         guard let place = GroupPlace(entry, call.arguments[3]) else { return reply.integer(0) }
         entry.stream.value.removeGroup(at: place.index)
-        didChange(entry)
+        didChangeGroups(of: entry)
         notify(.stream, "xgroup-destroy", call.arguments[2])
         propagate(call)
         reply.integer(1)
@@ -91,7 +91,7 @@ extension StorePartition {
         let name = call.arguments[4]
         guard place.group.consumers.index(named: name) == nil else { return reply.integer(0) }
         place.change { group, _ in _ = group.touchConsumer(name, at: call.time) }
-        didChange(place.entry)
+        didChangeGroups(of: place.entry)
         notify(.stream, "xgroup-createconsumer", call.arguments[2])
         propagateDelivery([], to: name, at: call.time, in: place)
         reply.integer(1)
@@ -103,7 +103,7 @@ extension StorePartition {
             return reply.integer(0)
         }
         reply.integer(place.change { group, _ in group.removeConsumer(at: consumer) })
-        didChange(place.entry)
+        didChangeGroups(of: place.entry)
         notify(.stream, "xgroup-delconsumer", call.arguments[2])
         propagate(call)
     }
@@ -154,7 +154,7 @@ extension StorePartition {
         }
         reply.integer(count)
         guard count > 0 else { return }
-        didChange(place.entry)
+        didChangeGroups(of: place.entry)
         propagate(call)
     }
 

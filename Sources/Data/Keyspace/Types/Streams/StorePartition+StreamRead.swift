@@ -179,7 +179,7 @@ extension StorePartition {
                     }
                 }
             }
-            didChange(place.entry)
+            didChangeGroups(of: place.entry)
             propagateDelivery(delivery.pending, to: name, at: call.time, in: place)
         }
         guard !streams.finish(&reply) else { return }

@@ -110,7 +110,7 @@ extension StorePartition {
                 setLastID(call, to: id, into: &reply)
             }
         guard let changed else { return }
-        didChange(changed)
+        didChangeGroups(of: changed)
         propagate(call)
         reply.ok()
     }
