@@ -343,7 +343,7 @@ package final class ClientSession {
         case .anywhere:
             if !touchesAllKeys || gate.admitsAnySlot(isWrite: isWrite) { return true }
             if !isWrite, gate.mayReadAll(of: thread.keyspace) { return true }
-            gate.refuseAnySlot(into: &reply)
+            gate.refuseAnySlot(isWrite: isWrite, into: &reply)
         }
         return false
     }

@@ -76,7 +76,7 @@ extension ServingGate {
         case .wait: return .postponed
         case .serve:
             if mayServe || !request.isWrite { return .admitted }
-            refuseAnySlot(into: &reply)
+            refuseAnySlot(isWrite: false, into: &reply)
         case .moved: refuse(slot, into: &reply)
         // The disk may lack the removal of the key, so a restart may bring it back.
         case .ask where disk.isStalled: refuseWrite(into: &reply)

@@ -195,7 +195,8 @@ package struct ServingGate {
     package func admitsAnySlot(isWrite: Bool) -> Bool { isWrite ? mayServe : mayRead }
 
     /// Writes why a command for keys of any slot is not admitted.
-    package func refuseAnySlot(into reply: inout ReplyWriter) {
+    package func refuseAnySlot(isWrite: Bool, into reply: inout ReplyWriter) {
+        if isWrite, routing.isReplica, !isLoading { return reply.refuseWriteToReplica() }
         guard mayRead else { return refuseAll(into: &reply) }
         refuseWrite(into: &reply)
     }
@@ -258,4 +259,10 @@ package enum WriteRoom: Hashable, Sendable {
     case afterRewrite
     /// The write is refused.
     case exhausted
+}
+
+extension ReplyWriter {
+    mutating func refuseWriteToReplica() {
+        error("READONLY You can't write against a read only replica.")
+    }
 }

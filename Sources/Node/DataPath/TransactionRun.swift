@@ -48,7 +48,7 @@ struct TransactionRun {
         let diskByteLimit = thread.gate.mayServe ? thread.gate.writeByteLimit : 0
         var (gaps, messageEnds) = ([Int](), [Int]())
         thread.scriptThread?.scriptRunner.beginTransaction(
-            in: unit, mayWrite: transaction.hasWrites, lacksMemory: scriptsLackMemory)
+            in: unit, of: transaction, lacksMemory: scriptsLackMemory)
         reply.array(transaction.count)
         transaction.forEach { id, frame in
             guard Self.isInUnit(id, thread) else {

@@ -74,7 +74,7 @@ import Testing
         let down = "-CLUSTERDOWN The cluster is down\r\n"
         try await client.expect("SCAN", "0", is: "*2\r\n$1\r\n0\r\n*0\r\n")
         try await client.expect("KEYS", "*", is: "*0\r\n")
-        try await client.expect("FLUSHALL", is: down)
+        try await client.expect("FLUSHALL", begins: "-READONLY")
         node.keyspace.take(.loading)
         try await client.expect("SCAN", "0", is: down)
         await node.stop()

@@ -316,7 +316,9 @@ import Testing
             let mixed = try await execute(["INCR", "b"], ["PING"], count + ["b"], ["INCR", "b"])
             #expect(mixed == "*4\r\n:1\r\n+PONG\r\n:2\r\n:3\r\n")
             let keyless = try await execute(count + ["b"], count + ["bar"], count + ["foo"])
-            #expect(keyless == "*3\r\n:4\r\n:1\r\n" + movedFoo)
+            // A client that followed a redirect would repeat the other two.
+            #expect(keyless.hasPrefix("*3\r\n:4\r\n:1\r\n-ERR Script attempted to access a non"))
+            #expect(try await execute(count + ["foo"]) == "*1\r\n" + movedFoo)
             #expect(try await execute(["GET", "b"], count + ["bar"]).contains(otherSlot))
             let digest = "e0e1f9fabfc9d4800c877a703b823ac0578ff8db"
             let loaded = try await execute(
@@ -370,7 +372,7 @@ import Testing
             try await client.expect("FCALL", "g", "0", is: "+QUEUED\r\n")
             let writing = reading.replacing("'no-writes'", with: "")
             try await other.expect("FUNCTION", "LOAD", "REPLACE", writing, begins: "$1")
-            try await client.expect("EXEC", begins: "*1\r\n-TRYAGAIN")
+            try await client.expect("EXEC", begins: "*1\r\n-ERR The function was replaced")
             try await client.expect("FUNCTION", "FLUSH", is: ok)
             try await client.expect("FCALL", "add", "1", "k", is: "-ERR Function not found\r\n")
         }

@@ -26,6 +26,8 @@ enum SlotAccess {
 extension ScriptRun {
     private static let crossSlotError: StaticString =
         "ERR Script attempted to access keys that do not hash to the same slot"
+    private static let foreignKeyError: StaticString =
+        "ERR Script attempted to access a non local key in a cluster node"
 
     // MARK: The request
 
@@ -138,7 +140,7 @@ extension ScriptRun {
         }
         if gate.mustWait { return wait(for: .service, into: &reply) }
         let mark = reply.count
-        gate.refuseAnySlot(into: &reply)
+        gate.refuseAnySlot(isWrite: isWrite, into: &reply)
         return interrupt(since: mark, &reply)
     }
 
@@ -164,7 +166,7 @@ extension ScriptRun {
         if Mutant.keylessScriptNotRouted.isPlanted { access = .own }
         // The owner of this slot would send the client back for the first one.
         if case .refused = access, !isFirst {
-            reply.error("ERR Script attempted to access a non local key in a cluster node")
+            reply.error(Self.foreignKeyError)
             return false
         }
         return enter(slot, with: access, into: &reply)
@@ -225,13 +227,16 @@ extension ScriptRun {
         return interrupt(since: mark, &reply)
     }
 
-    /// Makes the error at `mark` the reply of the whole request. If the script cannot be undone, a
-    /// client must not repeat it, so its command gets a plain error.
+    /// Makes the error at `mark` the reply of the whole request. If the script cannot be undone, or
+    /// a transaction has other commands, a client must not repeat it. So the error is a plain one.
     private func interrupt(since mark: Int, _ reply: inout ReplyWriter) -> Bool {
-        if unit.canUndo { interruption = .refused(Array(reply.bytes[mark...])) }
-        reply.truncate(to: mark)
-        if !unit.canUndo {
-            reply.error("ERR Script attempted to access a non local key in a cluster node")
+        if !unit.canUndo || !mayRepeat {
+            reply.truncate(to: mark)
+            reply.error(Self.foreignKeyError)
+        }
+        if unit.canUndo {
+            interruption = .refused(Array(reply.bytes[mark...]))
+            reply.truncate(to: mark)
         }
         return false
     }

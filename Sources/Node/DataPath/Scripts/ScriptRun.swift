@@ -35,6 +35,8 @@ final class ScriptRun: ScriptHost {
     let gate: ServingGate
     let unit: ScriptUnit
     let isInTransaction: Bool
+    /// Whether a client may send its request again if the script is undone.
+    let mayRepeat: Bool
     /// In Unix milliseconds.
     let now: Int64
     private let commands: CommandTable
@@ -60,7 +62,7 @@ final class ScriptRun: ScriptHost {
 
     init(_ traits: ScriptTraits, _ runner: ScriptRunner, _ thread: any ScriptThread) {
         (self.traits, self.thread) = (traits, thread)
-        usesAllSlots = traits.has(.allowCrossSlotKeys)
+        (usesAllSlots, mayRepeat) = (traits.has(.allowCrossSlotKeys), runner.mayRepeat)
         (gate, now, commands) = (thread.gate, thread.wallMilliseconds, thread.commands)
         (unit, watch, tracker) = (runner.unit, runner.watch, thread.tracker)
         (isInTransaction, effectByteLimit) = (runner.isInTransaction, runner.effectByteLimit)

@@ -22,6 +22,8 @@ package final class ScriptRunner {
     private var transactionLacksMemory: Bool?
     /// Whether `EXEC` has passed the checks of a write.
     private var transactionMayWrite = false
+    /// False while a transaction has other commands, which a client would repeat with a script.
+    private(set) var mayRepeat = true
     /// The messages of scripts that have ended. They leave after their unit.
     private var messages: ArraySlice<ScriptRun.Message> = []
     private(set) var messageByteCount = 0
@@ -102,15 +104,18 @@ package final class ScriptRunner {
     }
 
     /// The following scripts are part of this unit, until ``endTransaction()``.
-    func beginTransaction(in transaction: borrowing KeyspaceUnit, mayWrite: Bool, lacksMemory: Bool)
-    {
-        (transactionMayWrite, transactionLacksMemory) = (mayWrite, lacksMemory)
-        unit.join(transaction)
+    func beginTransaction(
+        in held: borrowing KeyspaceUnit, of transaction: Transaction, lacksMemory: Bool
+    ) {
+        (transactionMayWrite, transactionLacksMemory) = (transaction.hasWrites, lacksMemory)
+        mayRepeat = transaction.count == 1
+        unit.join(held)
     }
 
     /// Call it after the unit of the transaction has ended. Its messages still wait then.
     func endTransaction() {
         guard transactionLacksMemory.take() != nil else { return }
+        mayRepeat = true
         unit.leave()
         watch.end(keepingTime: false)
     }
@@ -167,7 +172,7 @@ package final class ScriptRunner {
         }
         guard traits.mayWrite else { return true }
         if isInTransaction, !transactionMayWrite {
-            reply.error("TRYAGAIN The function was replaced after it was queued, and may write now")
+            reply.error("ERR The function was replaced after it was queued, and may write now")
             return false
         }
         var memory: Admission = transactionLacksMemory == true ? .refused : .admitted
@@ -181,7 +186,7 @@ package final class ScriptRunner {
         run.lacksMemory = memory == .refused && !traits.has(.allowOOM)
         guard traits.declaresWrites else { return true }
         if run.gate.routing.isReplica, routing == .anywhere {
-            reply.error("READONLY You can't write against a read only replica.")
+            reply.refuseWriteToReplica()
             return false
         }
         return run.admitGrowth(of: frame.byteCount, mayNeedMemory: true, into: &reply)

@@ -22,7 +22,7 @@ enum MigrateCommand {
         }
         if gate.isPaused(slot) { return client.postpone() }
         if let route = gate.openRoute(slot) {
-            guard gate.mayServe else { return gate.refuseAnySlot(into: &reply) }
+            guard gate.mayServe else { return gate.refuseAnySlot(isWrite: true, into: &reply) }
             let hasKeys = order.keys.contains {
                 client.keyspace.contains($0, in: route.id, now: client.wallMilliseconds)
             }

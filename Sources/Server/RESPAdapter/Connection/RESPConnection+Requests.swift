@@ -335,7 +335,8 @@ extension RESPConnection {
                     || !id.isWrite && shared.pointee.gate.mayReadAll(of: server.keyspace)
             else {
                 if mustWait { return postpone() }
-                return shared.pointee.gate.refuseAnySlot(into: &shared.pointee.reply)
+                return shared.pointee.gate.refuseAnySlot(
+                    isWrite: id.isWrite, into: &shared.pointee.reply)
             }
             // A replica's reply waits for no effects.
             let depended = shared.pointee.dependsOnKeys

@@ -420,7 +420,7 @@ extension World {
         into reply: inout ReplyWriter
     ) -> HashSlot? {
         guard process.gate.admitsAnySlot(isWrite: id.isWrite) else {
-            process.gate.refuseAnySlot(into: &reply)
+            process.gate.refuseAnySlot(isWrite: id.isWrite, into: &reply)
             return nil
         }
         guard process.gate.room(for: id, frame) == .enough
