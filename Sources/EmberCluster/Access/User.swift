@@ -64,7 +64,8 @@ public struct User: Identifiable, Hashable, Sendable {
         user.isEnabled = true
         user.rules = [
             "~*", "+@write", "-migrate", "+exists", "+dbsize", "+info", "+wait",
-            "+cluster|getkeysinslot", "+client|setname", "+client|kill", "+pexpiretime",
+            "+cluster|getkeysinslot", "+client|setname", "+client|kill", "+pexpiretime", "+multi",
+            "+exec",
         ]
         return user
     }

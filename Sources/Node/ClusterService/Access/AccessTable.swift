@@ -66,16 +66,9 @@ package final class AccessTable: Sendable {
 
     /// Also knows the users of the bootstrap token and of imports, so that every login has rules.
     package func user(named name: String) -> User? {
-        if name == User.importName { return importPasswords.isEmpty ? nil : Self.importer }
+        if name == User.importName { return importPasswords.isEmpty ? nil : User.importer }
         guard name == User.bootstrapName else { return byName[name] }
         return bootstrapTokens.isEmpty ? nil : .unrestricted(name, isEnabled: true)
-    }
-
-    /// An import forwards each command of its source in a transaction.
-    private static var importer: User {
-        var user = User.importer
-        user.rules += ["+multi", "+exec"]
-        return user
     }
 
     /// Nil for the bootstrap token, and for one that has expired.
