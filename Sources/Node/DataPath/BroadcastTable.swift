@@ -23,7 +23,7 @@ struct BroadcastTable: Sendable {
     private var subscriptionCount = 0
     /// By the position of the prefix. They are taken before the prefixes change.
     private var changes: [Int: [Change]] = [:]
-    /// The cost of the changes, and the bytes of the prefixes that were compared to find them.
+    /// The cost of the changes.
     private var cost = 0
 
     /// If so, further changes are not noted, and all clients drop everything.
@@ -51,22 +51,22 @@ struct BroadcastTable: Sendable {
         subscriptionCount -= 1
     }
 
-    /// The last prefix in order before the key either matches, or shows how long a match can be.
+    /// Each byte of the key narrows the range of prefixes. One that ends there is the first of it.
     mutating func noteChange(of key: UnsafeRawBufferPointer, by author: UInt64) {
-        guard !prefixes.isEmpty else { return }
-        var (length, change) = (key.count, Change?.none)
-        while length >= 0, !hasOverflowed {
-            let position = countPrefixes(through: key[..<length]) - 1
-            guard position >= 0 else { return }
-            let prefix = prefixes[position].bytes
-            cost += prefix.count
-            length = prefix.indices.first { prefix[$0] != key[$0] } ?? prefix.count
-            guard length == prefix.count else { continue }
-            cost += InvalidationList.cost(ofKey: key.count)
-            guard !hasOverflowed else { return }
-            change = change ?? Change(key: Array(key), author: author)
-            changes[position, default: []].append(change!)
-            length -= 1
+        var (candidates, change) = (prefixes[...], Change?.none)
+        for length in 0...key.count {
+            guard let first = candidates.first, !hasOverflowed else { return }
+            if first.bytes.count == length {
+                cost += InvalidationList.cost(ofKey: key.count)
+                guard !hasOverflowed else { return }
+                change = change ?? Change(key: Array(key), author: author)
+                changes[candidates.startIndex, default: []].append(change!)
+                candidates.removeFirst()
+            }
+            guard length < key.count else { return }
+            let start = candidates.lowerBound { $0.bytes[length] >= key[length] }
+            let end = candidates.lowerBound { $0.bytes[length] > key[length] }
+            candidates = candidates[start..<end]
         }
     }
 

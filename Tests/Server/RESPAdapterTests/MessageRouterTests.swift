@@ -24,6 +24,19 @@ import Testing
         #expect(network.receivers(of: "news", from: 0) == [1])
     }
 
+    @Test func `a message that is not matched to the end travels to all nodes with patterns`() {
+        let network = RouterNetwork(4)
+        for number in 0..<200 { network.subscribe(1, to: Topic(.pattern, "*x\(number)".utf8)) }
+        network.run()
+        network.subscribe(2, to: Topic(.pattern, "n*".utf8))
+        network.subscribe(3, to: Topic(.channel, "other".utf8))
+        network.run()
+        let channel = String(repeating: "n", count: 100)
+        #expect(network.receivers(of: channel, from: 0) == [2])
+        network.patternSteps = 0
+        #expect(network.receivers(of: channel, from: 0) == [1, 2])
+    }
+
     @Test func `only the nodes of a shard hear of its sharded channels`() {
         let network = RouterNetwork(3, shards: [0, 0, 1])
         network.subscribe(1, to: Topic(.shardChannel, "news".utf8))

@@ -15,7 +15,8 @@ struct MessageForwarder: Sendable {
         let node: NodeID
         var isAlive: Bool
         var topics: Set<Topic> = []
-        /// The sum of their costs.
+        var patternCount = 0
+        /// The sum of the costs of the topics.
         var cost = 0
         var reader = FrameReader()
         var queue = FrameQueue()
@@ -86,11 +87,15 @@ struct MessageForwarder: Sendable {
         lastMessage += 1
         var outcome = Forwarding.unwanted
         let wanted = wanted
-        wanted.forEachMatch(of: message, within: &budget) { entry in
-            for number in entry.value {
+        func send(on numbers: [Int]) {
+            for number in numbers {
                 let own = Self.enqueue(message, lastMessage, for: &links[number]!, &totals)
                 outcome = max(outcome, own)
             }
+        }
+        // Costly patterns of one node must not keep messages from the patterns of the others.
+        if !wanted.forEachMatch(of: message, within: &budget, { send(on: $0.value) }) {
+            send(on: links.compactMap { $0.value.patternCount > 0 ? $0.key : nil }.sorted())
         }
         return outcome
     }
@@ -133,11 +138,13 @@ struct MessageForwarder: Sendable {
         case .subscribe(let topic):
             guard link.topics.insert(topic).inserted else { return false }
             link.cost += topic.cost
+            if topic.kind == .pattern { link.patternCount += 1 }
             wanted.add(number, to: topic)
             return link.cost <= Topic.totalCostLimit
         case .unsubscribe(let topic):
             guard link.topics.remove(topic) != nil else { return false }
             link.cost -= topic.cost
+            if topic.kind == .pattern { link.patternCount -= 1 }
             wanted.removeMember(of: topic) { $0 == number }
         case .mark(let version): link.mark = version
         case .message: return false

@@ -69,16 +69,22 @@ package struct TopicTable<Value: Sendable>: Sendable {
 
     /// Calls `body` for the message's channel, and then for each pattern that matches it. The
     /// patterns that the budget does not reach do not match.
+    ///
+    /// - Returns: False if there are such patterns.
+    @discardableResult
     package func forEachMatch(
         of message: Message, within budget: inout PatternBudget, _ body: (Entry) -> Void
-    ) {
-        guard !isEmpty, message.channel.count <= Topic.nameByteLimit else { return }
+    ) -> Bool {
+        guard !isEmpty, message.channel.count <= Topic.nameByteLimit else { return true }
         let kind = message.isSharded ? Topic.Kind.shardChannel : .channel
         if let place = places[Topic(kind, message.channel)] { body(entries(of: kind)[place]) }
-        guard !message.isSharded else { return }
+        guard !message.isSharded else { return true }
         budget.steps += PatternBudget.stepsPerMessage
         for entry in entries(of: .pattern) {
-            guard budget.steps > 0 else { return budget.hasSkippedPatterns = true }
+            guard budget.steps > 0 else {
+                budget.hasSkippedPatterns = true
+                return false
+            }
             var matcher = GlobMatcher(steps: Self.patternStepLimit)
             if entry.topic.name.withUnsafeBytes({ matcher.matches($0, message.channel) }) {
                 body(entry)
@@ -86,6 +92,7 @@ package struct TopicTable<Value: Sendable>: Sendable {
             }
             budget.steps -= matcher.stepsTaken
         }
+        return true
     }
 }
 

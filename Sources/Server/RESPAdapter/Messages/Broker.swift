@@ -14,7 +14,7 @@ struct PublishBudgets {
     }
 
     /// Whether a message may have missed subscribers.
-    var hasSkippedPatterns: Bool { delivering.hasSkippedPatterns || forwarding.hasSkippedPatterns }
+    var hasSkippedPatterns: Bool { delivering.hasSkippedPatterns }
 }
 
 /// The subscriptions of this node's clients, and the delivery of messages to them (DESIGN D22).
@@ -74,7 +74,7 @@ final class Broker: Sendable {
     func receiverCount(of message: Message, within budgets: inout PublishBudgets) -> Int {
         var count = 0
         state.withLock { state in
-            state.subscribers.forEachMatch(of: message, within: &budgets.counting) {
+            _ = state.subscribers.forEachMatch(of: message, within: &budgets.counting) {
                 count += $0.value.count
             }
         }

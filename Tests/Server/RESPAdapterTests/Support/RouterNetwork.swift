@@ -31,6 +31,7 @@ final class RouterNetwork {
     var shards: [Int]
     /// The others are alive.
     var health: [Int: MessagePeer.Health] = [:]
+    var patternSteps = PatternBudget.usualSteps
     /// These nodes accept no connection.
     var refusing: Set<Int> = []
     /// These nodes read nothing, so no link to them is writable.
@@ -76,7 +77,7 @@ final class RouterNetwork {
     func publish(
         _ payload: [UInt8], on channel: String, at node: Int, isSharded: Bool = false
     ) -> Forwarding {
-        var budget = PatternBudget()
+        var budget = PatternBudget(steps: patternSteps)
         return payload.withUnsafeBytes { payload in
             Array(channel.utf8).withUnsafeBytes {
                 routers[node].publish(

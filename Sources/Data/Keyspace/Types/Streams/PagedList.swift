@@ -105,18 +105,20 @@ struct PagedList<Element>: BidirectionalCollection, MutableCollection {
     }
 }
 
-extension Array {
+extension RandomAccessCollection where Index == Int {
     /// The first index at which the condition holds. It must hold for all later elements too.
     @inline(__always)
     package func lowerBound(where holds: (Element) -> Bool) -> Int {
-        var (low, high) = (0, count)
+        var (low, high) = (startIndex, endIndex)
         while low < high {
             let middle = (low &+ high) &>> 1
             if holds(self[middle]) { high = middle } else { low = middle &+ 1 }
         }
         return low
     }
+}
 
+extension Array {
     mutating func shrinkToFit() {
         self = withUnsafeBufferPointer { Array($0) }
     }
