@@ -54,7 +54,7 @@ package struct ValueDescription: Hashable, Sendable {
 /// The keys on this node, for the control plane. Answers cover this node's keys only.
 ///
 /// A slow script holds its partition for seconds. The few threads of HTTP and of tasks must not
-/// wait for it, so they use the store only within ``perform(_:)`` or ``unlessStalled(_:)``.
+/// wait for it, so their requests for keys use only ``perform(_:)`` or ``unlessStalled(_:)``.
 package protocol SlotKeys: Sendable {
     /// Keys, memory and traffic of the slot on this node, even if another node serves it.
     func load(of slot: HashSlot) -> SlotLoad

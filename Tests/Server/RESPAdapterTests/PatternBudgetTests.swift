@@ -27,6 +27,15 @@ import Testing
         #expect(names.count { $0 == "*" } < 10)
     }
 
+    @Test func `a part of a budget leaves the rest for later`() {
+        var budget = PatternBudget(steps: 3 << 18)
+        let patterns = ["*[\(String(repeating: "b", count: 1_000))]", "*"]
+        let counts = (0..<5).map { _ in
+            budget.spend(atMost: 1 << 18) { matches(of: patterns, within: &$0).count { $0 == "*" } }
+        }
+        #expect(counts.map { (20..<100).contains($0) } == [true, true, true, false, false])
+    }
+
     @Test func `usual patterns follow any number of messages`() {
         var budget = PatternBudget(steps: 0)
         let names = matches(of: ["other*", "ch*l", "*"], within: &budget)

@@ -195,6 +195,20 @@ import Testing
         }
     }
 
+    @Test func `the confirmations of long names need not fit into one reply`() async throws {
+        try await withNode(configure: { $0.replyByteLimit = 1 << 20 }) { _, client in
+            for number in 0..<40 {
+                try await client.run(
+                    "SUBSCRIBE \(number)" + String(repeating: "x", count: 32 << 10))
+            }
+            try await client.send("UNSUBSCRIBE\r\n")
+            for left in (0..<40).reversed() {
+                let isConfirmed = try await client.reply().hasSuffix(":\(left)\r\n")
+                #expect(isConfirmed)
+            }
+        }
+    }
+
     @Test func `a subscriber can be killed by its type, and leaves nothing`() async throws {
         try await withNode { node, client in
             let subscriber = try await node.client()
@@ -326,7 +340,8 @@ import Testing
                 try await subscriber.send("PING x\r\n")
                 for _ in 0..<2 { #expect(try await subscriber.reply().contains("pmessage")) }
                 try await expect(subscriber, "pong x")
-                #expect(relay.totals.forwarded == 2 * round)
+                // The other node matches the rest itself.
+                #expect(relay.totals.forwarded == 20 * round)
             }
         }
     }

@@ -14,6 +14,16 @@ package struct PatternBudget: Sendable {
     package fileprivate(set) var hasSkippedPatterns = false
 
     package init(steps: Int = usualSteps) { self.steps = steps }
+
+    /// Lets `body` use at most `limit` of the steps.
+    package mutating func spend<Result>(
+        atMost limit: Int, _ body: (inout PatternBudget) -> Result
+    ) -> Result {
+        let kept = max(0, steps - limit)
+        steps -= kept
+        defer { steps += kept }
+        return body(&self)
+    }
 }
 
 /// A value for each of some topics, and the search for the topics that a message matches.

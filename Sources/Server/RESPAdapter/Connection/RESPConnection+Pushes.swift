@@ -135,13 +135,15 @@ extension RESPConnection {
         let isBehind = unread > server.settings.outputPauseBytes
         let total = isBehind ? server.unreadBytes.load(ordering: .relaxed) : 0
         let totalLimit = server.settings.totalHeldInputLimit
-        guard limits.admits(unread), total <= totalLimit || isProtected else {
-            return cutOffReader(unread: unread)
-        }
+        // The client cannot read while its confirmation waits for other nodes.
+        let isHeld = state.pointee.announcement != .done
+        guard isHeld ? unread <= limits.ownLimit : limits.admits(unread),
+            total <= totalLimit || isProtected
+        else { return cutOffReader(unread: unread) }
         // Publishers wait only for clients that are reading.
         if total > totalLimit / 4, unread < before.byteCount { limits.noteCongestion() }
         let soft = limits.softBytes.load(ordering: .relaxed)
-        guard soft > 0, unread >= soft else { return }
+        guard soft > 0, unread >= soft, !isHeld else { return }
         let now = NodeClock.now()
         let since = before.softSince ?? now
         state.pointee.unreadPushes.softSince = since

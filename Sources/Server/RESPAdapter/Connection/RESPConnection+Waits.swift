@@ -134,7 +134,10 @@ extension RESPConnection {
     }
 
     private func finish(_ result: Result<LateReply, ClusterError>) {
-        guard let context = state.pointee.context, context.channel.isActive else { return }
+        // A subscriber that does not read may have been cut off meanwhile.
+        guard let context = state.pointee.context, context.channel.isActive,
+            state.pointee.phase != .closing
+        else { return }
         precondition(
             state.pointee.phase == .waiting, "a late reply in phase \(state.pointee.phase)")
         state.pointee.phase = .serving

@@ -1,4 +1,5 @@
 import DataPath
+import Logging
 import Synchronization
 
 /// The steps for patterns that the messages of one request have left. Each search has its own, so
@@ -40,6 +41,9 @@ final class Broker: Sendable {
     /// Bytes that wait for an I/O thread in one buffer, from which publishers slow down. A client
     /// that does not read has no part in them.
     private static let congestionByteCount = 1 << 20
+    /// The steps for the patterns of messages that arrive at once. Lower: a flood misses patterns.
+    /// Higher: it delays the links of all nodes.
+    private static let batchSteps = 8 * PatternBudget.usualSteps
 
     let relay: MessageRelay
     /// Connections with subscriptions.
@@ -47,11 +51,20 @@ final class Broker: Sendable {
     private let limits: PushLimits
     private let state = Mutex(State())
 
-    init(_ relay: MessageRelay, limits: PushLimits) {
+    init(_ relay: MessageRelay, limits: PushLimits, logger: Logger) {
         (self.relay, self.limits) = (relay, limits)
         relay.deliver { [weak self] batch in
-            var isCongested = false
-            batch.forEach { if self?.deliver($0).isCongested == true { isCongested = true } }
+            guard let self else { return true }
+            var (isCongested, budget) = (false, PatternBudget(steps: Self.batchSteps))
+            batch.forEach { message in
+                let receipt = budget.spend(atMost: PatternBudget.usualSteps) {
+                    self.deliver(message, within: &$0)
+                }
+                if receipt.isCongested { isCongested = true }
+            }
+            if budget.hasSkippedPatterns {
+                logger.warning("messages of other nodes dropped: the patterns take too long")
+            }
             return !isCongested
         }
     }
@@ -79,11 +92,6 @@ final class Broker: Sendable {
             }
         }
         return count
-    }
-
-    private func deliver(_ message: Message) -> Receipt {
-        var budget = PatternBudget()
-        return deliver(message, within: &budget)
     }
 
     /// Delivers the message on this node only, as for keyspace notifications.

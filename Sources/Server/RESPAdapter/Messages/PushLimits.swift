@@ -15,7 +15,7 @@ final class PushLimits: Sendable {
     let disconnections = Atomic<Int>(0)
     /// Nanoseconds on the lease clock; 0 without a congestion.
     private let congestionEnd = Atomic<Int64>(0)
-    private let ownLimit: Int
+    let ownLimit: Int
     private let totalLimit: Int
 
     init(_ settings: RESPServerSettings) {

@@ -60,10 +60,10 @@ struct Subscriber {
     }
 
     func unsubscribe(fromAll kind: Topic.Kind, into reply: inout ReplyWriter) {
-        let topics = topics(of: kind, limit: state.pointee.isInExec ? .max : Self.removalsPerTurn)
+        let topics = state.pointee.isInExec ? topics(of: kind) : topicsOfTurn(kind)
         if topics.isEmpty { confirm(nil, kind, isSubscription: false, into: &reply) }
         unsubscribe(from: topics, into: &reply)
-        if state.pointee.topics.count(of: kind) > 0 { continueInNextTurn() }
+        if state.pointee.topics.count(of: kind) > 0, !reply.hasOverflowed { continueInNextTurn() }
     }
 
     /// `RESET` ends all subscriptions without a confirmation.
@@ -110,16 +110,25 @@ struct Subscriber {
 
     // MARK: Steps
 
-    private func topics(of kind: Topic.Kind, limit: Int) -> [Topic] {
-        state.pointee.topics.entries(of: kind).prefix(limit).map(\.topic)
+    private func topics(of kind: Topic.Kind) -> [Topic] {
+        state.pointee.topics.entries(of: kind).map(\.topic)
     }
 
-    private func topics(of kind: Topic.Kind) -> [Topic] { topics(of: kind, limit: .max) }
+    /// The subscriptions that end in one turn. Their confirmations fit into one batch of replies.
+    private func topicsOfTurn(_ kind: Topic.Kind) -> [Topic] {
+        var room = connection.server.settings.outputPauseBytes
+        let entries = state.pointee.topics.entries(of: kind).prefix(Self.removalsPerTurn).prefix {
+            let fits = room > 0
+            room -= $0.topic.cost
+            return fits
+        }
+        return entries.map(\.topic)
+    }
 
     private func removeSome() {
         guard state.pointee.isSubscribed else { return }
         for kind in Topic.Kind.allCases {
-            for topic in topics(of: kind, limit: Self.removalsPerTurn) { remove(topic) }
+            for topic in topicsOfTurn(kind) { remove(topic) }
         }
         publishCounts()
     }

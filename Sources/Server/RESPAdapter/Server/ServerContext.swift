@@ -69,7 +69,7 @@ final class ServerContext: Sendable {
         slowLog = SlowLog(threshold: settings.slowLogMicroseconds, limit: settings.slowLogLimit)
         latency = LatencyMonitor(threshold: Int(settings.latencyThreshold.wholeMilliseconds))
         pushLimits = PushLimits(settings)
-        broker = Broker(service.published.serving.messages, limits: pushLimits)
+        broker = Broker(service.published.serving.messages, limits: pushLimits, logger: logger)
         access = ServerAccess(service.published.access)
         registry = ConnectionRegistry(limit: settings.connectionLimit)
     }
