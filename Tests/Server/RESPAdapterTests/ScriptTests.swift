@@ -93,6 +93,8 @@ import Testing
             try await client.expect("EVAL", setKey, "1", "bar", "{bar}2", is: ok)
             let catching = "redis.pcall('GET', 'foo') return 'caught'"
             try await client.expect("EVAL", catching, "0", is: movedFoo)
+            let listing = "redis.call('KEYS', '*') " + catching
+            try await client.expect("EVAL", listing, "0", shows: "non local key")
             try await client.expect("EVAL", setKey, "1", "bar", "b", begins: otherSlot)
             try await client.expect("EVAL", setKey, "1", "bar", "foo", begins: otherSlot)
             let crossing = "#!lua flags=allow-cross-slot-keys\n" + setKey

@@ -235,9 +235,10 @@ extension EmbeddedKeyspace {
     /// Whether the keys that a volatile policy may evict have about so many bytes.
     private func canFree(_ byteCount: Int, _ usage: MemoryUsage) -> Bool {
         guard let estimate = usage.volatile, estimate < byteCount else { return true }
-        // A few samples can miss a large key, so many more are taken before a write is refused.
+        // A few samples can miss a large key. A large write can afford to look at all small ones.
+        let sampleLimit = max(1_024, byteCount / 32)
         var total = 0
-        forEachPartition { total += $0.volatileByteCount(sampling: 1_024) }
+        forEachPartition { total += $0.volatileByteCount(sampling: sampleLimit) }
         return total >= byteCount
     }
 

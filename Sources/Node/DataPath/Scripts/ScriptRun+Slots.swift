@@ -127,11 +127,15 @@ extension ScriptRun {
             if isWrite { reply.error(Self.crossSlotError) }
             return !isWrite
         }
-        if gate.isPaused(.anywhere, writesAllKeys: isWrite) {
+        // The script may go on to write a key of any slot, and cannot always wait then.
+        let mayWriteAll = traits.flags == nil && traits.mayWrite && !isInTransaction
+        if gate.isPaused(.anywhere, writesAllKeys: isWrite || mayWriteAll) {
             return wait(for: .service, into: &reply)
         }
         if gate.admitsAnySlot(isWrite: isWrite) {
             thread.dependOnKeys()
+            // Another primary has other keys, so a redirect would report a false success.
+            if traits.flags == nil { mayRepeat = false }
             return enterAllSlots(isWrite: isWrite)
         }
         // As in Redis, a replica answers reads. Its store refuses them while it is not whole.

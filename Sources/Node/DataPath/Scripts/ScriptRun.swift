@@ -36,7 +36,7 @@ final class ScriptRun: ScriptHost {
     let unit: ScriptUnit
     let isInTransaction: Bool
     /// Whether a client may send its request again if the script is undone.
-    let mayRepeat: Bool
+    var mayRepeat: Bool
     /// In Unix milliseconds.
     let now: Int64
     private let commands: CommandTable

@@ -50,7 +50,7 @@ extension StorePartition {
         guard entry.stream.value.add(group) else {
             return reply.error("BUSYGROUP Consumer Group name already exists")
         }
-        if place.entry == nil { didChange(entry) } else { didChangeGroups(of: entry) }
+        didChangeGroups(of: entry)
         notify(.stream, "xgroup-create", call.arguments[2])
         propagate(call)
         reply.ok()
