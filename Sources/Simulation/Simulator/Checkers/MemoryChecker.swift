@@ -10,6 +10,8 @@ import Keyspace
 /// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in
 /// slots that it may write, and refuses no write while it could evict.
 final class MemoryChecker: Checker {
+    /// The smallest block of a key.
+    private static let keyBytesMin = 32
     /// A write may need more memory than its request has bytes: for tables, and for a value that
     /// grows. Each partition can be beyond its share by so much.
     private static let slack = 16 << 10
@@ -49,7 +51,9 @@ final class MemoryChecker: Checker {
             return
         }
         let count = policy.isVolatile ? keyspace.expiringKeyCount() : keyspace.totalKeyCount()
-        guard count > 0 else { return }
+        // A volatile policy evicts nothing for a write that would not fit even then.
+        let missing = size - max(0, (process.memoryLimit ?? 0) - keyspace.bytesUsed())
+        guard count > 0, !policy.isVolatile || count * Self.keyBytesMin >= missing else { return }
         world.fail("W8", "n\(node.index) refuses \(size) bytes, and could evict \(count) keys")
     }
 

@@ -62,7 +62,8 @@ final class MessageChecker: Checker {
     private func promise(
         _ topic: Topic, to node: SimNode, _ thread: SimMessageThread, in world: World
     ) {
-        for peer in thread.peers where peer.sharesShard || topic.kind != .shardChannel {
+        for peer in thread.peers
+        where topic.kind != .shardChannel || thread.sharedShard(with: peer.node, atStartOf: topic) {
             guard peer.health == .alive, overdue[node.index]?.contains(peer.node) != true else {
                 continue
             }

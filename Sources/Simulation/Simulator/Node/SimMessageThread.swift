@@ -30,6 +30,8 @@ final class SimMessageThread: @unchecked Sendable {
     private(set) var topics: Set<Topic> = []
     /// The subscriptions without a confirmation, and when they began. The oldest is first.
     private(set) var unconfirmed: [(topic: Topic, since: Instant)] = []
+    /// For each node of this shard, the time since which this node knows that.
+    private var sharesSince: [NodeID: Instant] = [:]
     private unowned let world: World
     private unowned let node: SimNode
     /// The present link that this node has opened, or is opening, to each other one.
@@ -54,6 +56,12 @@ final class SimMessageThread: @unchecked Sendable {
     /// The connection on which this node expects the messages of another one.
     func link(to peer: NodeID) -> SimDataLink? { outbound[peer].flatMap { connections[$0]?.link } }
 
+    /// Whether the peer was in this node's shard when the unconfirmed subscription began.
+    func sharedShard(with peer: NodeID, atStartOf topic: Topic) -> Bool {
+        guard let since = sharesSince[peer] else { return false }
+        return unconfirmed.contains { $0.topic == topic && since <= $0.since }
+    }
+
     // MARK: Clients
 
     func subscribe(to topic: Topic, then react: @escaping @Sendable () -> Void) {
@@ -61,8 +69,8 @@ final class SimMessageThread: @unchecked Sendable {
         unconfirmed.append((topic, now))
         relay.change(topic, isWanted: true)
         let confirm: @Sendable () -> Void = { [unowned self] in
-            unconfirmed.removeAll { $0.topic == topic }
             report(.confirmed(topic))
+            unconfirmed.removeAll { $0.topic == topic }
             react()
         }
         let waits = relay.awaitAnnouncement(at: now) { [unowned self] in answers.append(confirm) }
@@ -92,6 +100,10 @@ final class SimMessageThread: @unchecked Sendable {
         let new = view.messagePeers
         guard new != peers else { return }
         peers = new
+        sharesSince = Dictionary(
+            uniqueKeysWithValues: new.filter(\.sharesShard).map {
+                ($0.node, sharesSince[$0.node] ?? now)
+            })
         relay.follow(new)
         report(.peersChanged)
         requestStep()
