@@ -236,10 +236,15 @@ extension EmbeddedKeyspace {
     private func canFree(_ byteCount: Int, _ usage: MemoryUsage) -> Bool {
         guard let estimate = usage.volatile, estimate < byteCount else { return true }
         // A few samples can miss a large key. A large write can afford to look at all small ones.
-        let sampleLimit = max(1_024, byteCount / 32)
+        return volatileByteCount(sampling: max(1_024, byteCount / 32)) >= byteCount
+    }
+
+    /// The memory of dropped keys and of keys with an expiry time. It is exact if no partition has
+    /// more than `sampleLimit` of the latter.
+    package func volatileByteCount(sampling sampleLimit: Int) -> Int {
         var total = 0
         forEachPartition { total += $0.volatileByteCount(sampling: sampleLimit) }
-        return total >= byteCount
+        return total
     }
 
     /// Evicts for one step if the store is above its limit. Then divides the free memory.
