@@ -116,6 +116,24 @@ import Testing
         #expect(cluster.state(0)?.nodes.count == 3)
     }
 
+    @Test func `a wiped primary without slots gets its replicas back, though none can take over`()
+        throws
+    {
+        let cluster = formed(3, replicas: 2)
+        let primary = cluster.addNode()
+        #expect(cluster.runUntilPlaced([primary]))
+        let replicas = [cluster.addNode(), cluster.addNode()]
+        #expect(cluster.runUntilPlaced(replicas))
+        _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
+        let former = cluster.id(primary)
+        cluster.wipe(primary)
+        #expect(cluster.runUntilPlaced([primary]), "\(cluster.trace)")
+        let state = try #require(cluster.state(primary))
+        let shard = state.shards.first { $0.primary == cluster.id(primary) }
+        #expect(shard.map { Set($0.replicas) } == Set(replicas.map(cluster.id)))
+        #expect(state.nodes[former] == nil)
+    }
+
     @Test func `a node without a token file does not join closed ones`() {
         let cluster = formed(1, replicas: 0)
         cluster.nodes[0].engine?.posture = .closedByFile

@@ -4,7 +4,8 @@
 ///
 /// A newcomer never gets slots here, so it cannot serve a shard without that shard's keys.
 /// - One that has taken over an address becomes a replica in its predecessor's shard, once another
-///   node is the primary there. The predecessor is removed when the newcomer is in sync.
+///   node is the primary there. The predecessor is removed when the newcomer is in sync. If the
+///   predecessor is the primary of a shard without slots, its replicas come to the newcomer.
 /// - Another one becomes a replica of a shard that lacks one. If none does, it stays the primary of
 ///   its empty shard, which the next newcomers complete.
 struct NewcomerPlan {
@@ -70,12 +71,21 @@ struct NewcomerPlan {
         of node: ClusterNode, replacing predecessors: [ClusterNode]
     ) -> ClusterCommand? {
         guard let former = predecessors.first else { return .formation(.finish(node.id)) }
+        // No failover may be possible there, and the replicas have no keys to lose.
+        if let old = emptyShard(of: former), let replica = old.replicas.first,
+            let own = emptyShard(of: node), isOpen(own)
+        {
+            return .replicate(replica, own.id, expecting: own.epoch)
+        }
         if isSpare(node) {
             guard let shard = state.shards[former.shard], isOpen(shard) else { return nil }
             return .replicate(node.id, shard.id, expecting: shard.epoch)
         }
-        // An operator has given the node another role, so it holds none of the predecessor's keys.
-        guard node.shard == former.shard else { return .formation(.finish(node.id)) }
+        // The node has another role, so it holds none of the predecessor's keys. A removal may wait
+        // for the autopilot, and nobody would make it after this.
+        guard node.shard == former.shard else {
+            return isDispensable(former, isFirst: true) ? nil : .formation(.finish(node.id))
+        }
         // Until then the predecessor's disk may come back, and be the only other copy.
         guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }
         let removable = predecessors.first { state.removalBlockers(of: $0).isEmpty }
@@ -112,11 +122,16 @@ struct NewcomerPlan {
 
     // MARK: Queries
 
-    /// Whether the node is alone in a shard that has no slots and is not getting any.
+    /// The shard of which the node is the primary, if it has no slots and is not getting any.
+    private func emptyShard(of node: ClusterNode) -> Shard? {
+        guard let shard = state.shards[node.shard], shard.primary == node.id,
+            !serving.contains(shard.id), state.migration(to: [shard.id]) == nil
+        else { return nil }
+        return shard
+    }
+
     private func isSpare(_ node: ClusterNode) -> Bool {
-        guard let shard = state.shards[node.shard] else { return false }
-        return shard.primary == node.id && shard.replicas.isEmpty && !serving.contains(shard.id)
-            && state.migration(to: [shard.id]) == nil
+        emptyShard(of: node)?.replicas.isEmpty == true
     }
 
     /// Whether a new replica can copy the shard's keys now.

@@ -68,7 +68,7 @@ final class GossipRuleChecker: Checker {
             checkRumors(packet.rumors, from: node, in: world)
             guard let receiver = world.index(of: address, from: node) else { return }
             noteDeaths(in: packet.rumors, to: receiver, at: world.time)
-            checkAccused(packet, from: node, to: receiver, in: world)
+            checkAccused(packet, from: node, to: receiver, at: address, in: world)
         case .message(.gossipSync(let sync), _):
             let rumors = sync.records.map { record in
                 GossipRumor(
@@ -133,12 +133,16 @@ final class GossipRuleChecker: Checker {
 
     /// S9: every packet to an accused node contains the accusation.
     private func checkAccused(
-        _ packet: GossipPacket, from node: SimNode, to receiver: Int, in world: World
+        _ packet: GossipPacket, from node: SimNode, to receiver: Int, at address: NodeAddress,
+        in world: World
     ) {
         guard let target = world.nodes[receiver].process?.engine.identity.node,
             let belief = beliefs[node.index]?[target], belief == .suspect || belief == .dead,
             node.process?.engine.gossipReport(of: target)?.health == belief
         else { return }
+        // The packet is meant for a member that has taken the address over.
+        let members = node.process?.engine.state.nodes
+        if members?.contains(where: { $0.address == address && $0.id != target }) == true { return }
         let isReported = packet.rumors.contains { $0.subject == target && $0.health != .alive }
         if !isReported {
             world.fail(

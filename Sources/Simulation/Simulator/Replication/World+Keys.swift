@@ -27,7 +27,9 @@ extension World {
     func promiseWrites() {
         guard hasPromises, violation == nil else { return }
         // A shard without a replica could not promise to keep slots that come: moves would wait.
-        let refuses = promiseRandom.chance(500) && !hasMigrations
+        // So would a key job, whose deletions such a shard refuses.
+        let isAlone = reference?.state.shards.contains(where: \.replicas.isEmpty) == true
+        let refuses = promiseRandom.chance(500) && !hasMigrations && !(plan.hasKeyJobs && isAlone)
         let change = SettingsChange(
             durability: .sync, withoutReplicas: refuses ? .refuse : .degrade)
         spawn(on: nodes[0]) { api in

@@ -135,16 +135,21 @@ extension World {
         }
     }
 
-    /// The operator stops the coordinator that the others have not joined.
+    /// The operator stops the coordinator that the others have not joined, or have replaced.
     private func stopOneCoordinator() {
         guard plan.hasSecondCoordinator, let second = nodes.last else { return }
         for node in nodes { heal(node) }
-        let isJoined = nodes.dropFirst().dropLast().contains { node in
+        let joined = nodes.dropFirst().dropLast().filter { node in
             node.identity?.cluster == second.identity?.cluster
         }
-        let loser = isJoined ? nodes[0] : second
+        let isReplaced = joined.compactMap(\.process?.engine.state).contains { state in
+            guard let id = second.identity?.node else { return false }
+            return state.tombstones[id] != nil || state.nodes[id]?.address == NodeAddress.none
+        }
+        let staysSecond = !joined.isEmpty && !isReplaced
+        let loser = staysSecond ? nodes[0] : second
         end(loser, .killed)
         loser.brokenBy = "the operator has stopped it"
-        misdirect(isJoined ? .max : 0)
+        misdirect(staysSecond ? .max : 0)
     }
 }
