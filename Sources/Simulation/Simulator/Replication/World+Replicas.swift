@@ -55,7 +55,9 @@ extension World {
     /// their primaries.
     func expectService(within limit: Int64) {
         guard plan.replicaCount > 0, violation == nil else { return }
-        if !run(for: limit, until: { [self] in unserved.isEmpty }), violation == nil {
+        // A slow command can outlast the faults, and a failover waits for its thread.
+        let busy = max(0, (nodes.compactMap(\.process?.busyUntil).max() ?? 0) - time)
+        if !run(for: busy + limit, until: { [self] in unserved.isEmpty }), violation == nil {
             fail("F5", "nobody serves \(unserved.map { "\($0)" }.joined(separator: ", "))")
         }
         // A copy that has failed several times is begun again after a minute.
