@@ -134,6 +134,22 @@ import Testing
         #expect(state.nodes[former] == nil)
     }
 
+    @Test func `replicas stay with the keys of unassigned slots when their primary is wiped`()
+        throws
+    {
+        let cluster = formed(6, replicas: 1)
+        let state = try #require(cluster.state(0))
+        let shard = try #require(state.shards.first { $0.primary != cluster.id(0) })
+        let primary = try #require((0..<6).first { cluster.id($0) == shard.primary })
+        _ = cluster.answer(0, .propose(.configure(SettingsChange(failsOver: false))))
+        let slots = state.slots.slots(of: shard.id)
+        _ = cluster.answer(0, .propose(.unassignSlots(slots, from: nil)))
+        cluster.wipe(primary)
+        cluster.run(for: .seconds(20))
+        #expect(cluster.state(0)?.formation.newcomers[cluster.id(primary)] != nil)
+        #expect(cluster.state(0)?.shards[shard.id]?.replicas == shard.replicas)
+    }
+
     @Test func `a node without a token file does not join closed ones`() {
         let cluster = formed(1, replicas: 0)
         cluster.nodes[0].engine?.posture = .closedByFile

@@ -71,8 +71,10 @@ struct NewcomerPlan {
         of node: ClusterNode, replacing predecessors: [ClusterNode]
     ) -> ClusterCommand? {
         guard let former = predecessors.first else { return .formation(.finish(node.id)) }
-        // No failover may be possible there, and the replicas have no keys to lose.
-        if let old = emptyShard(of: former), let replica = old.replicas.first,
+        // No failover may be possible there. The replicas keep the keys of unassigned slots, which
+        // their shard can get back; otherwise they have none to serve.
+        if state.slots.isComplete, let old = emptyShard(of: former),
+            let replica = old.replicas.first,
             let own = emptyShard(of: node), isOpen(own)
         {
             return .replicate(replica, own.id, expecting: own.epoch)
@@ -81,10 +83,12 @@ struct NewcomerPlan {
             guard let shard = state.shards[former.shard], isOpen(shard) else { return nil }
             return .replicate(node.id, shard.id, expecting: shard.epoch)
         }
-        // The node has another role, so it holds none of the predecessor's keys. A removal may wait
-        // for the autopilot, and nobody would make it after this.
+        // The node has another role, so it holds none of the predecessor's keys. A predecessor in a
+        // shard without slots goes first, because nobody would remove it afterwards.
         guard node.shard == former.shard else {
-            return isDispensable(former, isFirst: true) ? nil : .formation(.finish(node.id))
+            let isIdle =
+                !serving.contains(former.shard) && state.removalBlockers(of: former).isEmpty
+            return isIdle ? .removeNode(former.id) : .formation(.finish(node.id))
         }
         // Until then the predecessor's disk may come back, and be the only other copy.
         guard state.shards[node.shard]?.isInSync(anyOf: [node.id]) == true else { return nil }

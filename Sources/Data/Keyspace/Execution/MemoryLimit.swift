@@ -239,8 +239,8 @@ extension EmbeddedKeyspace {
         return volatileByteCount(sampling: max(1_024, byteCount / 32)) >= byteCount
     }
 
-    /// The memory of dropped keys and of keys with an expiry time. It is exact if no partition has
-    /// more than `sampleLimit` of the latter.
+    /// The memory of dropped keys and of keys with an expiry time. It is estimated from up to
+    /// `sampleLimit` of the latter in each partition, and rounded down.
     package func volatileByteCount(sampling sampleLimit: Int) -> Int {
         var total = 0
         forEachPartition { total += $0.volatileByteCount(sampling: sampleLimit) }

@@ -10,6 +10,8 @@ import Keyspace
 /// leave a tenth of the limit free, unless the node evicts for them. W8: a node evicts only in
 /// slots that it may write, and refuses no write while it could evict.
 final class MemoryChecker: Checker {
+    /// The smallest block of a key. It gives a bound that does not depend on the store's estimate.
+    private static let keyBytesMin = 32
     /// A write may need more memory than its request has bytes: for tables, and for a value that
     /// grows. Each partition can be beyond its share by so much.
     private static let slack = 16 << 10
@@ -51,8 +53,8 @@ final class MemoryChecker: Checker {
         let count = policy.isVolatile ? keyspace.expiringKeyCount() : keyspace.totalKeyCount()
         // A volatile policy evicts nothing for a write that would not fit even then.
         let missing = size - max(0, (process.memoryLimit ?? 0) - keyspace.bytesUsed())
-        guard count > 0, !policy.isVolatile || keyspace.volatileByteCount(sampling: .max) >= missing
-        else { return }
+        let evictable = max(count * Self.keyBytesMin, keyspace.volatileByteCount(sampling: .max))
+        guard count > 0, !policy.isVolatile || evictable >= missing else { return }
         world.fail("W8", "n\(node.index) refuses \(size) bytes, and could evict \(count) keys")
     }
 
