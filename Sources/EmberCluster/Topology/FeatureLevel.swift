@@ -38,11 +38,14 @@ public struct FeatureLevel: Hashable, Comparable, Sendable {
     /// The log holds functions, Redis' settings and jobs on keys. Nodes forward published messages.
     public static let sixth = FeatureLevel(number: 6, release: "0.6.0")
 
+    /// The formats that are new in 0.7.0. The changelog names what needs them.
+    public static let seventh = FeatureLevel(number: 7, release: "0.7.0")
+
     /// The levels that this version knows, ascending.
-    public static let all = [first, second, third, fourth, fifth, sixth]
+    public static let all = [first, second, third, fourth, fifth, sixth, seventh]
 
     /// The last of ``all``.
-    public static let highest = sixth
+    public static let highest = seventh
 
     public static func < (left: FeatureLevel, right: FeatureLevel) -> Bool {
         left.number < right.number

@@ -115,7 +115,7 @@ import Testing
         let newcomer = cluster.addNode()
         cluster.run(for: .milliseconds(200))
         let answer = asked == 0 ? cluster.meet(0, newcomer) : cluster.meet(newcomer, 0)
-        #expect(answer == .failure(.joinRefused(.version(6))))
+        #expect(answer == .failure(.joinRefused(.version(7))))
         #expect(cluster.state(0)?.nodes.count == 2)
         #expect(cluster.run(for: .seconds(20)) { cluster.holdsLease(newcomer) })
     }

@@ -2,8 +2,8 @@ apiVersion: v2
 name: ember-cluster
 description: A store that speaks the Redis Cluster protocol, with an HTTP control plane.
 type: application
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
 # The pods use the `sleep` action of `preStop`.
 kubeVersion: ">=1.30.0-0"
 keywords: [redis, redis-cluster, key-value, raft]
