@@ -98,7 +98,7 @@ enum ImportRules {
         "ember-node": [
             "EmberCluster", "GossipProtocol", "RaftConsensus", "ClusterEngine", "ClusterService",
             "Keyspace", "HTTPServer", "HTTPAdapter", "RESPAdapter", "NodeRuntime", "BusSecurity",
-            "HostSystem", "NIOCore", "NIOPosix", "Logging", "ServiceLifecycle", "UnixSignals",
+            "HostSystem", "NIOCore", "NIOPosix", "Logging", "Dispatch",
             "Glibc", "Synchronization", "DataPath", "TransportSecurity", "SecretHashing",
         ],
 

@@ -3,7 +3,6 @@
 
 import HostSystem
 import Logging
-import ServiceLifecycle
 
 /// Opens listeners on ports that another process may still hold.
 struct BusyPorts {
@@ -11,11 +10,13 @@ struct BusyPorts {
     /// the others, which takes up to two seconds.
     static let timeout = Duration.seconds(5)
 
+    private let shutdown: Shutdown
     private let log: Logger
     private let deadline: ContinuousClock.Instant
     private var hasLogged = false
 
-    init(timeout: Duration = timeout, log: Logger) {
+    init(timeout: Duration = timeout, until shutdown: Shutdown, log: Logger) {
+        self.shutdown = shutdown
         self.log = log
         deadline = .now + timeout
     }
@@ -32,7 +33,7 @@ struct BusyPorts {
                 if !hasLogged { log.notice("waiting for a port: \(error)") }
                 hasLogged = true
             }
-            try await cancelWhenGracefulShutdown { try await Task.sleep(for: .milliseconds(100)) }
+            try await shutdown.interrupting { try await Task.sleep(for: .milliseconds(100)) }
         }
     }
 }

@@ -5,9 +5,7 @@ import Glibc
 import HostSystem
 import Logging
 import NodeRuntime
-import ServiceLifecycle
 import TransportSecurity
-import UnixSignals
 
 @main
 enum EmberNode {
@@ -46,12 +44,10 @@ enum EmberNode {
         let node = Node(
             settings: settings, tls: tls, witness: witness, systemd: systemd, log: log,
             logQueue: queue)
-        let group = ServiceGroup(
-            configuration: .init(
-                services: [.init(service: node)],
-                gracefulShutdownSignals: [.sigterm, .sigint], logger: quiet))
         do {
-            try await group.run()
+            try await node.run()
+            queue.drain()
+        } catch is CancellationError {
             queue.drain()
         } catch {
             queue.drain()
@@ -68,13 +64,6 @@ enum EmberNode {
             complain("\(error)")
             exit(EX_UNAVAILABLE)
         }
-    }
-
-    /// The log lines of the lifecycle library only repeat ours.
-    private static var quiet: Logger {
-        var log = Logger(label: "lifecycle")
-        log.logLevel = .critical
-        return log
     }
 
     private static func environment() -> [String] {

@@ -14,12 +14,10 @@ import Keyspace
 import Logging
 import NodeRuntime
 import RESPAdapter
-import ServiceLifecycle
 import TransportSecurity
-import UnixSignals
 
 /// The HTTP and RESP listeners open before the engine starts, because it announces their ports.
-struct Node: Service {
+struct Node {
     static let version = FeatureLevel.highest.release
 
     let settings: NodeSettings
@@ -29,10 +27,14 @@ struct Node: Service {
     let systemd: NotifySocket?
     let log: Logger
     let logQueue: LogQueue
+    let shutdown = Shutdown()
 
+    /// Throws `CancellationError` if the node must stop while it waits for its directory or ports.
     func run() async throws {
         let descriptors = divideDescriptors()
-        guard let directory = try await claimDirectory() else { return }
+        let directory = try await shutdown.interrupting {
+            try await DataDirectory.claim(settings.dataDirectory, log: log)
+        }
         let runtime = try NodeRuntime.open(directory, log: log)
         runtime.published.access.configure(
             hasClusterSecret: settings.protection?.phase == .required)
@@ -46,7 +48,7 @@ struct Node: Service {
             serving: runtime.published.serving, log: log)
 
         let certificates = CertificateWatch(tls, reportingTo: runtime.published, log: log)
-        var ports = BusyPorts(log: log)
+        var ports = BusyPorts(until: shutdown, log: log)
         let api = ControlAPI(httpSettings(descriptors))
         let httpPort = try await ports.wait { try api.start() }
         let service = ClusterService(
@@ -86,7 +88,7 @@ struct Node: Service {
         let imports = Task { await service.resumeImports() }
         let audit = Task { await service.flushAudit() }
         defer { audit.cancel() }
-        try await waitForShutdown(of: service, reloading: runtime, certificates)
+        await waitForShutdown(of: service, reloading: runtime, certificates)
         imports.cancel()
         log.info("stopping")
         await handOver(service, resp)
@@ -140,18 +142,6 @@ struct Node: Service {
     /// Supervisors kill a process that takes long to stop, many after ten seconds.
     private static let handoverLimit = Duration.seconds(5)
 
-    /// Nil when the node must stop while another process still has the directory.
-    private func claimDirectory() async throws -> DataDirectory? {
-        let (path, log) = (settings.dataDirectory, log)
-        do {
-            return try await cancelWhenGracefulShutdown {
-                try await DataDirectory.claim(path, log: log)
-            }
-        } catch is CancellationError {
-            return nil
-        }
-    }
-
     /// Nil when the keys are in memory only.
     private func recoverKeys(
         for replication: ReplicationService<LockedPartitions>, of runtime: NodeRuntime
@@ -174,13 +164,13 @@ struct Node: Service {
     /// Reads secrets and certificates again at every SIGHUP, until it is time to stop.
     private func waitForShutdown(
         of service: ClusterService, reloading runtime: NodeRuntime, _ certificates: CertificateWatch
-    ) async throws {
+    ) async {
         let (file, log) = (settings.secretFile, log)
         let hasCertificates = !tls.status.certificates.isEmpty
         let interval = Duration.seconds(settings.tlsReloadSeconds)
-        try await withThrowingTaskGroup(of: Void.self) { group in
+        await withTaskGroup(of: Void.self) { group in
             group.addTask {
-                for await _ in await UnixSignalsSequence(trapping: .sighup) {
+                for await _ in AsyncStream(signals: SIGHUP) {
                     if hasCertificates { certificates.reload(isRequested: true) }
                     if file != nil || !hasCertificates { Self.reload(file, of: runtime, log) }
                 }
@@ -194,7 +184,7 @@ struct Node: Service {
                 try? await Task.sleep(for: Self.startTime)
                 if !Task.isCancelled { ProgramText.release() }
             }
-            try await gracefulShutdown()
+            await shutdown.wait()
             group.cancelAll()
         }
     }
