@@ -5,8 +5,20 @@
 /// and nullable. Reading accepts `null` and absence alike for both.
 @propertyWrapper
 public struct Nullable<Wrapped: Codable>: Codable {
+    /// The value is on the heap. A document with several optional documents in it would else have
+    /// kilobytes, and copying those is most of the code of its users.
+    fileprivate enum Storage {
+        case null
+        indirect case value(Wrapped)
+    }
+
+    private var storage = Storage.null
+
     /// Nil is `null` in the JSON.
-    public var wrappedValue: Wrapped?
+    public var wrappedValue: Wrapped? {
+        get { if case .value(let value) = storage { value } else { nil } }
+        set { storage = newValue.map(Storage.value) ?? .null }
+    }
 
     /// Swift calls this for the default value of a property.
     public init(wrappedValue: Wrapped?) {
@@ -30,6 +42,9 @@ public struct Nullable<Wrapped: Codable>: Codable {
     }
 }
 
+extension Nullable.Storage: Equatable where Wrapped: Equatable {}
+extension Nullable.Storage: Hashable where Wrapped: Hashable {}
+extension Nullable.Storage: Sendable where Wrapped: Sendable {}
 extension Nullable: Equatable where Wrapped: Equatable {}
 extension Nullable: Hashable where Wrapped: Hashable {}
 extension Nullable: Sendable where Wrapped: Sendable {}

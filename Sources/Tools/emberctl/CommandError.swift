@@ -1,4 +1,5 @@
 import APIDocuments
+import EmberCluster
 
 /// How `emberctl` ends. Scripts depend on these numbers, and the manual lists them.
 enum ExitStatus: Int32, CaseIterable, Sendable {
@@ -37,7 +38,7 @@ struct CommandError: Error, CustomStringConvertible {
     /// What to do next.
     var hint: String?
     /// The refusal of a node, for a caller that branches on its code.
-    var problem: ProblemDocument?
+    @Indirect var problem: ProblemDocument?
     /// An earlier attempt has lost its reply, and may be the cause of this refusal.
     var mayBeApplied = false
 

@@ -10,7 +10,7 @@ package struct ClusterView: Sendable {
     package let selfAddress: NodeAddress
     package let boot: Boot
     /// The decisions of the log, as far as they are applied here.
-    package let state: ClusterState
+    @Indirect package private(set) var state: ClusterState
     /// Hash of the topology in `state`, as gossip carries it.
     package let topologyHash: UInt64
     /// Observed health of every other member.
@@ -27,7 +27,7 @@ package struct ClusterView: Sendable {
     package var history: EventHistory?
     /// After a restart: the last state on this node's disk, until the log is applied again. See
     /// ``lastKnown``.
-    package let remembered: ClusterState?
+    @Indirect package private(set) var remembered: ClusterState?
     /// Whether ``state`` comes from this node's disk and is not confirmed since the start.
     package private(set) var isStale = false
 

@@ -2,14 +2,14 @@
 // problems of the errors of the service and of the server.
 
 package import APIDocuments
-internal import EmberCluster
+package import EmberCluster
 package import HTTPServer
 internal import HostSystem
 package import JSONCoding
 
 /// A refusal as `application/problem+json` (RFC 9457) with the extensions of our contract: what
 /// handlers throw.
-package struct Problem: HTTPFailure, Hashable {
+package struct Problem: HTTPFailure, Equatable {
     package var code: ProblemCode
     /// The details of this case, in one or two sentences.
     package var detail: String
@@ -22,7 +22,7 @@ package struct Problem: HTTPFailure, Hashable {
     package var faults: [FaultDocument] = []
     package var blockers: [BlockerDocument] = []
     /// The operation that has not succeeded, for 424.
-    package var operation: OperationDocument?
+    @Indirect package var operation: OperationDocument?
     /// Methods that the path has, for 405.
     package var allow: String?
 
