@@ -13,6 +13,9 @@ let strict: [SwiftSetting] = [
     .enableUpcomingFeature("InternalImportsByDefault"),
 ]
 
+/// For code that mostly waits. Optimizing it takes minutes, and gains nothing.
+let unoptimized = SwiftSetting.unsafeFlags(["-Onone"], .when(configuration: .release))
+
 let nioCore = Target.Dependency.product(name: "NIOCore", package: "swift-nio")
 let nioPosix = Target.Dependency.product(name: "NIOPosix", package: "swift-nio")
 let nioConcurrency = Target.Dependency.product(
@@ -46,10 +49,12 @@ enum Layer: String {
     }
 
     func executable(
-        _ name: String, _ dependencies: [Target.Dependency], linking libraries: [String] = []
+        _ name: String, _ dependencies: [Target.Dependency], settings: [SwiftSetting] = [],
+        linking libraries: [String] = []
     ) -> Target {
         .executableTarget(
-            name: name, dependencies: dependencies, path: path(name), swiftSettings: strict,
+            name: name, dependencies: dependencies, path: path(name),
+            swiftSettings: strict + settings,
             linkerSettings: libraries.map { .linkedLibrary($0) })
     }
 
@@ -315,7 +320,7 @@ let tools: [Target] = [
         [
             "EmberCluster", "HostSystem", "JSONCoding", "APIDocuments", "CCurl", argumentParser,
             "Keyspace", "KeyImport", "KeyBackup", "CGnuTLS",
-        ]),
+        ], settings: [unoptimized]),
 
     Layer.tools.tests(
         "EmberctlTests",
