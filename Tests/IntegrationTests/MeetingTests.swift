@@ -120,7 +120,7 @@ extension RealProcesses {
                         "\(client.port) knows that the slot is not served",
                         holds: {
                             try await client.redis("get", "foo")
-                                == "CLUSTERDOWN Hash slot not served"
+                                == "CLUSTERDOWN The cluster is down"
                         })
                 }
             }

@@ -2,7 +2,8 @@
 //
 //   slack              writes of clients
 //   rewrite            room for a new base, so that the log can always be made smaller
-//   deletion reserve   deletions, and writes that were on their way when the slack ended
+//   deletion reserve   deletions, and writes that were on their way when the slack ended; its first
+//                      half also consumers of queues, which write a little before they delete
 //   floor              never: it belongs to the Raft log
 //
 // So a volume holds keys of a little less than half its size. Writes stop before a rewrite becomes
@@ -66,9 +67,12 @@ struct KeyDiskBudget: Sendable {
         mayRewrite = isWanted && free >= needed + (isUnderWay ? margin * 3 / 4 : margin)
         isRewriteBlocked = isWanted && !mayRewrite
         freeByteCount = free
+        // Consumers leave the room for a rewrite, which frees their records, unless that is gone.
+        let consumerRoom = (free < needed ? free : slack + reserve) - reserve / 2
         // A write takes its size twice: in the log, and in the next base.
         admission = DiskAdmission(
             requestByteLimit: slack > 0 ? slack / 2 + reserve / 4 : 0,
+            consumerByteLimit: min(max(0, consumerRoom / 2), reserve / 4),
             admitsDeletions: free > reserve / 4, isRewriting: mayRewrite || isFreeing)
         checkByteCount = min(settings.checkInterval, max(slack / 8, reserve / 32))
     }

@@ -72,10 +72,9 @@ extension CommandID {
     /// Whether the command is a write that binaries before feature level 5 do not know.
     var needsAllTypes: Bool { isKeyspaceWrite && place >= Command.firstLevelCount }
 
-    /// Whether the command does nothing to keys but remove them.
-    package var isDeletion: Bool {
-        isKeyspaceWrite && !mayNeedMemory
-            && CommandTable.standard[self].keys.allSatisfy { $0.access.contains(.delete) }
+    /// See ``CommandSpec/diskUse``.
+    package var diskUse: DiskUse {
+        isKeyspaceWrite ? CommandTable.standard[self].diskUse : .grows
     }
 
     /// Whether the command reads or writes keys without naming them. Such a command needs a lease,

@@ -1,6 +1,6 @@
 /// The writes that a node's key disk has room for (DESIGN D15).
 package struct DiskAdmission: RawRepresentable, Hashable, Sendable {
-    /// One word, so that I/O threads read it atomically: the limit above three flags.
+    /// One word, so that I/O threads read it atomically: two limits above three flags.
     package let rawValue: Int
 
     /// The disk has room, or the keys are in memory only.
@@ -10,22 +10,29 @@ package struct DiskAdmission: RawRepresentable, Hashable, Sendable {
 
     package init(rawValue: Int) { self.rawValue = rawValue }
 
-    package init(requestByteLimit: Int, admitsDeletions: Bool, isRewriting: Bool = false) {
+    package init(
+        requestByteLimit: Int, consumerByteLimit: Int = 0, admitsDeletions: Bool,
+        isRewriting: Bool = false
+    ) {
         precondition(requestByteLimit >= 0, "a limit of \(requestByteLimit) bytes")
+        precondition(consumerByteLimit >= 0, "a limit of \(consumerByteLimit) bytes")
+        let consumerBitCount = Int.bitWidth - consumerByteLimit.leadingZeroBitCount
         rawValue =
-            min(requestByteLimit, .max >> 3) << 3 | (isRewriting ? 2 : 0)
+            min(requestByteLimit, .max >> 9) << 9 | consumerBitCount << 3 | (isRewriting ? 2 : 0)
             | (admitsDeletions ? 1 : 0)
     }
 
     /// Bytes of the largest write that fits; 0 if none does. It does not apply to deletions.
-    package var requestByteLimit: Int { rawValue >> 3 }
+    package var requestByteLimit: Int { rawValue >> 9 }
+    /// The same for consumers of queues, if it is larger. It is rounded down to a power of two.
+    package var consumerByteLimit: Int { 1 << (((rawValue >> 3) & 63) - 1) }
     package var admitsDeletions: Bool { rawValue & 1 != 0 }
     /// Whether a rewrite of the log is about to free space. A write that does not fit waits for it.
     package var isRewriting: Bool { rawValue & 2 != 0 }
     package var isStalled: Bool { rawValue & 4 != 0 }
 
-    /// Whether all writes but deletions get an error.
+    /// Whether writes that add data get an error.
     package var refusesWrites: Bool { requestByteLimit == 0 && !isRewriting }
-    /// Whether all writes but deletions wait for a rewrite.
+    /// Whether writes wait for a rewrite.
     package var delaysWrites: Bool { requestByteLimit == 0 && isRewriting }
 }

@@ -194,6 +194,9 @@ public enum Mutant: String, CaseIterable, Sendable {
     // Versions.
     case silenceTakenForUpgrade = "D14-silence-taken-for-upgrade"
 
+    // The admission of requests.
+    case servedWithoutLease = "D13-served-without-lease"
+
     // The order of a turn.
     case leaseEndsLate = "D13-lease-ends-late"
     case leaseBeforeRouting = "D13-lease-before-routing"

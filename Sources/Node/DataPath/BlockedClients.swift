@@ -1,5 +1,6 @@
 import ClusterEngine
 package import EmberCluster
+import Keyspace
 
 /// The clients of one I/O thread that wait for keys (DESIGN D20).
 ///
@@ -52,17 +53,17 @@ package struct BlockedClients<Client> {
     }
 
     private static func mayStay(_ entry: Entry, _ gate: ServingGate) -> Bool {
-        let isOwned = gate.routing.isOwnedHere(entry.slot) || gate.routing.isPaused(entry.slot)
+        guard entry.primarySince == gate.routing.primarySince else { return false }
+        switch gate.admit(ServingGate.Request(.slot(entry.slot), readsCopies: entry.readsCopy)) {
+        case .serve, .readCopy: return true
         // Nothing is written while a handover is decided. If it is given up, the order still holds.
-        if isOwned, gate.mayRead || gate.mustWait {
-            return entry.primarySince == gate.routing.primarySince
+        case .wait: return gate.routing.isOwnedHere(entry.slot) || gate.routing.isPaused(entry.slot)
+        case .openSlot, .serveWithoutLease, .refuse: return false
         }
-        return entry.readsCopy && gate.mayReadCopy(of: entry.slot)
-            && gate.routing.openRoute(entry.slot) == nil
     }
 
     /// The lease that the reply of a served waiter depends on. It may have been returned since, as
-    /// for any other reply; see ``ServingGate/mayRelease(_:at:)``.
+    /// for any other reply; see ``UnsentReplies``.
     ///
     /// - Returns: Nil if another node may have been the primary since the command blocked. The
     ///   reply must not leave then.

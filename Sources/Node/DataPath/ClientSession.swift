@@ -60,7 +60,10 @@ package final class ClientSession {
         }
         let mark = reply.count
         let route = thread.commands.routing(of: frame, for: id)
-        let isAdmitted = admit(id, at: route, thread, into: &reply) {
+        var request = ServingGate.Request(id, frame, at: route, readsCopies: thread.readsCopies)
+        // Only `EXEC` needs room.
+        request.write = nil
+        let isAdmitted = admit(request, thread, into: &reply) {
             OpenSlotRequest(spec, frame, in: $0, isAsking: thread.isAsking)
         }
         guard isAdmitted else { return }
@@ -121,44 +124,41 @@ package final class ClientSession {
         into reply: inout ReplyWriter
     ) {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
+        let verdict = thread.gate.admit(transaction.request(readsCopies: thread.readsCopies))
+        if case .wait(let reason) = verdict { return thread.wait(for: reason) }
+        if verdict.dependsOnKeys { thread.dependOnKeys() }
         // The transaction is over, so its commands see none.
         let (watched, byteCount) = (watched, watchedBytes)
         (self.transaction, self.watched, watchedBytes) = (nil, [], 0)
-        let admission = execute(transaction, watching: watched, thread, isOverdue, into: &reply)
+        let admission = execute(
+            transaction, by: verdict, watching: watched, thread, isOverdue, into: &reply)
         guard admission == .postponed else {
             return thread.keyspace.release(watched)
         }
         (self.transaction, self.watched, watchedBytes) = (transaction, watched, byteCount)
-        thread.postpone()
+        thread.wait(for: .service)
     }
 
     private func execute(
-        _ transaction: Transaction, watching watched: [WatchedKey], _ thread: some CommandThread,
-        _ isOverdue: () -> Bool, into reply: inout ReplyWriter
+        _ transaction: Transaction, by verdict: ServingGate.Verdict, watching watched: [WatchedKey],
+        _ thread: some CommandThread, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) -> Admission {
-        let open = Self.openRoute(transaction.routing, isWrite: transaction.hasWrites, thread)
-        guard open != nil || admit(transaction, thread, into: &reply) else { return .refused }
+        if case .refuse(let refusal) = verdict {
+            reply.refuse(refusal)
+            return .refused
+        }
         guard mayExecute(transaction, watching: watched, thread, into: &reply) else {
             return .refused
         }
         let memory = admitGrowth(of: transaction, thread, into: &reply)
         guard memory == .admitted else { return memory }
-        let copied = open == nil ? copiedSlot(of: transaction, thread) : nil
         let now = thread.wallMilliseconds
         var run = TransactionRun(transaction, reply)
         guard run.admitScripts(thread) else { return .postponed }
         defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
         return thread.keyspace.withUnit(transaction.scope, watching: watched) { unit in
-            if let copied, !unit.isCopy(of: copied), !thread.gate.mayReadWhenDown(copied) {
-                thread.gate.refuse(copied, into: &reply)
-                return .refused
-            }
-            if let open {
-                let admission = thread.gate.admit(
-                    OpenSlotRequest(transaction, in: open.id, thread), by: open, in: unit, now: now,
-                    into: &reply)
-                guard admission == .admitted else { return admission }
-            }
+            let admission = Self.admitKeys(of: transaction, by: verdict, in: unit, thread, &reply)
+            guard admission == .admitted else { return admission }
             if !watched.allSatisfy({ unit.isUnchanged($0, now: now) }) {
                 reply.nullArray()
             } else if transaction.hasWrites, unit.lacksReplicas {
@@ -184,8 +184,6 @@ package final class ClientSession {
         } else if transaction.changesSlots {
             Self.hasChanges(watched, thread)
                 ? reply.nullArray() : thread.changeSlots(transaction, into: &reply)
-        } else if transaction.room(at: thread.gate) != .enough {
-            thread.gate.refuseWrite(into: &reply)
         } else {
             return true
         }
@@ -210,25 +208,21 @@ package final class ClientSession {
         return admission
     }
 
-    /// Whether `EXEC` would read from a copy. Such replies wait for no effects and no lease.
-    package func readsCopy(_ thread: some CommandThread) -> Bool {
-        guard let transaction else { return false }
-        if case .slot(let slot) = transaction.routing, thread.gate.openRoute(slot) != nil {
-            return false
+    /// The part of the admission that needs the store.
+    private static func admitKeys(
+        of transaction: Transaction, by verdict: ServingGate.Verdict,
+        in unit: borrowing KeyspaceUnit, _ thread: some CommandThread, _ reply: inout ReplyWriter
+    ) -> Admission {
+        if case .openSlot(let route, let isDiskFull) = verdict {
+            return thread.gate.admitKeys(
+                of: OpenSlotRequest(transaction, in: route.id, thread), by: route,
+                isDiskFull: isDiskFull, in: unit, now: thread.wallMilliseconds, into: &reply)
         }
-        return transaction.routing == .anywhere
-            ? !thread.gate.mayRead : copiedSlot(of: transaction, thread) != nil
-    }
-
-    /// The slot of the transaction if this node has only a copy of it.
-    private func copiedSlot(
-        of transaction: Transaction, _ thread: some CommandThread
-    ) -> HashSlot? {
-        guard case .slot(let slot) = transaction.routing, !thread.gate.admits(slot, isWrite: false)
-        else {
-            return nil
+        guard case .readCopy = verdict, !unit.isCopy(at: transaction.routing) else {
+            return .admitted
         }
-        return slot
+        reply.refuse(thread.gate.refusal(ofCopyAt: transaction.routing))
+        return .refused
     }
 
     // MARK: Watched keys
@@ -241,7 +235,8 @@ package final class ClientSession {
         let (slot, keys) = (keySlot(frame[1]), 1..<frame.count)
         let route: KeyRouting =
             keys.dropFirst().allSatisfy { keySlot(frame[$0]) == slot } ? .slot(slot) : .crossSlot
-        let isAdmitted = admit(nil, at: route, thread, into: &reply) { _ in
+        let request = ServingGate.Request(route, readsCopies: thread.readsCopies)
+        let isAdmitted = admit(request, thread, into: &reply) { _ in
             OpenSlotRequest(
                 slot, keys: keys.map { Array(frame[$0]) }, isWrite: false, isAsking: thread.isAsking
             )
@@ -284,66 +279,31 @@ package final class ClientSession {
 
     // MARK: Checks
 
-    /// Whether this node may execute the command now. If not, the reply gives the reason and the
-    /// transaction is aborted, or the command is postponed.
+    /// Whether this node would execute the request now. If not, the reply gives the reason and the
+    /// transaction is aborted, or the request waits.
     ///
-    /// - Parameters:
-    ///   - id: Nil for `WATCH`.
-    ///   - openRequest: Called only if the slot is open, because it copies the keys.
+    /// - Parameter openRequest: Called only if the slot is open, because it copies the keys.
     private func admit(
-        _ id: CommandID?, at route: KeyRouting, _ thread: some CommandThread,
+        _ request: ServingGate.Request, _ thread: some CommandThread,
         into reply: inout ReplyWriter, openRequest: (HashSlot) -> OpenSlotRequest
     ) -> Bool {
-        let isWrite = id?.isWrite == true
-        let admission: Admission
-        if let open = Self.openRoute(route, isWrite: isWrite, thread) {
-            let request = openRequest(open.id)
-            admission = thread.keyspace.withUnit(.slot(open.id)) { unit in
-                thread.gate.admit(
-                    request, by: open, in: unit, now: thread.wallMilliseconds, into: &reply)
+        let verdict = thread.gate.admit(request)
+        switch verdict {
+        case .serve, .readCopy, .serveWithoutLease: return true
+        case .openSlot(let route, _):
+            if verdict.dependsOnKeys { thread.dependOnKeys() }
+            let keys = openRequest(route.id)
+            let admission = thread.keyspace.withUnit(.slot(route.id)) { unit in
+                thread.gate.admitKeys(
+                    of: keys, by: route, in: unit, now: thread.wallMilliseconds, into: &reply)
             }
-        } else {
-            let isAdmitted = admit(
-                route, isWrite: isWrite, touchesAllKeys: id?.touchesAllKeys == true, thread,
-                into: &reply)
-            admission = isAdmitted ? .admitted : .refused
-        }
-        if admission == .refused { abort() }
-        if admission == .postponed { thread.postpone() }
-        return admission == .admitted
-    }
-
-    private static func openRoute(
-        _ route: KeyRouting, isWrite: Bool, _ thread: some CommandThread
-    ) -> OpenRoute? {
-        guard case .slot(let slot) = route else { return nil }
-        return thread.gate.openRoute(slot, readsCopy: thread.readsCopies && !isWrite)
-    }
-
-    private func admit(
-        _ transaction: Transaction, _ thread: some CommandThread, into reply: inout ReplyWriter
-    ) -> Bool {
-        admit(
-            transaction.routing, isWrite: transaction.hasWrites,
-            touchesAllKeys: transaction.touchesAllKeys, thread, into: &reply)
-    }
-
-    private func admit(
-        _ route: KeyRouting, isWrite: Bool, touchesAllKeys: Bool, _ thread: some CommandThread,
-        into reply: inout ReplyWriter
-    ) -> Bool {
-        let gate = thread.gate
-        switch route {
-        case .crossSlot: reply.error("CROSSSLOT Keys in request don't hash to the same slot")
-        case .slot(let slot):
-            if gate.admits(slot, isWrite: isWrite) { return true }
-            if !isWrite, thread.readsCopies, gate.mayReadCopy(of: slot) { return true }
-            if !isWrite, gate.mayReadWhenDown(slot) { return true }
-            gate.refuse(slot, into: &reply)
-        case .anywhere:
-            if !touchesAllKeys || gate.admitsAnySlot(isWrite: isWrite) { return true }
-            if !isWrite, gate.mayReadAll(of: thread.keyspace) { return true }
-            gate.refuseAnySlot(isWrite: isWrite, into: &reply)
+            if admission == .refused { abort() }
+            if admission == .postponed { thread.wait(for: .service) }
+            return admission == .admitted
+        case .wait(let reason): thread.wait(for: reason)
+        case .refuse(let refusal):
+            reply.refuse(refusal)
+            abort()
         }
         return false
     }
@@ -367,8 +327,11 @@ package protocol CommandThread {
     /// This thread, if its table has the commands that run scripts.
     var scriptThread: (any ScriptThread)? { get }
 
-    /// The present command has no reply yet, and is to be executed again in a moment.
-    func postpone()
+    /// The present command has no reply yet, and is to be executed again.
+    func wait(for reason: RequestWait)
+
+    /// The reply must wait for the lease, and for the effects written so far.
+    func dependOnKeys()
 
     /// Executes a command of a transaction that is not the keyspace's. No partition is locked then,
     /// unless its rule is ``TransactionRule/inUnit``.

@@ -1,12 +1,12 @@
 // Commands for open slots, as the Redis Cluster specification defines them. The routing keeps these
 // slots off the usual path, so commands for other slots never come here.
 
-package import ClusterEngine
+import ClusterEngine
 package import EmberCluster
-package import Keyspace
+import Keyspace
 package import RESPCodec
 
-/// What has become of a request for an open slot.
+/// What has become of a request whose keys, or whose need of memory, were checked.
 package enum Admission: Hashable, Sendable {
     case admitted
     /// The reply says why.
@@ -16,52 +16,11 @@ package enum Admission: Hashable, Sendable {
 }
 
 extension ServingGate {
-    /// This node's part in the slot, if the slot is open and the node may judge the request.
-    ///
-    /// - Parameter readsCopy: Whether the request only reads, and the client has said `READONLY`.
-    package func openRoute(_ slot: HashSlot, readsCopy: Bool = false) -> OpenRoute? {
-        guard let route = routing.openRoute(slot) else { return nil }
-        return (route.role == .replica ? readsCopy && mayReadCopy(of: slot) : mayRead) ? route : nil
-    }
-
-    /// Executes a command if this node has to.
-    ///
-    /// The reply depends on the keys also if it is a redirect, so it must be held like any other.
-    package func execute(
-        _ call: KeyspaceCall, by route: OpenRoute, isAsking: Bool,
-        in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
-    ) -> Admission {
-        let request = OpenSlotRequest(
-            CommandTable.standard[call.command], call.arguments, in: call.slot, isAsking: isAsking)
-        let room = request.isWrite ? self.room(for: call.command, call.arguments) : .enough
-        guard room != .afterRewrite else { return .postponed }
-        var memory = Admission.admitted
-        if call.command.mayNeedMemory {
-            memory = admitGrowth(
-                of: call.arguments.byteCount + call.arguments.uncompressedByteCount, in: call.slot,
-                mayNeedMore: call.command.mayOutgrowRequest, keyspace, now: call.time)
-        }
-        guard memory != .postponed else { return .postponed }
-        return keyspace.withUnit(.slot(call.slot)) { unit in
-            let admission = admit(request, by: route, in: unit, now: call.time, into: &reply)
-            guard admission == .admitted else { return admission }
-            guard room == .enough else {
-                refuseWrite(into: &reply)
-                return .refused
-            }
-            guard memory == .admitted else {
-                reply.refuseForFullMemory()
-                return .refused
-            }
-            unit.execute(call, into: &reply)
-            return .admitted
-        }
-    }
-
-    /// Whether the request may be executed in this unit.
-    func admit(
-        _ request: OpenSlotRequest, by route: OpenRoute, in unit: borrowing KeyspaceUnit,
-        now: Int64, into reply: inout ReplyWriter
+    /// The second step after ``Verdict/openSlot(_:isDiskFull:)``: whether the keys of the request
+    /// are on this side. The answer holds until the unit ends.
+    func admitKeys(
+        of request: OpenSlotRequest, by route: OpenRoute, isDiskFull: Bool = false,
+        in unit: borrowing KeyspaceUnit, now: Int64, into reply: inout ReplyWriter
     ) -> Admission {
         let slot = request.slot
         guard route.role != .replica else {
@@ -69,17 +28,16 @@ extension ServingGate {
             if unit.isCopy(of: slot), unit.missingKeys(of: request, now: now).isEmpty {
                 return .admitted
             }
-            refuse(slot, into: &reply)
+            reply.refuse(refusal(of: slot))
             return .refused
         }
         switch unit.verdict(on: request, opening: route.opening, now: now) {
         case .wait: return .postponed
-        case .serve:
-            if mayServe || !request.isWrite { return .admitted }
-            refuseAnySlot(isWrite: false, into: &reply)
-        case .moved: refuse(slot, into: &reply)
+        case .serve where isDiskFull: reply.refuse(.diskFull)
+        case .serve: return .admitted
+        case .moved: reply.refuse(refusal(of: slot))
         // The disk may lack the removal of the key, so a restart may bring it back.
-        case .ask where disk.isStalled: refuseWrite(into: &reply)
+        case .ask where disk.isStalled: reply.refuse(.diskFull)
         case .ask: redirectToTarget(of: slot, into: &reply)
         case .mixed: reply.error("TRYAGAIN Multiple keys request during rehashing of slot")
         case .stalled:
@@ -90,8 +48,8 @@ extension ServingGate {
 
     /// Writes `ASK` for an open slot.
     package func redirectToTarget(of slot: HashSlot, into reply: inout ReplyWriter) {
-        let target = routing.openRoute(slot)?.target?.text(forTLS: isClientTLS)
-        reply.error(text: target.map { "ASK \(slot) \($0)" } ?? "CLUSTERDOWN Hash slot not served")
+        guard let target = routing.openRoute(slot)?.target else { return reply.refuse(.down) }
+        reply.error(text: "ASK \(slot) \(target.text(forTLS: isClientTLS))")
     }
 }
 

@@ -14,11 +14,14 @@ extension ServingGate {
     ) -> ScanStop {
         scan.topologyNumber = routing.owned.number
         while let slot = scan.cursor?.slot {
-            let open = openRoute(slot)
-            guard open != nil || admits(slot, isWrite: false) else {
-                return isPaused(slot) || mustWait ? .wait : .elsewhere
+            var opening: Revision?
+            switch admit(Request(.slot(slot))) {
+            case .serve: break
+            case .openSlot(let route, _): opening = route.opening
+            case .wait: return .wait
+            case .readCopy, .serveWithoutLease, .refuse: return .elsewhere
             }
-            if let stop = keyspace.advance(&scan, opening: open?.opening, body) { return stop }
+            if let stop = keyspace.advance(&scan, opening: opening, body) { return stop }
         }
         return .end
     }

@@ -23,14 +23,16 @@ package struct Transaction {
     /// Where the keys of all kept commands are.
     package private(set) var routing = KeyRouting.anywhere
     /// Whether a command reads or writes keys without naming them, as `FLUSHALL` does.
-    package private(set) var touchesAllKeys = false
+    private var touchesAllKeys = false
     /// Whether a command may change keys.
-    package private(set) var hasWrites = false
-    /// Whether all its writes are deletions.
-    private var onlyDeletes = true
+    package var hasWrites: Bool { writeCount > 0 }
+    /// The most that one of its writes asks of the disk.
+    private var diskUse = DiskUse.deletes
+    private var writeCount = 0
+    private var hasWritingScripts = false
     private var flushes = false
     /// Whether a command may write keys of slots that it does not name.
-    package var writesAllKeys: Bool { flushes || scriptsSpanSlots }
+    private var writesAllKeys: Bool { flushes || scriptsSpanSlots }
     /// Whether a command may add to what the store keeps.
     package private(set) var mayNeedMemory = false
     private(set) var mayOutgrowRequest = false
@@ -42,9 +44,6 @@ package struct Transaction {
     private var hasCrossSlotScripts = false
     /// Whether a script may touch keys of any slot.
     private var scriptsSpanSlots: Bool { hasCrossSlotScripts || hasScripts && routing == .anywhere }
-
-    /// Whether a command reads or writes keys, so that this node must be able to serve them.
-    package var needsKeys: Bool { routing != .anywhere || touchesAllKeys || hasScripts }
 
     /// Whether a command of the keyspace reads other slots too.
     private var spansSlots = false
@@ -71,10 +70,17 @@ package struct Transaction {
     /// Memory that the commands take when their values are uncompressed.
     var expandedByteCount: Int { byteCount + uncompressedByteCount }
 
-    /// Whether the disk has room for its writes.
-    package func room(at gate: ServingGate) -> WriteRoom {
-        guard hasWrites else { return .enough }
-        return gate.room(forWriteOf: bytes.count + uncompressedByteCount, isDeletion: onlyDeletes)
+    /// What `EXEC` asks of the node.
+    package func request(readsCopies: Bool) -> ServingGate.Request {
+        var request = ServingGate.Request(routing, isWrite: hasWrites, readsCopies: readsCopies)
+        request.touchesAllKeys = touchesAllKeys
+        request.writesAllKeys = writesAllKeys
+        request.hasScripts = hasScripts
+        guard hasWrites, !isAborted else { return request }
+        // A script is undone if it turns out to need room. Other writes would stay without it.
+        let use = hasWritingScripts && writeCount > 1 ? .grows : diskUse
+        request.write = WriteSize(byteCount: bytes.count + uncompressedByteCount, use)
+        return request
     }
 
     /// The slots that the commands touch.
@@ -124,8 +130,10 @@ package struct Transaction {
         touchesAllKeys = touchesAllKeys || id.touchesAllKeys
         if spec.isCostly { costlyCount += 1 }
         flushes = flushes || id.touchesAllKeys && id.isWrite
-        hasWrites = hasWrites || id.isWrite
-        if id.isWrite, !id.isDeletion { onlyDeletes = false }
+        if id.isWrite {
+            writeCount += 1
+            diskUse = max(diskUse, id.diskUse)
+        }
         mayNeedMemory = mayNeedMemory || id.mayNeedMemory
         mayOutgrowRequest = mayOutgrowRequest || id.mayOutgrowRequest
         uncompressedByteCount += frame.uncompressedByteCount
@@ -136,7 +144,9 @@ package struct Transaction {
     mutating func noteScript(_ traits: ScriptTraits) {
         hasScripts = true
         if traits.has(.allowCrossSlotKeys) { hasCrossSlotScripts = true }
-        if traits.mayWrite { (hasWrites, onlyDeletes) = (true, false) }
+        guard traits.mayWrite else { return }
+        writeCount += 1
+        hasWritingScripts = true
     }
 
     /// Frees the commands. As in Redis, their slots still count at `EXEC`.

@@ -45,7 +45,7 @@ struct TransactionRun {
     ) {
         defer { reply.byteLimit = byteLimit }
         let (now, routing) = (thread.wallMilliseconds, transaction.routing)
-        let diskByteLimit = thread.gate.mayServe ? thread.gate.writeByteLimit : 0
+        let gate = thread.gate
         var (gaps, messageEnds) = ([Int](), [Int]())
         thread.scriptThread?.scriptRunner.beginTransaction(
             in: unit, of: transaction, lacksMemory: scriptsLackMemory)
@@ -66,7 +66,8 @@ struct TransactionRun {
             }
             var slot = HashSlot(0)!
             if case .slot(let own) = routing, id.isKeyed { slot = own }
-            var call = KeyspaceCall(id, frame, slot: slot, now: now, diskByteLimit: diskByteLimit)
+            var call = KeyspaceCall(
+                id, frame, slot: slot, now: now, diskByteLimit: gate.diskByteLimit(for: id))
             call.tracker = thread.tracker
             unit.execute(call, into: &reply)
         }

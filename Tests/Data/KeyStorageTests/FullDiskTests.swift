@@ -56,6 +56,23 @@ import Testing
         for number in 0..<count / 3 { try #require(try set(number, in: kept)) }
     }
 
+    @Test func `consumers go on after other writes, and leave room for deletions`() throws {
+        let kept = try primary()
+        kept.send("RPUSH", "queue", "job")
+        var count = 0
+        while count < 1_000, try set(count, in: kept) { count += 1 }
+        #expect(kept.admission.refusesWrites && kept.admission.consumerByteLimit > 1_000)
+        // The records of this consumer are large, and no rewrite frees them.
+        let other = String(repeating: "q", count: 1_000)
+        for _ in 0..<10_000 where kept.admission.consumerByteLimit > 1_000 {
+            kept.send("RPOPLPUSH", "queue", "{queue}" + other)
+            kept.send("RPOPLPUSH", "{queue}" + other, "queue")
+            try kept.commit()
+        }
+        #expect(kept.admission.consumerByteLimit <= 1_000 && kept.admission.admitsDeletions)
+        #expect(volume.root.space()?.isShort == false)
+    }
+
     @Test func `the next process goes on with a rewrite, for which no second one has room`() throws
     {
         let first = try primary()

@@ -158,14 +158,19 @@ import Testing
     }
 
     @Test func `commands that only remove are deletions, which a full disk admits`() {
-        let deletions = Set(CommandTable.standard.all.filter(\.id.isDeletion).map(\.fullName))
+        func names(_ use: DiskUse) -> Set<String> {
+            Set(CommandTable.standard.all.filter { $0.id.diskUse == use }.map(\.fullName))
+        }
+        let deletions = names(.deletes)
         let expected = """
             del unlink getdel flushall lpop rpop blpop brpop lmpop blmpop lrem ltrim hdel srem \
             spop zrem zpopmin zpopmax bzpopmin bzpopmax zmpop bzmpop zremrangebyrank \
-            zremrangebyscore zremrangebylex xdel xtrim
+            zremrangebyscore zremrangebylex xdel xtrim xack
             """
         #expect(expected.split(separator: " ").filter { !deletions.contains(String($0)) } == [])
         #expect(deletions.isDisjoint(with: ["rename", "smove", "lmove", "sort", "getex"]))
+        let consumers = "lmove blmove rpoplpush brpoplpush smove xreadgroup xclaim xautoclaim"
+        #expect(names(.consumes) == Set(consumers.split(separator: " ").map(String.init)))
     }
 
     @Test func `a store without a limit has none`() {

@@ -142,6 +142,7 @@ import Testing
         case .moved(let index): snapshot.target(index).text(forTLS: false)
         case .paused: "paused"
         case .open: "open"
+        case .primaryGone: "gone"
         case .unassigned: "nowhere"
         }
     }
@@ -178,15 +179,14 @@ import Testing
         #expect(snapshot.isSealed)
     }
 
-    @Test func `slots of a shard whose primary nobody knows lead nowhere`() {
+    @Test func `slots of a shard whose primary nobody knows are not called unassigned`() {
         let state = ClusterState(
             id: ClusterID(high: 1, middle: 1, low: 1), revision: 3, nodes: [],
             shards: [Shard(id: shard(1), primary: node(1))],
             slots: SlotMap(allOwnedBy: shard(1)), quarantine: [], tombstones: [], jobs: [],
             seal: nil)
         #expect(
-            route(RoutingSnapshot(state: state, selfID: node(2), member: RaftID(2)), 9) == "nowhere"
-        )
+            route(RoutingSnapshot(state: state, selfID: node(2), member: RaftID(2)), 9) == "gone")
         #expect(
             route(RoutingSnapshot(state: state, selfID: node(1), member: RaftID(1)), 9) == "here")
     }

@@ -50,6 +50,55 @@ import Testing
         }
     }
 
+    @Test func `consumers drain their queues while they have room`() async throws {
+        try await withNode { node, client in
+            let effects = node.control.published.effects
+            try await client.expectInline("RPUSH {q}todo a b c", is: ":3\r\n")
+            try await client.expectInline("XGROUP CREATE s g 0 MKSTREAM", is: "+OK\r\n")
+            try await client.expectInline("XADD s 1-1 f v", is: "$3\r\n1-1\r\n")
+            effects.admit(
+                DiskAdmission(requestByteLimit: 0, consumerByteLimit: 1_000, admitsDeletions: true))
+            try await client.expectInline("XREADGROUP GROUP g c STREAMS s >", shows: "1-1")
+            try await client.expectInline("XCLAIM s g d 0 1-1 JUSTID", shows: "1-1")
+            try await client.expectInline("BLMOVE {q}todo {q}busy LEFT LEFT 0", is: "$1\r\na\r\n")
+            let long = "{q}" + String(repeating: "x", count: 1_000)
+            try await client.expect("RPOPLPUSH", "{q}todo", long, is: Self.refusal)
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expectInline("LREM {q}busy 1 a", is: "+QUEUED\r\n")
+            try await client.expectInline("RPOPLPUSH {q}todo {q}busy", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: "*2\r\n:1\r\n$1\r\nc\r\n")
+            effects.admit(DiskAdmission(requestByteLimit: 0, admitsDeletions: true))
+            try await client.expectInline("RPOPLPUSH {q}todo {q}busy", is: Self.refusal)
+            try await client.expectInline("XACK s g 1-1", is: ":1\r\n")
+        }
+    }
+
+    @Test(arguments: ["", "#!lua\n"])
+    func `a script may remove keys, and is undone if it goes on to add some`(
+        shebang: String
+    ) async throws {
+        let remove = shebang + "return redis.call('DEL', KEYS[1])"
+        let replace = shebang + "redis.call('DEL', KEYS[1]) redis.pcall('SET', KEYS[1], 2)"
+        let circle = shebang + "for i = 1, 999 do redis.call('RPOPLPUSH', KEYS[1], KEYS[1]) end"
+        try await withNode { node, client in
+            try await client.expect("MSET", "{k}1", "1", "{k}2", "1", is: "+OK\r\n")
+            try await client.expect("RPUSH", "q", "a", is: ":1\r\n")
+            node.control.published.effects.admit(
+                DiskAdmission(requestByteLimit: 0, consumerByteLimit: 1_000, admitsDeletions: true))
+            try await client.expect("EVAL", replace, "1", "{k}1", is: Self.refusal)
+            try await client.expect("EVAL", circle, "1", "q", is: Self.refusal)
+            try await client.expect("EVAL", remove, "1", "{k}1", is: ":1\r\n")
+            // The other write would stay if the script were undone.
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("DEL", "{k}2", is: "+QUEUED\r\n")
+            try await client.expect("EVAL", replace, "1", "{k}1", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: Self.refusal)
+            try await client.expect("MULTI", is: "+OK\r\n")
+            try await client.expect("EVAL", remove, "1", "{k}2", is: "+QUEUED\r\n")
+            try await client.expect("EXEC", is: "*1\r\n:1\r\n")
+        }
+    }
+
     @Test func `a write that is too large is refused, or waits for a rewrite`() async throws {
         try await withNode { node, client in
             let (effects, large) = (

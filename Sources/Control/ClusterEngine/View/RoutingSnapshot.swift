@@ -14,18 +14,9 @@ package final class RoutingSnapshot: Sendable {
         case paused
         /// This node owns the slot, and has some of its keys; see ``openRoute(_:)``.
         case open
+        /// Another shard owns the slot, and no client can be sent to its primary.
+        case primaryGone
         case unassigned
-    }
-
-    /// The answer of the routing to a command for one slot.
-    package enum Verdict: Equatable, Sendable {
-        case serve
-        /// `MOVED` to ``target(_:)`` of this index.
-        case moved(Int)
-        /// `CLUSTERDOWN`: nobody owns the slot.
-        case unassigned
-        /// `CLUSTERDOWN`: ours without a lease, or this node is on its way into another cluster.
-        case down
     }
 
     /// The slots whose keys this node's store keeps, as primary or as replica.
@@ -44,6 +35,7 @@ package final class RoutingSnapshot: Sendable {
     private static let pausedCode = UInt16.max
     private static let heldCode = UInt16.max - 1
     private static let openCode = UInt16.max - 2
+    private static let goneCode = UInt16.max - 3
     /// The open slots in which this node has a part.
     private let openRoutes: OrderedTable<OpenRoute>
     /// Whether commands for some slots of this node wait.
@@ -53,9 +45,8 @@ package final class RoutingSnapshot: Sendable {
     /// The other primaries.
     private let targets: [RedirectTarget]
 
-    /// Slots whose primary is gone count as unassigned. Its address may now belong to a node of
-    /// another cluster, or to this node. Clients that keep their slot map find the primary when it
-    /// returns.
+    /// No client is sent to a primary that is gone. Its address may now belong to a node of another
+    /// cluster, or to this node. Clients that keep their slot map find the primary when it returns.
     ///
     /// - Parameters:
     ///   - number: Of the topology; see ``OwnedSlots/number``.
@@ -90,7 +81,7 @@ package final class RoutingSnapshot: Sendable {
                 codes[run.shard] = UInt16(2 + targets.count)
                 targets.append(RedirectTarget(primary))
             } else {
-                codes[run.shard] = 0
+                codes[run.shard] = Self.goneCode
             }
         }
         owners = [UInt16](unsafeUninitializedCapacity: HashSlot.count) { owners, count in
@@ -172,13 +163,14 @@ package final class RoutingSnapshot: Sendable {
         !replicated.isEmpty && replicated[slot.index / 64] & 1 << UInt64(slot.index % 64) != 0
     }
 
-    /// By the topology alone; ``verdict(on:mayServe:)`` also considers the lease.
+    /// By the topology alone, without the lease.
     package func route(_ slot: HashSlot) -> Route {
         switch owners[slot.index] {
         case 0: .unassigned
         case 1: .here
         case Self.heldCode...: .paused
         case Self.openCode: .open
+        case Self.goneCode: .primaryGone
         case let code: .moved(Int(code) - 2)
         }
     }
@@ -186,16 +178,6 @@ package final class RoutingSnapshot: Sendable {
     /// Whether a node whose lease runs until `deadline` may serve what it owns.
     package func mayServe(at now: Instant, leaseUntil deadline: Instant) -> Bool {
         now < deadline && !isSealed
-    }
-
-    /// Paused and open slots count as down: the caller handles them before it asks.
-    package func verdict(on slot: HashSlot, mayServe: Bool) -> Verdict {
-        switch route(slot) {
-        case .here: mayServe ? .serve : .down
-        case .moved(let index): isSealed ? .down : .moved(index)
-        case .paused, .open: .down
-        case .unassigned: .unassigned
-        }
     }
 
     /// Whether this node owns the slot: the one question of the hot path.

@@ -24,15 +24,19 @@ struct Command: Sendable {
     /// Nil for commands on keys.
     let onKeyspace: OnKeyspace?
 
-    /// - Parameter mayTakeLong: See ``CommandID/mayTakeLong``.
+    /// - Parameters:
+    ///   - mayTakeLong: See ``CommandID/mayTakeLong``.
+    ///   - diskUse: See ``CommandSpec/diskUse``.
     init(
         _ name: StaticString, _ arity: Int, _ flags: CommandFlags, keys: [KeySpec],
         _ categories: CommandCategories, tips: CommandTips = [], mayTakeLong: Bool = false,
-        in container: StaticString? = nil, _ execute: @escaping OnKeys
+        diskUse: DiskUse? = nil, in container: StaticString? = nil, _ execute: @escaping OnKeys
     ) {
-        spec = CommandSpec(
+        var spec = CommandSpec(
             name, arity, flags, keys: keys, categories, tips: tips, mayTakeLong: mayTakeLong,
             in: container)
+        if let diskUse { spec.diskUse = diskUse }
+        self.spec = spec
         onKeys = KeyHandler(execute: execute)
         onKeyspace = nil
     }

@@ -23,6 +23,9 @@ package struct CommandSpec: Sendable {
     package var isListed = true
     /// The channels that the sender must be allowed to use.
     package var channels = ChannelSpec.none
+    /// What a write asks of the disk. Unless its row says otherwise, it ``DiskUse/deletes`` if it
+    /// does only that to all its keys.
+    package var diskUse: DiskUse
     /// How the command names the script that it runs; nil if it runs none.
     package var script: ScriptNaming?
 
@@ -42,6 +45,8 @@ package struct CommandSpec: Sendable {
         self.mayTakeLong = mayTakeLong
         self.touchesAllKeys = touchesAllKeys
         self.container = container
+        let onlyDeletes = !flags.contains(.denyOOM) && keys.allSatisfy { $0.access.contains(.delete) }
+        diskUse = onlyDeletes ? .deletes : .grows
     }
 
     func at(place: Int, isOfServer: Bool) -> CommandSpec {
@@ -81,6 +86,15 @@ package struct CommandSpec: Sendable {
         }
         return (range, isIncomplete)
     }
+}
+
+/// What a write asks of the disk, from least to most. A disk that fills refuses the last one first.
+package enum DiskUse: Comparable, Sendable {
+    /// It only removes data.
+    case deletes
+    /// It hands an element of a queue to a consumer, who removes it later.
+    case consumes
+    case grows
 }
 
 /// Which arguments of a command name channels of Pub/Sub.

@@ -140,15 +140,17 @@ public struct EmbeddedKeyspace<Partitions: PartitionAccess>: KeyspacePort {
         forEachPartition { $0.lacksReplicas = lacksReplicas }
     }
 
-    /// Executes a read for which this node need not hold a lease.
+    /// Executes a read on a replica.
     ///
-    /// - Parameter isCopy: The store must be a whole copy of the primary's.
-    /// - Returns: False, and nothing is written, if the store is no such copy.
-    package func read(
-        _ call: KeyspaceCall, isCopy: Bool = true, into reply: inout ReplyWriter
-    ) -> Bool {
-        partitions.withPartition(layout.partition(of: call.slot)) { partition in
-            guard !isCopy || partition.isCopy(of: call.slot) else { return false }
+    /// - Returns: False, and nothing is written, if the store has no whole copy of the keys.
+    package func readCopy(_ call: KeyspaceCall, into reply: inout ReplyWriter) -> Bool {
+        guard call.command.isKeyed else {
+            guard isCopy else { return false }
+            executeSpanning(call, into: &reply)
+            return true
+        }
+        return partitions.withPartition(layout.partition(of: call.slot)) { partition in
+            guard partition.isCopy(of: call.slot) else { return false }
             partition.execute(call, into: &reply)
             return true
         }

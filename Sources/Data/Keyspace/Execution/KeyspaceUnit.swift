@@ -110,6 +110,11 @@ package struct KeyspaceUnit: ~Copyable {
         keyspace.withPartition(of: slot) { $0.isCopy(of: slot) }
     }
 
+    /// The same for the keys of a request. If it names none, the unit must hold all slots.
+    package func isCopy(at routing: KeyRouting) -> Bool {
+        if case .slot(let slot) = routing { isCopy(of: slot) } else { keyspace.isCopy }
+    }
+
     /// Whether the key is as it was when the watch began. The unit must have been made with it.
     package func isUnchanged(_ key: WatchedKey, now: Int64) -> Bool {
         if Mutant.watchIgnored.isPlanted { return true }

@@ -9,20 +9,6 @@ import ClusterEngine
 import Keyspace
 import RESPCodec
 
-/// This node's part in a slot, for one script.
-enum SlotAccess {
-    /// It is the primary, and holds the lease.
-    case own
-    case open(OpenRoute)
-    /// It is a replica, and the client has said `READONLY`.
-    case copy
-    /// It has no lease, but `cluster-allow-reads-when-down` is set.
-    case readWhenDown
-    /// It will soon know who serves the slot.
-    case undecided
-    case refused
-}
-
 extension ScriptRun {
     private static let crossSlotError: StaticString =
         "ERR Script attempted to access keys that do not hash to the same slot"
@@ -33,15 +19,10 @@ extension ScriptRun {
 
     /// Whether the declared keys are served here. It locks nothing.
     func admitRequest(at routing: KeyRouting, into reply: inout ReplyWriter) -> Bool {
-        guard routing != .crossSlot else {
-            reply.error("CROSSSLOT Keys in request don't hash to the same slot")
-            return false
-        }
-        guard let slot = routing.slot else { return true }
-        switch access(to: slot, isWrite: traits.declaresWrites) {
-        case .own, .open, .copy, .readWhenDown: return true
-        case .undecided: return wait(for: .service, into: &reply)
-        case .refused: return redirect(slot, into: &reply)
+        switch verdict(at: routing, isWrite: traits.declaresWrites) {
+        case .serve, .openSlot, .readCopy, .serveWithoutLease: return true
+        case .wait(let reason): return wait(for: reason, into: &reply)
+        case .refuse(let refusal): return refuse(refusal, into: &reply)
         }
     }
 
@@ -50,9 +31,9 @@ extension ScriptRun {
         _ slot: HashSlot, declaring frame: CommandFrame, _ keyCount: Int,
         into reply: inout ReplyWriter
     ) -> Bool {
-        let access = access(to: slot, isWrite: traits.declaresWrites)
-        guard enter(slot, with: access, into: &reply) else { return false }
-        if case .open(let route) = access {
+        let verdict = verdict(at: .slot(slot), isWrite: traits.declaresWrites)
+        guard enter(slot, by: verdict, into: &reply) else { return false }
+        if case .openSlot(let route, _) = verdict {
             let keys = (3..<3 + keyCount).map { Array(frame[$0]) }
             // `EXEC` has checked the declared keys of all its commands.
             if isInTransaction { admittedKeys.formUnion(keys) }
@@ -85,19 +66,19 @@ extension ScriptRun {
             else { return false }
         }
         return !id.isWrite
-            || admitGrowth(of: frame.byteCount, mayNeedMemory: id.mayNeedMemory, into: &reply)
+            || admitGrowth(WriteSize(id, frame), mayNeedMemory: id.mayNeedMemory, into: &reply)
     }
 
     /// A replica sends a script that turns out to write to its primary.
     private func admit(
         _ id: CommandID, _ frame: CommandFrame, in slot: HashSlot, into reply: inout ReplyWriter
     ) -> Bool {
-        switch current?.access {
-        case .own: return true
-        case .open(let route) where !id.isWrite || route.role != .replica:
+        switch current?.verdict {
+        case .serve: return true
+        case .openSlot(let route, _) where !id.isWrite || route.role != .replica:
             guard id.isKeyed else { return true }
             return admit(thread.commands[id].keyNames(in: frame), by: route, into: &reply)
-        default: return !id.isWrite || redirect(slot, into: &reply)
+        default: return !id.isWrite || refuse(gate.refusal(of: slot), into: &reply)
         }
     }
 
@@ -112,7 +93,10 @@ extension ScriptRun {
         request.isUndeclared = !admittedKeys.isEmpty || hasWritten || isInTransaction
         request.isTransaction = request.isUndeclared
         let mark = reply.count
-        switch unit.withUnit({ gate.admit(request, by: route, in: $0, now: now, into: &reply) }) {
+        let admission = unit.withUnit {
+            gate.admitKeys(of: request, by: route, in: $0, now: now, into: &reply)
+        }
+        switch admission {
         case .admitted:
             admittedKeys.formUnion(new)
             return true
@@ -129,23 +113,20 @@ extension ScriptRun {
         }
         // The script may go on to write a key of any slot, and cannot always wait then.
         let mayWriteAll = traits.flags == nil && traits.mayWrite && !isInTransaction
-        if gate.isPaused(.anywhere, writesAllKeys: isWrite || mayWriteAll) {
-            return wait(for: .service, into: &reply)
-        }
-        if gate.admitsAnySlot(isWrite: isWrite) {
+        var request = ServingGate.Request(.anywhere, isWrite: isWrite)
+        request.touchesAllKeys = true
+        request.writesAllKeys = isWrite || mayWriteAll
+        switch gate.admit(request) {
+        case .serve:
             thread.dependOnKeys()
             // Another primary has other keys, so a redirect would report a false success.
             if traits.flags == nil { mayRepeat = false }
             return enterAllSlots(isWrite: isWrite)
+        // The store of a replica refuses reads while it is not whole.
+        case .openSlot, .readCopy, .serveWithoutLease: return enterAllSlots(isWrite: false)
+        case .wait(let reason): return wait(for: reason, into: &reply)
+        case .refuse(let refusal): return refuse(refusal, into: &reply)
         }
-        // As in Redis, a replica answers reads. Its store refuses them while it is not whole.
-        if !isWrite, gate.routing.isReplica, !gate.routing.isSealed {
-            return enterAllSlots(isWrite: false)
-        }
-        if gate.mustWait { return wait(for: .service, into: &reply) }
-        let mark = reply.count
-        gate.refuseAnySlot(isWrite: isWrite, into: &reply)
-        return interrupt(since: mark, &reply)
     }
 
     // MARK: Slots
@@ -166,48 +147,40 @@ extension ScriptRun {
             reply.error(Self.crossSlotError)
             return false
         }
-        var access = access(to: slot, isWrite: isWrite)
-        if Mutant.keylessScriptNotRouted.isPlanted { access = .own }
+        var verdict = verdict(at: .slot(slot), isWrite: isWrite)
+        if Mutant.keylessScriptNotRouted.isPlanted { verdict = .serve }
         // The owner of this slot would send the client back for the first one.
-        if case .refused = access, !isFirst {
+        if case .refuse = verdict, !isFirst {
             reply.error(Self.foreignKeyError)
             return false
         }
-        return enter(slot, with: access, into: &reply)
+        return enter(slot, by: verdict, into: &reply)
     }
 
     private func enter(
-        _ slot: HashSlot, with access: SlotAccess, into reply: inout ReplyWriter
+        _ slot: HashSlot, by verdict: ServingGate.Verdict, into reply: inout ReplyWriter
     ) -> Bool {
-        switch access {
-        case .undecided: return wait(for: .service, into: &reply)
-        case .refused: return redirect(slot, into: &reply)
-        case .own: thread.dependOnKeys()
-        case .open(let route):
-            if route.role != .replica { thread.dependOnKeys() }
-            // Any further key may be on the other side, and the script is undone then.
-            unit.saveLargeValues()
-        case .copy, .readWhenDown: break
+        switch verdict {
+        case .wait(let reason): return wait(for: reason, into: &reply)
+        case .refuse(let refusal): return refuse(refusal, into: &reply)
+        // Any further key may be on the other side, and the script is undone then.
+        case .openSlot: unit.saveLargeValues()
+        case .serve, .readCopy, .serveWithoutLease: break
         }
+        if verdict.dependsOnKeys { thread.dependOnKeys() }
         if unit.scope == nil {
             unit.hold(usesAllSlots ? .allSlots : .slot(slot))
         }
-        if case .copy = access, !unit.withUnit({ $0.isCopy(of: slot) }) {
-            return redirect(slot, into: &reply)
+        if case .readCopy = verdict, !unit.withUnit({ $0.isCopy(of: slot) }) {
+            return refuse(gate.refusal(of: slot), into: &reply)
         }
-        current = (slot, access)
+        current = (slot, verdict)
         return true
     }
 
-    private func access(to slot: HashSlot, isWrite: Bool) -> SlotAccess {
-        // A full disk refuses only the writes of a script.
-        if gate.admits(slot, isWrite: false) { return .own }
-        if gate.isPaused(slot) { return .undecided }
-        let readsCopy = !isWrite && thread.readsCopies
-        if let route = gate.openRoute(slot, readsCopy: readsCopy) { return .open(route) }
-        if readsCopy, gate.mayReadCopy(of: slot) { return .copy }
-        if gate.mustWait { return .undecided }
-        return !isWrite && gate.mayReadWhenDown(slot) ? .readWhenDown : .refused
+    /// It asks for no room, because a full disk refuses only the writes of a script.
+    private func verdict(at routing: KeyRouting, isWrite: Bool) -> ServingGate.Verdict {
+        gate.admit(ServingGate.Request(routing, isWrite: isWrite, readsCopies: thread.readsCopies))
     }
 
     // MARK: Interruptions
@@ -215,7 +188,7 @@ extension ScriptRun {
     // These return false, so that a check can end with them.
 
     /// The request is executed again later. Within `EXEC` it cannot wait, and gets an error.
-    func wait(for reason: ScriptWait, into reply: inout ReplyWriter) -> Bool {
+    func wait(for reason: RequestWait, into reply: inout ReplyWriter) -> Bool {
         guard isInTransaction || !unit.canUndo else {
             interruption = .waits(reason)
             return false
@@ -225,9 +198,9 @@ extension ScriptRun {
         return interrupt(since: mark, &reply)
     }
 
-    private func redirect(_ slot: HashSlot, into reply: inout ReplyWriter) -> Bool {
+    private func refuse(_ refusal: Refusal, into reply: inout ReplyWriter) -> Bool {
         let mark = reply.count
-        gate.refuse(slot, into: &reply)
+        reply.refuse(refusal)
         return interrupt(since: mark, &reply)
     }
 

@@ -12,7 +12,7 @@ final class ScriptRun: ScriptHost {
     /// The reason why a script ends early. All that it has done is undone then.
     enum Interruption {
         /// The request is executed again later.
-        case waits(ScriptWait)
+        case waits(RequestWait)
         /// This error is the reply.
         case refused([UInt8])
     }
@@ -47,7 +47,7 @@ final class ScriptRun: ScriptHost {
     /// Whether memory was short at the start.
     var lacksMemory = false
     /// The slot of the last command on keys, and this node's part in it.
-    var current: (slot: HashSlot, access: SlotAccess)?
+    var current: (slot: HashSlot, verdict: ServingGate.Verdict)?
     /// Whether the script may use all slots of the node.
     var usesAllSlots: Bool
     /// The keys of open slots that the script may use.
@@ -150,19 +150,32 @@ final class ScriptRun: ScriptHost {
         return false
     }
 
-    /// As in Redis, only the first write meets the limits of memory and disk. An error for a later
-    /// one would leave half of the script's work.
+    /// As in Redis, only the first write meets the limit of memory. An error for a later one would
+    /// leave half of the script's work.
     func admitGrowth(
-        of byteCount: Int, mayNeedMemory: @autoclosure () -> Bool, into reply: inout ReplyWriter
+        _ write: WriteSize, mayNeedMemory: @autoclosure () -> Bool, into reply: inout ReplyWriter
     ) -> Bool {
-        guard !hasWritten else { return true }
-        switch gate.room(forWriteOf: byteCount, isDeletion: false) {
+        guard admitToDisk(write, into: &reply) else { return false }
+        guard !hasWritten, lacksMemory, mayNeedMemory() else { return true }
+        reply.refuseForFullMemory()
+        return false
+    }
+
+    /// On a full disk a script may drain keys. If it goes on to add some, it is undone.
+    private func admitToDisk(_ write: WriteSize, into reply: inout ReplyWriter) -> Bool {
+        let isDiskFull = gate.writeByteLimit == 0
+        guard isDiskFull || !hasWritten else { return true }
+        if isDiskFull { unit.saveLargeValues() }
+        // A script that cannot be undone must reach its end.
+        guard unit.canUndo else { return true }
+        var total = write
+        if hasWritten { total.byteCount += byteCount }
+        switch gate.room(for: total) {
+        case .enough: return true
         case .afterRewrite: return wait(for: .service, into: &reply)
-        case .exhausted: gate.refuseWrite(into: &reply)
-        case .enough:
-            guard lacksMemory, mayNeedMemory() else { return true }
-            reply.refuseForFullMemory()
+        case .exhausted: reply.refuse(.diskFull)
         }
+        if hasWritten { interruption = .refused(Array(reply.bytes)) }
         return false
     }
 
@@ -208,10 +221,9 @@ final class ScriptRun: ScriptHost {
         guard id.isExecutedByKeyspace else {
             return thread.executeScripted(id, frame, holdsKeys: unit.scope != nil, into: &reply)
         }
-        // Without a lease a read must store nothing, as `PFCOUNT` would.
         var call = KeyspaceCall(
             id, frame, slot: routing.slot ?? HashSlot(0)!, now: now,
-            diskByteLimit: gate.mayServe ? gate.writeByteLimit : 0)
+            diskByteLimit: gate.diskByteLimit(for: id))
         (call.tracker, call.isScripted) = (tracker, true)
         if !id.isWrite { hasRead = true }
         if routing == .anywhere {

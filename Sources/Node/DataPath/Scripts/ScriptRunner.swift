@@ -2,7 +2,7 @@
 // Redis 7.0 in cluster mode (DESIGN D21). `ScriptRun` executes the commands of one script.
 
 import ClusterEngine
-import EmberCluster
+package import EmberCluster
 package import Keyspace
 import LuaSandbox
 package import RESPCodec
@@ -186,10 +186,12 @@ package final class ScriptRunner {
         run.lacksMemory = memory == .refused && !traits.has(.allowOOM)
         guard traits.declaresWrites else { return true }
         if run.gate.routing.isReplica, routing == .anywhere {
-            reply.refuseWriteToReplica()
+            reply.refuse(.readOnly)
             return false
         }
-        return run.admitGrowth(of: frame.byteCount, mayNeedMemory: true, into: &reply)
+        // The script may turn out to only remove keys.
+        let write = WriteSize(byteCount: frame.byteCount, .deletes)
+        return run.admitGrowth(write, mayNeedMemory: true, into: &reply)
     }
 
     /// Compiles the script before any partition is locked, and runs it.
@@ -243,5 +245,5 @@ package final class ScriptRunner {
 
 extension KeyRouting {
     /// Nil unless the request has keys of one slot.
-    var slot: HashSlot? { if case .slot(let slot) = self { slot } else { nil } }
+    package var slot: HashSlot? { if case .slot(let slot) = self { slot } else { nil } }
 }

@@ -3,16 +3,6 @@ package import Keyspace
 package import LuaSandbox
 package import RESPCodec
 
-/// The reason why a script is tried again later.
-package enum ScriptWait: Hashable, Sendable {
-    /// The node expects a lease, a slot, or room in its memory or on its disk.
-    case service
-    /// The links have too much to send.
-    case links
-    /// `CLIENT PAUSE` holds writes back.
-    case pause
-}
-
 /// An I/O thread that runs scripts for its present client.
 package protocol ScriptThread: CommandThread {
     var scriptRunner: ScriptRunner { get }
@@ -25,12 +15,6 @@ package protocol ScriptThread: CommandThread {
     func readClock() -> Instant
 
     // MARK: The reply
-
-    /// The present command has no reply yet, and is to be executed again.
-    func wait(for reason: ScriptWait)
-
-    /// The reply must wait for the lease, and for the effects written so far.
-    func dependOnKeys()
 
     /// The reply leaves only if the script's writes are kept, even if it is an error.
     func acknowledgeWrite()

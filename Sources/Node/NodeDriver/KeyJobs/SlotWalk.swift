@@ -56,15 +56,15 @@ struct SlotWalk {
         guard due <= now else { return }
         due = now.advanced(by: Self.retryDelay)
         guard isAdmitted(by: gate) else { return }
-        if let slot = cursor.slot, !slots.contains(slot) || !gate.admits(slot, isWrite: false) {
+        if let slot = cursor.slot, !slots.contains(slot) || !gate.serves(slot) {
             // A pause is short, and the slot may stay here.
-            if slots.contains(slot), gate.isPaused(slot) { return }
+            if slots.contains(slot), case .wait = gate.admit(.init(.slot(slot))) { return }
             abandonSlot()
         }
         // With a rate limit, a turn has the keys of a hundredth of a second.
         let keyLimit = rateLimit == 0 ? Self.turnLimit : max(1, Int(rateLimit / 100))
         var (keyCount, stepCount) = (0, 0)
-        var candidates = slots.slots.lazy.filter { gate.admits($0, isWrite: false) }.makeIterator()
+        var candidates = slots.slots.lazy.filter(gate.serves).makeIterator()
         let matcherEnd = cursor.matcherSteps + KeyJobCursor.matcherStepLimit
         while keyCount < keyLimit, keyCount + stepCount < Self.turnLimit,
             cursor.matcherSteps < matcherEnd,

@@ -62,9 +62,9 @@ enum ClusterScanCommand {
         _ slot: HashSlot, _ stop: ScanStop, _ client: Client, into reply: inout ReplyWriter
     ) {
         switch stop {
-        case .elsewhere: client.gate.refuse(slot, into: &reply)
+        case .elsewhere: reply.refuse(client.gate.refusal(of: slot))
         case .atTarget: client.gate.redirectToTarget(of: slot, into: &reply)
-        case .wait where !client.isInExec: client.postpone()
+        case .wait where !client.isInExec: client.wait(for: .service)
         case .wait, .stalled: reply.error("TRYAGAIN Keys of the slot are between two nodes")
         case .patternTooSlow: GlobMatcher.refuse(into: &reply)
         case .pageFull, .end: preconditionFailure("a scan stops at \(stop) without progress")

@@ -14,32 +14,34 @@ enum MigrateCommand {
     static func migrate(
         _ request: Request, _ client: Client, into reply: inout ReplyWriter
     ) throws(CommandError) {
-        if client.mustWait { return client.postpone() }
-        let (order, gate) = (try MigrateOrder(request), client.gate)
+        let order = try MigrateOrder(request)
         let slots = Set(order.keys.map { keySlot($0) })
-        guard let slot = slots.first, slots.count == 1 else {
-            throw .line("CROSSSLOT Keys in request don't hash to the same slot")
-        }
-        if gate.isPaused(slot) { return client.postpone() }
-        if let route = gate.openRoute(slot) {
-            guard gate.mayServe else { return gate.refuseAnySlot(isWrite: true, into: &reply) }
+        guard let slot = slots.first, slots.count == 1 else { return reply.refuse(.crossSlot) }
+        var removal = ServingGate.Request(.slot(slot), isWrite: true)
+        removal.write = WriteSize(byteCount: request.frame.byteCount, .deletes)
+        switch client.gate.admit(removal) {
+        case .serve:
+            let shipment = KeyShipment(
+                order: order, slot: slot, thread: client.thread, server: request.server)
+            client.answerLater(
+                PendingReply { service throws(ClusterError) in
+                    try order.authorize(by: service, isSlotOpen: false)
+                    return await shipment.send()
+                })
+        case .openSlot(let route, isDiskFull: false):
             let hasKeys = order.keys.contains {
-                client.keyspace.contains($0, in: route.id, now: client.wallMilliseconds)
+                client.keyspace.contains($0, in: slot, now: client.wallMilliseconds)
             }
-            return client.answerLater(
+            client.answerLater(
                 PendingReply { service throws(ClusterError) in
                     try order.authorize(by: service, isSlotOpen: true)
                     return await hasKeys ? transfer(order, by: route, service) : .text("NOKEY")
                 })
+        case .openSlot: reply.refuse(.diskFull)
+        case .wait(let reason): client.wait(for: reason)
+        case .refuse(let refusal): reply.refuse(refusal)
+        case .readCopy, .serveWithoutLease: preconditionFailure("a write is admitted as a read")
         }
-        guard gate.admits(slot, isWrite: true) else { return gate.refuse(slot, into: &reply) }
-        let shipment = KeyShipment(
-            order: order, slot: slot, thread: client.thread, server: request.server)
-        client.answerLater(
-            PendingReply { service throws(ClusterError) in
-                try order.authorize(by: service, isSlotOpen: false)
-                return await shipment.send()
-            })
     }
 
     /// At a primary of an open slot. Keys go from the source to the target only.

@@ -12,13 +12,10 @@ enum TransactionCommands {
 
     static func exec(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
         client.withSession { session in
-            if client.mustWait, session.transaction?.needsKeys == true { return client.postpone() }
-            let gate = client.gate
-            if session.transaction?.room(at: gate) == .afterRewrite { return client.postpone() }
-            if !session.readsCopy(client) { client.dependOnKeys() }
             let hasWrites = session.transaction?.hasWrites == true
             let mark = reply.count
-            let end = gate.refreshedAt.advanced(by: request.server.settings.transactionTimeLimit)
+            let limit = request.server.settings.transactionTimeLimit
+            let end = client.gate.refreshedAt.advanced(by: limit)
             client.renewPublishBudgets()
             session.execute(client, isOverdue: { NodeClock.now() >= end }, into: &reply)
             if hasWrites { client.noteWrite(reply, since: mark) }
@@ -31,8 +28,6 @@ enum TransactionCommands {
     }
 
     static func watch(_ request: Request, _ client: Client, into reply: inout ReplyWriter) {
-        if client.mustWait { return client.postpone() }
-        client.dependOnOpenSlots()
         // A few keys can always be watched, whatever other clients hold.
         let room = client.isMemoryShort ? 16 << 10 : ClientSession.watchByteLimit
         client.withSession { $0.watch(request.frame, byteLimit: room, client, into: &reply) }

@@ -50,8 +50,6 @@ struct Client {
 
     var thread: IOThread { connection.thread }
     var subscriber: Subscriber { Subscriber(connection) }
-    /// See ``RESPConnection/mustWait``.
-    var mustWait: Bool { connection.mustWait }
     /// Whether `EXEC` executes the present command, which cannot wait then.
     var isInExec: Bool { state.pointee.isInExec }
     /// Whether the client sends nothing more, or the server stops.
@@ -142,10 +140,6 @@ struct Client {
     /// Makes the reply wait for the lease and for the effects written so far (DESIGN D6).
     func dependOnKeys() { thread.state.pointee.dependsOnKeys = true }
 
-    /// `ASK` says that a key is not here. It waits like a read, because a failover may bring the
-    /// key back.
-    func dependOnOpenSlots() { if gate.routing.hasOpenSlots, gate.mayRead { dependOnKeys() } }
-
     /// A write has its reply at `mark`. Unless that is an error, it leaves only if the write is
     /// kept.
     func noteWrite(_ reply: borrowing ReplyWriter, since mark: Int) {
@@ -194,7 +188,7 @@ extension Client: CommandThread {
     var readsCopies: Bool { options.readsCopies }
     var tracker: Tracker { options.tracker }
 
-    func postpone() { connection.postpone() }
+    func wait(for reason: RequestWait) { connection.wait(for: reason) }
 
     func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
         let mark = reply.count

@@ -57,15 +57,12 @@ struct ConnectionState: ~Copyable {
     var sessionMemory = MemoryShare()
     /// The command that waits for keys.
     var waiterMemory = MemoryShare()
-    /// Whether a reply that is written and not released acknowledges a write.
-    var acknowledgesWrite = false
+    /// The replies that are written and not flushed.
+    var unsent = UnsentReplies()
     /// Replies that wait in the I/O thread until their effects are safe, and their size. The
     /// server's total includes them.
     var heldReplies = 0
     var heldReplyBytes = 0
-    /// The lease under which the first reply was composed that is written and not flushed. Nil if
-    /// these replies depend on no key.
-    var replyLease: ReplyLease?
     /// Set while the client leaves too many replies unread. No more of its requests are executed
     /// then.
     var isOutputFull = false

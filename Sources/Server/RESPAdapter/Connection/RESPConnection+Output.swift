@@ -34,7 +34,7 @@ extension RESPConnection {
         else { return writeOrHold(output, context) }
         if thread.state.pointee.dependsOnKeys {
             noteLease()
-            if thread.state.pointee.acknowledgesWrite { state.pointee.acknowledgesWrite = true }
+            if thread.state.pointee.acknowledgesWrite { state.pointee.unsent.acknowledgesWrite = true }
             thread.state.pointee.dependsOnKeys = false
         }
         socket.write(output)
@@ -42,8 +42,8 @@ extension RESPConnection {
 
     @inline(__always)
     private func noteLease() {
-        if state.pointee.replyLease == nil {
-            state.pointee.replyLease = thread.state.pointee.replyLease
+        if state.pointee.unsent.lease == nil {
+            state.pointee.unsent.lease = thread.state.pointee.replyLease
         }
     }
 
@@ -55,17 +55,15 @@ extension RESPConnection {
     @inline(__always) @discardableResult
     func release(_ context: ChannelHandlerContext) -> Bool {
         if state.pointee.announcement != .done, awaitsAnnouncement() { return true }
-        if server.persistence?.commit() == false, state.pointee.acknowledgesWrite {
+        let mayLeave = state.pointee.unsent.release(
+            isCommitted: server.persistence?.commit() != false, clock: NodeClock.now
+        ) {
+            thread.state.pointee.refresh(server, at: 0)
+            return thread.state.pointee.gate
+        }
+        guard mayLeave else {
             closeWithoutReply(context)
             return false
-        }
-        state.pointee.acknowledgesWrite = false
-        if let lease = state.pointee.replyLease {
-            state.pointee.replyLease = nil
-            guard thread.mayRelease(lease) else {
-                closeWithoutReply(context)
-                return false
-            }
         }
         socket.flush()
         return true
@@ -100,7 +98,7 @@ extension RESPConnection {
         countHeldReply(-1, bytes: -output.readableBytes)
         guard let context = state.pointee.context else { return }
         noteLease()
-        if isOfWrite { state.pointee.acknowledgesWrite = true }
+        if isOfWrite { state.pointee.unsent.acknowledgesWrite = true }
         socket.write(output)
         thread.flushLater(self, on: context.eventLoop)
     }

@@ -161,7 +161,7 @@ extension RESPConnection {
     @inline(never)
     private func executeInContext(_ id: CommandID, _ frame: CommandFrame) {
         if state.pointee.isSubscribed, refusesAsSubscriber(id) { return }
-        if mustPause(id, frame) { return pause() }
+        if mustPause(id, frame) { return wait(for: .pause) }
         if state.pointee.isInTransaction {
             executeInTransaction(id, frame)
         } else if id.isKeyed {
@@ -178,8 +178,6 @@ extension RESPConnection {
     }
 
     private func executeInTransaction(_ id: CommandID, _ frame: CommandFrame) {
-        if mustWaitForSlots(id, frame) { return postpone() }
-        if id == .exec, mustThrottle(id) { return throttle() }
         let (shared, client) = (thread.state, Client(self))
         guard ServerCommand.table[id].inTransaction != .immediate else {
             client.execute(id, frame, into: &shared.pointee.reply)
@@ -187,9 +185,7 @@ extension RESPConnection {
             shared.pointee.gate.nextRefresh = 0
             return
         }
-        if mustWait, id.isKeyed || id.touchesAllKeys { return postpone() }
         let room = isTotalUsedUp ? 0 : server.settings.heldInputLimit
-        if id.isKeyed { client.dependOnOpenSlots() }
         client.withSession {
             $0.queue(id, frame, byteLimit: room, client, into: &shared.pointee.reply)
         }
@@ -199,93 +195,61 @@ extension RESPConnection {
     func executeKeyed(_ id: CommandID, _ frame: CommandFrame) {
         let shared = thread.state
         guard case .slot(let slot) = shared.pointee.commands.routing(of: frame, for: id) else {
-            return executeWithoutSlot(id, frame)
+            return admitAndExecute(id, frame, at: nil)
         }
-        // The usual case of `gate.admits(slot)`, which the compiler does not inline here.
-        guard shared.pointee.gate.isClear, shared.pointee.gate.routing.isOwnedHere(slot) else {
-            return executeElsewhere(id, frame, slot)
-        }
-        executeInKeyspace(id, frame, slot)
+        // The usual case of `gate.admit`. A short `RESTORE` can have a large value.
+        guard shared.pointee.gate.isClear, shared.pointee.gate.routing.isOwnedHere(slot),
+            !id.isKeyspaceWrite
+                || frame.byteCount < shared.pointee.gate.writeByteLimit && !id.mayTakeLong
+        else { return admitAndExecute(id, frame, at: .slot(slot)) }
+        executeInKeyspace(makeCall(id, frame, slot, shared.pointee.gate.writeByteLimit))
         // `APPEND` sometimes copies the whole value, even for a few new bytes.
         if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
     }
 
-    /// A request that names the number of its keys wrongly gets the error of its command.
+    /// Any command of the keyspace. A request that names the number of its keys wrongly has none,
+    /// and gets the error of its command.
     @inline(never)
-    private func executeWithoutSlot(_ id: CommandID, _ frame: CommandFrame) {
-        let shared = thread.state
-        guard shared.pointee.commands.routing(of: frame, for: id) == .anywhere else {
-            return shared.pointee.reply.error(
-                "CROSSSLOT Keys in request don't hash to the same slot")
-        }
-        server.keyspace.execute(makeCall(id, frame, HashSlot(0)!), into: &shared.pointee.reply)
+    private func admitAndExecute(_ id: CommandID, _ frame: CommandFrame, at known: KeyRouting?) {
+        let (shared, options) = (thread.state, state.pointee.options)
+        let routing = known ?? shared.pointee.commands.routing(of: frame, for: id)
+        let verdict = shared.pointee.gate.admit(
+            ServingGate.Request(id, frame, at: routing, readsCopies: options.readsCopies))
+        let call = makeCall(
+            id, frame, routing.slot ?? HashSlot(0)!, shared.pointee.gate.diskByteLimit(for: id))
+        if id.mayTakeLong || !id.isKeyed { shared.pointee.gate.nextRefresh = 0 }
+        // This way is compiled for the locks of the node.
+        if case .serve = verdict { return executeInKeyspace(call) }
+        let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
+        let reason = gate.execute(
+            call, by: verdict, isAsking: options.isAsking, in: server.keyspace,
+            into: &shared.pointee.reply)
+        if let reason { return wait(for: reason) }
+        if verdict.dependsOnKeys { shared.pointee.dependsOnKeys = true }
+        if id.isWrite { noteWrite(shared.pointee.reply.bytes, since: mark) }
     }
 
     @inline(__always)
     private func makeCall(
-        _ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot, diskByteLimit: Int? = nil
+        _ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot, _ diskByteLimit: Int
     ) -> KeyspaceCall {
-        let shared = thread.state
         var call = KeyspaceCall(
-            id, frame, slot: slot, now: shared.pointee.wallMilliseconds,
-            diskByteLimit: diskByteLimit ?? shared.pointee.gate.writeByteLimit)
+            id, frame, slot: slot, now: thread.state.pointee.wallMilliseconds,
+            diskByteLimit: diskByteLimit)
         call.waiter = state.pointee.waiter
         call.tracker = state.pointee.options.tracker
         return call
     }
 
-    /// Commands for slots that this node does not serve. A replica answers reads after `READONLY`.
-    /// These replies wait for no effects, because the replica has executed them.
-    @inline(never)
-    private func executeElsewhere(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
-        let (shared, readsCopies) = (thread.state, state.pointee.options.readsCopies)
-        if shared.pointee.gate.isPaused(slot) { return postpone() }
-        if let route = shared.pointee.gate.openRoute(slot, readsCopy: readsCopies && !id.isWrite) {
-            return mustThrottle(id) ? throttle() : executeInOpenSlot(id, frame, by: route)
-        }
-        // Only writes are refused while the disk is full.
-        if shared.pointee.gate.admits(slot, isWrite: id.isWrite) {
-            return mustThrottle(id) ? throttle() : executeInKeyspace(id, frame, slot)
-        }
-        let isCopy = readsCopies && !id.isWrite && shared.pointee.gate.mayReadCopy(of: slot)
-        if shared.pointee.gate.mustWait, !isCopy { return postpone() }
-        // Without a lease a read must store nothing, as `PFCOUNT` would.
-        let call = makeCall(id, frame, slot, diskByteLimit: 0)
-        guard !id.isWrite, isCopy || shared.pointee.gate.mayReadWhenDown(slot),
-            server.keyspace.read(call, isCopy: isCopy, into: &shared.pointee.reply)
-        else { return shared.pointee.gate.refuse(slot, into: &shared.pointee.reply) }
-    }
-
-    private func executeInOpenSlot(_ id: CommandID, _ frame: CommandFrame, by route: OpenRoute) {
-        let shared = thread.state
-        let call = makeCall(id, frame, route.id)
-        let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
-        let admission = gate.execute(
-            call, by: route, isAsking: state.pointee.options.isAsking, in: server.keyspace,
-            into: &shared.pointee.reply)
-        guard admission != .postponed else { return postpone() }
-        if route.role != .replica { shared.pointee.dependsOnKeys = true }
-        if id.isWrite { noteWrite(shared.pointee.reply.bytes, since: mark) }
-        if id.mayTakeLong { shared.pointee.gate.nextRefresh = 0 }
-    }
-
     @inline(__always)
-    private func executeInKeyspace(_ id: CommandID, _ frame: CommandFrame, _ slot: HashSlot) {
+    private func executeInKeyspace(_ call: KeyspaceCall) {
         let shared = thread.state
-        let call = makeCall(id, frame, slot)
-        // A short `RESTORE` can have a large value.
-        if id.isKeyspaceWrite,
-            frame.byteCount >= shared.pointee.gate.writeByteLimit || id.mayTakeLong,
-            !hasRoom(for: id, frame)
-        {
-            return
-        }
         shared.pointee.dependsOnKeys = true
         let mark = shared.pointee.reply.count
         if !server.keyspace.executeWithinShare(call, into: &shared.pointee.reply) {
             executeBeyondShare(call)
         }
-        if id.isKeyspaceWrite, !shared.pointee.acknowledgesWrite {
+        if call.command.isKeyspaceWrite, !shared.pointee.acknowledgesWrite {
             noteWrite(shared.pointee.reply.bytes, since: mark)
         }
     }
@@ -295,23 +259,11 @@ extension RESPConnection {
     private func executeBeyondShare(_ call: KeyspaceCall) {
         let (shared, gate) = (thread.state, thread.state.pointee.gate)
         if !gate.executeBeyondShare(call, in: server.keyspace, into: &shared.pointee.reply) {
-            postpone()
+            wait(for: .service)
         }
         shared.pointee.gate.nextRefresh = 0
         // The write may have passed the limit.
         thread.evictSoon()
-    }
-
-    /// Whether the disk has room for the write. If not, it is refused or waits.
-    @inline(never)
-    private func hasRoom(for id: CommandID, _ frame: CommandFrame) -> Bool {
-        let gate = thread.state.pointee.gate
-        switch gate.room(for: id, frame) {
-        case .enough: return true
-        case .afterRewrite: postpone()
-        case .exhausted: gate.refuseWrite(into: &thread.state.pointee.reply)
-        }
-        return false
     }
 
     /// A write has its reply at `mark`. If that is an error, nothing was written.
@@ -325,29 +277,11 @@ extension RESPConnection {
     /// Everything without keys of its own.
     @inline(never)
     private func executeOther(_ id: CommandID, _ frame: CommandFrame) {
+        guard !id.isExecutedByKeyspace else { return admitAndExecute(id, frame, at: .anywhere) }
         let shared = thread.state
-        if mustWaitForSlots(id, frame) { return postpone() }
-        if mustThrottle(id) { return throttle() }
-        if id.isExecutedByKeyspace {
-            let isAdmitted = shared.pointee.gate.admitsAnySlot(isWrite: id.isWrite)
-            guard
-                !id.touchesAllKeys || isAdmitted
-                    || !id.isWrite && shared.pointee.gate.mayReadAll(of: server.keyspace)
-            else {
-                if mustWait { return postpone() }
-                return shared.pointee.gate.refuseAnySlot(
-                    isWrite: id.isWrite, into: &shared.pointee.reply)
-            }
-            // A replica's reply waits for no effects.
-            let depended = shared.pointee.dependsOnKeys
-            executeInKeyspace(id, frame, HashSlot(0)!)
-            if !isAdmitted { shared.pointee.dependsOnKeys = depended }
-            shared.pointee.gate.nextRefresh = 0
-        } else {
-            Client(self).execute(id, frame, into: &shared.pointee.reply)
-            // `INFO` and others read all partitions or members.
-            if id != .ping { shared.pointee.gate.nextRefresh = 0 }
-        }
+        Client(self).execute(id, frame, into: &shared.pointee.reply)
+        // `INFO` and others read all partitions or members.
+        if id != .ping { shared.pointee.gate.nextRefresh = 0 }
     }
 
     // MARK: Replies

@@ -45,43 +45,16 @@ struct PendingReply: Sendable {
 extension RESPConnection {
     // MARK: Postponed requests
 
-    /// Whether commands that need keys wait for the shard's primary to be decided. Reads from a
-    /// replica do not need one.
-    var mustWait: Bool { thread.state.pointee.gate.mustWait && !state.pointee.options.readsCopies }
-
-    /// Whether the command would read or change keys of a slot that changes hands. It waits for
-    /// some milliseconds, until the log has decided who owns the slot.
-    func mustWaitForSlots(_ id: CommandID, _ frame: CommandFrame) -> Bool {
-        let gate = thread.state.pointee.gate
-        guard gate.routing.hasPausedSlots || !gate.routing.claimed.isEmpty, gate.mayRead else {
-            return false
+    /// The present request stays in the input, and is executed again when the reason may be gone.
+    @inline(never)
+    func wait(for reason: RequestWait) {
+        state.pointee.phase = .yielding
+        state.pointee.isPostponed = true
+        switch reason {
+        case .service: thread.waits.resumeWhenServing(self)
+        case .links: thread.waits.resumeWhenUnthrottled(self)
+        case .pause: thread.waits.resumeWhenUnpaused(self)
         }
-        let transaction = id == .exec ? state.pointee.session?.transaction : nil
-        let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)
-        let writesAllKeys = transaction?.writesAllKeys ?? (id.touchesAllKeys && id.isWrite)
-        return gate.isPaused(route, writesAllKeys: writesAllKeys)
-    }
-
-    /// Makes the present request wait for a lease, a slot, or room on the disk.
-    @inline(never)
-    func postpone() {
-        state.pointee.phase = .yielding
-        state.pointee.isPostponed = true
-        thread.waits.resumeWhenServing(self)
-    }
-
-    /// Whether the command writes while the links of this node have too much to send.
-    func mustThrottle(_ id: CommandID) -> Bool {
-        guard thread.state.pointee.gate.isThrottled else { return false }
-        return id == .exec ? state.pointee.session?.transaction?.hasWrites == true : id.isWrite
-    }
-
-    /// Makes the present request wait until the links have sent more.
-    @inline(never)
-    func throttle() {
-        state.pointee.phase = .yielding
-        state.pointee.isPostponed = true
-        thread.waits.resumeWhenUnthrottled(self)
     }
 
     /// Whether `CLIENT PAUSE` holds the command back. As in Redis, it holds back no redirect.
@@ -96,18 +69,12 @@ extension RESPConnection {
         // Otherwise only a restart could end a pause that was too long by mistake.
         if id == .unpause || ServerCommand.table[id].flags.contains(.noAuth) { return false }
         let route = transaction?.routing ?? ServerCommand.table.routing(of: frame, for: id)
-        guard case .slot(let slot) = route else { return true }
-        let gate = thread.state.pointee.gate
-        return gate.routing.isOwnedHere(slot) || gate.routing.isPaused(slot)
-            || gate.openRoute(slot) != nil
-            || !isWrite && state.pointee.options.readsCopies && gate.mayReadCopy(of: slot)
-    }
-
-    /// Makes the present request wait until the pause ends, or the routing changes.
-    func pause() {
-        state.pointee.phase = .yielding
-        state.pointee.isPostponed = true
-        thread.waits.resumeWhenUnpaused(self)
+        let request = ServingGate.Request(
+            route, isWrite: isWrite, readsCopies: state.pointee.options.readsCopies)
+        guard case .slot = route, case .refuse = thread.state.pointee.gate.admit(request) else {
+            return true
+        }
+        return false
     }
 
     // MARK: Pending replies

@@ -132,21 +132,18 @@ enum PubSubCommands {
         return topics
     }
 
-    /// Whether this node has the slot of the request's channels. If not, the error is written.
-    ///
-    /// Messages change no data, so they need no lease. Redis too serves them in a cluster that is
-    /// down.
+    /// Whether this node has the slot of the request's channels. If not, the error is written, or
+    /// the request waits.
     private static func admitsSlot(
         of request: Request, _ client: Client, into reply: inout ReplyWriter
     ) -> Bool {
-        guard case .slot(let slot) = client.commands.routing(of: request.frame, for: request.id)
-        else {
-            reply.error("CROSSSLOT Keys in request don't hash to the same slot")
-            return false
+        var channels = ServingGate.Request(client.commands.routing(of: request.frame, for: request.id))
+        channels.isOfChannels = true
+        switch client.gate.admit(channels) {
+        case .serve, .openSlot, .readCopy, .serveWithoutLease: return true
+        case .wait(let reason): client.wait(for: reason)
+        case .refuse(let refusal): reply.refuse(refusal)
         }
-        let gate = client.gate
-        if gate.hasChannels(of: slot) { return true }
-        gate.refuse(slot, into: &reply)
         return false
     }
 }

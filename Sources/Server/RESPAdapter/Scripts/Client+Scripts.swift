@@ -26,14 +26,6 @@ extension Client: ScriptThread {
 
     // MARK: The reply
 
-    func wait(for reason: ScriptWait) {
-        switch reason {
-        case .service: connection.postpone()
-        case .links: connection.throttle()
-        case .pause: connection.pause()
-        }
-    }
-
     func acknowledgeWrite() { thread.state.pointee.acknowledgesWrite = true }
 
     func repeatError() { connection.state.pointee.isErrorCounted = true }

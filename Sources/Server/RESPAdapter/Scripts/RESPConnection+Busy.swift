@@ -24,7 +24,7 @@ extension RESPConnection {
     var mayServeWhileBusy: Bool {
         guard let context = state.pointee.context, context.channel.isActive else { return false }
         return state.pointee.isIdle && state.pointee.phase == .serving && !state.pointee.isBusy
-            && state.pointee.heldReplies == 0 && state.pointee.replyLease == nil
+            && state.pointee.heldReplies == 0 && state.pointee.unsent.lease == nil
             && state.pointee.announcement == .done && !state.pointee.isBehind
             && state.pointee.session?.isWatching != true && canWrite(context)
             && state.pointee.backlog.readableBytes < Self.busyBacklogLimit

@@ -232,19 +232,6 @@ final class IOThread: @unchecked Sendable {
         }
     }
 
-    /// Whether replies that were composed under the lease may leave at this moment.
-    @inline(__always)
-    func mayRelease(_ lease: ReplyLease) -> Bool {
-        state.pointee.gate.mayRelease(lease, at: NodeClock.now()) || mayRelease(afterRefresh: lease)
-    }
-
-    /// The lease may have been renewed since the last refresh.
-    @inline(never)
-    private func mayRelease(afterRefresh lease: ReplyLease) -> Bool {
-        state.pointee.refresh(server, at: 0)
-        return state.pointee.gate.mayRelease(lease, at: state.pointee.gate.refreshedAt)
-    }
-
     private func flushAll() {
         // A command of this turn may have set the first expiry time.
         if let timer = state.pointee.idleExpiry.take() {

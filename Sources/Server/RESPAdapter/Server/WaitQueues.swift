@@ -74,8 +74,7 @@ final class WaitQueues {
     func resumeWhenServing(_ connection: RESPConnection) {
         let gate = state.pointee.gate
         waiting.append(connection)
-        let waitsForSlots = gate.isPaused(.anywhere, writesAllKeys: true)
-        if gate.mustWait || gate.disk.isRewriting || !waitsForSlots {
+        if gate.mustWait || gate.disk.isRewriting || !gate.hasPausedSlots {
             routingOfWait = nil
         } else if waiting.count == 1 {
             routingOfWait = gate.routing

@@ -24,26 +24,6 @@ final class SimReplicas: EffectSink, @unchecked Sendable {
     }
 }
 
-/// The node's I/O thread, for transactions.
-private struct SimIOThread: CommandThread {
-    let gate: ServingGate
-    let keyspace: EmbeddedKeyspace<UnguardedPartitions>
-    let wallMilliseconds: Int64
-    let process: SimProcess
-    var readsCopies: Bool { false }
-    var isAsking: Bool { false }
-
-    func postpone() { process.isPostponed = true }
-
-    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        preconditionFailure("\(id) in a transaction of a simulated client")
-    }
-
-    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
-        preconditionFailure("simulated clients change no slots by transactions")
-    }
-}
-
 /// A reply that waits for replicas.
 struct HeldReply {
     let request: DataRequest
@@ -56,13 +36,6 @@ struct HeldReply {
 private func text(_ words: [[UInt8]]) -> String {
     let text = words.map { String(decoding: $0.prefix(60), as: UTF8.self) }.joined(separator: " ")
     return text.split(whereSeparator: \.isNewline).joined(separator: " ")
-}
-
-private func isWrite(_ words: [[UInt8]]) -> Bool {
-    var reply = ReplyWriter(capacity: 64)
-    return withCommandFrame(words) {
-        CommandTable.standard.resolve($0, into: &reply)?.isWrite == true
-    }
 }
 
 /// A reply that the thread has composed and not sent yet.
@@ -92,7 +65,7 @@ extension World {
         }
         request.begin = time
         refresh(node, process)
-        if mustWait(request, process.gate) { return postpone(request, at: node) }
+        if mustWait(request, at: node, process) { return postpone(request, at: node) }
         let duration = drawCommandTime()
         guard duration > 0 else { return execute(request, at: node) }
         process.busyUntil = time + duration
@@ -100,16 +73,20 @@ extension World {
         schedule(.command(request), for: node, at: time + duration)
     }
 
-    /// For a lease, for a slot that changes hands, or for links that have too much to send.
-    private func mustWait(_ request: DataRequest, _ gate: ServingGate) -> Bool {
-        // Outside of a transaction, the product's runner decides that.
+    /// A request that waits takes none of the thread's time.
+    private func mustWait(_ request: DataRequest, at node: SimNode, _ process: SimProcess) -> Bool {
+        // Outside of a transaction, a script may begin without its slot.
         if request.script?.isInTransaction == false { return false }
-        let isKeyed = request.commands.contains { $0.count > 1 }
-        return gate.mustWait && !request.readsCopies
-            || gate.isPaused(
-                isKeyed ? .slot(History.watchedSlots[request.key]) : .anywhere,
-                writesAllKeys: request.commands.contains([Array("FLUSHALL".utf8)]))
-            || gate.isThrottled && request.commands.contains(where: isWrite)
+        let thread = thread(for: request, at: node, process)
+        var error = ReplyWriter(capacity: 64)
+        return request.commands.contains { command in
+            withCommandFrame(command) { frame in
+                guard let id = thread.commands.resolve(frame, into: &error),
+                    case .wait = thread.verdict(on: id, frame)
+                else { return false }
+                return true
+            }
+        }
     }
 
     private func postpone(_ request: DataRequest, at node: SimNode) {
@@ -132,7 +109,7 @@ extension World {
         }
         if !process.gate.holdsLease(at: node.clock.now(at: time)) {
             refresh(node, process)
-            if mustWait(request, process.gate) { return postpone(request, at: node) }
+            if mustWait(request, at: node, process) { return postpone(request, at: node) }
         }
         var writer = ReplyWriter(capacity: 256)
         let store = process.replicator.store
@@ -141,10 +118,6 @@ extension World {
         if process.hasLostMemory {
             answer(request, .closed)
             return restartAfterScript(node)
-        }
-        if let call = request.openSlotCall, call.isPostponed {
-            call.isPostponed = false
-            return postpone(request, at: node)
         }
         if process.isPostponed {
             process.isPostponed = false
@@ -185,21 +158,27 @@ extension World {
 
     /// The reply leaves, if it may.
     func flush(_ written: WrittenReply, of node: SimNode) {
-        guard let process = node.process else { return answer(written.request, .closed) }
-        guard isKept(written.written, by: process) else { return answer(written.request, .closed) }
+        guard let process = node.process,
+            mayLeave(under: written.lease, behind: written.written, node, process)
+        else { return answer(written.request, .closed) }
         guard let lease = written.lease else { return answer(written.request, written.reply) }
-        if !process.gate.mayRelease(lease, at: node.clock.now(at: time)) { refresh(node, process) }
-        guard process.gate.mayRelease(lease, at: node.clock.now(at: time)) else {
-            return answer(written.request, .closed)
-        }
         for checker in checkers { checker.released(under: lease, by: node, in: self) }
         noteAcknowledged(written.written, by: node)
         answer(written.request, written.reply)
     }
 
-    /// Whether the kernel has what a reply depends on, if that is a write.
-    private func isKept(_ written: StreamPlace?, by process: SimProcess) -> Bool {
-        written == nil || process.keyDisk?.commit() != false
+    private func mayLeave(
+        under lease: ReplyLease?, behind written: StreamPlace?, _ node: SimNode,
+        _ process: SimProcess
+    ) -> Bool {
+        var unsent = UnsentReplies(lease: lease, acknowledgesWrite: written != nil)
+        return unsent.release(
+            isCommitted: written == nil || process.keyDisk?.commit() != false,
+            clock: { node.clock.now(at: time) }
+        ) {
+            refresh(node, process)
+            return process.gate
+        }
     }
 
     private func noteAcknowledged(_ place: StreamPlace?, by node: SimNode) {
@@ -280,7 +259,7 @@ extension World {
                 execute(script, of: request, at: node, process, into: &reply)
             } else if request.commands.count > 1 {
                 executeTransaction(
-                    request.commands, in: watch?.session, at: node, process, into: &reply)
+                    of: request, in: watch?.session, at: node, process, into: &reply)
             } else {
                 withCommandFrame(request.commands[0]) { frame in
                     execute(frame, of: request, at: node, process, into: &reply)
@@ -315,10 +294,10 @@ extension World {
         return slot
     }
 
-    private func thread(of node: SimNode, _ process: SimProcess) -> SimIOThread {
+    func thread(for request: DataRequest, at node: SimNode, _ process: SimProcess) -> SimIOThread {
         SimIOThread(
-            gate: process.gate, keyspace: process.keyspace,
-            wallMilliseconds: node.clock.wallMilliseconds(at: time), process: process)
+            process: process, wallMilliseconds: node.clock.wallMilliseconds(at: time),
+            readsCopies: request.readsCopies)
     }
 
     /// Executes the `WATCH` of a request, if it has one.
@@ -331,7 +310,7 @@ extension World {
         if request.commands.count == 1, watch.process == nil {
             var reply = ReplyWriter(capacity: 64)
             withCommandFrame([Array("WATCH".utf8), watch.key]) {
-                watch.session.watch($0, thread(of: node, process), into: &reply)
+                watch.session.watch($0, thread(for: request, at: node, process), into: &reply)
             }
             if reply.bytes.first == UInt8(ascii: "+") {
                 watch.process = node.processID
@@ -343,31 +322,15 @@ extension World {
         return watch.process == node.processID ? watch : nil
     }
 
-    /// `MULTI`, the commands and `EXEC` come in one batch.
     private func executeTransaction(
-        _ commands: [[[UInt8]]], in session: ClientSession?, at node: SimNode,
-        _ process: SimProcess,
-        into reply: inout ReplyWriter
+        of request: DataRequest, in session: ClientSession?, at node: SimNode,
+        _ process: SimProcess, into reply: inout ReplyWriter
     ) -> HashSlot? {
-        let thread = thread(of: node, process)
-        let session = session ?? ClientSession()
-        session.begin(into: &reply)
-        reply.removeAll()
-        var slot: HashSlot?
-        for command in commands {
-            withCommandFrame(command) { frame in
-                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                session.queue(id, frame, byteLimit: 1 << 20, thread, into: &reply)
-                if case .slot(let own) = CommandTable.standard.routing(of: frame, for: id) {
-                    slot = own
-                }
-            }
-            // The client needs the first refusal only.
-            guard reply.bytes.first != UInt8(ascii: "-") else { return nil }
-            reply.removeAll()
-        }
-        session.execute(thread, into: &reply)
-        guard reply.bytes.first != UInt8(ascii: "-"), let slot else { return nil }
+        let slot = History.watchedSlots[request.key]
+        thread(for: request, at: node, process)
+            .executeTransaction(request.commands, in: session ?? ClientSession(), into: &reply)
+        let verdict = process.gate.admit(ServingGate.Request(.slot(slot)))
+        guard reply.bytes.first == UInt8(ascii: "*"), verdict.dependsOnKeys else { return nil }
         for checker in checkers { checker.served(slot, by: node, in: self) }
         return slot
     }
@@ -376,61 +339,26 @@ extension World {
         _ frame: CommandFrame, of request: DataRequest, at node: SimNode, _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
-        guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return nil }
-        guard case .slot(let slot) = CommandTable.standard.routing(of: frame, for: id) else {
-            return executeOnAllKeys(id, frame, at: node, process, into: &reply)
+        let thread = thread(for: request, at: node, process)
+        guard let id = thread.commands.resolve(frame, into: &reply) else { return nil }
+        let verdict = thread.verdict(on: id, frame)
+        if case .serve = verdict {
+            for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
         }
-        var call = KeyspaceCall(
-            id, frame, slot: slot, now: node.clock.wallMilliseconds(at: time))
-        call.waiter = waiter(of: request, at: node, process).map { .passUnretained($0) }
-        let routing = process.gate.routing
-        guard process.gate.admits(slot, isWrite: id.isWrite) else {
-            // As `RESPConnection` does after `READONLY`.
-            guard request.readsCopies, !id.isWrite, !routing.isSealed,
-                routing.isReplicatedHere(slot),
-                process.keyspace.read(call, into: &reply)
-            else {
-                process.gate.refuse(slot, into: &reply)
-                return nil
-            }
-            return nil
-        }
-        let room = process.gate.room(for: id, frame)
-        guard !id.isWrite || room == .enough else {
-            process.gate.refuseWrite(into: &reply)
-            return nil
-        }
-        for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
         let written = process.published.effects.writtenOffset
-        if !process.keyspace.executeWithinShare(call, into: &reply) {
-            process.isPostponed = !process.gate.executeBeyondShare(
-                call, in: process.keyspace, into: &reply)
+        let waiter = waiter(of: request, at: node, process)
+        thread.execute(id, frame, by: verdict, waiter: waiter, into: &reply)
+        guard verdict.dependsOnKeys else { return nil }
+        guard let slot = thread.commands.routing(of: frame, for: id).slot else {
+            return History.watchedSlots[0]
         }
         guard reply.bytes.first != UInt8(ascii: "-") else { return slot }
-        for checker in checkers { checker.served(slot, by: node, in: self) }
+        if case .serve = verdict {
+            for checker in checkers { checker.served(slot, by: node, in: self) }
+        }
         if isSynchronous, process.published.effects.writtenOffset > written {
             replicate(from: node, process)
         }
-        return slot
-    }
-
-    /// Returns any slot if the command was admitted.
-    private func executeOnAllKeys(
-        _ id: CommandID, _ frame: CommandFrame, at node: SimNode, _ process: SimProcess,
-        into reply: inout ReplyWriter
-    ) -> HashSlot? {
-        guard process.gate.admitsAnySlot(isWrite: id.isWrite) else {
-            process.gate.refuseAnySlot(isWrite: id.isWrite, into: &reply)
-            return nil
-        }
-        guard process.gate.room(for: id, frame) == .enough
-        else {
-            process.gate.refuseWrite(into: &reply)
-            return nil
-        }
-        for checker in checkers { checker.admitted(isWrite: id.isWrite, by: node, in: self) }
-        let (slot, now) = (History.watchedSlots[0], node.clock.wallMilliseconds(at: time))
-        process.keyspace.execute(KeyspaceCall(id, frame, slot: slot, now: now), into: &reply)
         return slot
     }
 
@@ -473,7 +401,7 @@ extension World {
                 handedOverOffset: effects.handedOverOffset,
                 stalledReadOffset: effects.stalledReadOffset, process.gate)
             switch step {
-            case .write(let held) where isKept(held.written, by: process):
+            case .write(let held) where mayLeave(under: process.gate.replyLease, behind: held.written, node, process):
                 effects.noteWaiting(-1)
                 for checker in checkers {
                     checker.released(since: held.primarySince, by: node, in: self)

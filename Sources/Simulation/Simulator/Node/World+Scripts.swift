@@ -167,8 +167,7 @@ private final class SimScriptThread: ScriptThread {
         return clock
     }
 
-    func postpone() { process.isPostponed = true }
-    func wait(for _: ScriptWait) { postpone() }
+    func wait(for _: RequestWait) { process.isPostponed = true }
     func dependOnKeys() { dependsOnKeys = true }
     func discardMemory() { process.hasLostMemory = true }
 

@@ -72,7 +72,7 @@ extension World {
     func write(_ names: [[UInt8]], at node: SimNode) {
         guard let process = node.process else { return }
         refresh(node, process)
-        for name in names where process.gate.admits(keySlot(name)) {
+        for name in names where process.gate.mayServe && process.gate.serves(keySlot(name)) {
             _ = execute("SET", name, "1", at: node)
         }
         for checker in checkers { checker.moved(node, in: self) }

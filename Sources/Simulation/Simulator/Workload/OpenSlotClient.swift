@@ -18,7 +18,6 @@ final class OpenSlotCall {
     /// Set if the commands are sent as a script.
     var script: SimScript?
     var redirects = 0
-    var isPostponed = false
 
     init(by client: OpenSlotClient, place: Int, _ commands: [[[UInt8]]]) {
         self.client = client
@@ -114,26 +113,6 @@ final class OpenSlotClient: @unchecked Sendable {
     }
 }
 
-/// The node's I/O thread, for the transactions of an ``OpenSlotClient``.
-private struct OpenSlotThread: CommandThread {
-    let call: OpenSlotCall
-    let gate: ServingGate
-    let keyspace: EmbeddedKeyspace<UnguardedPartitions>
-    let wallMilliseconds: Int64
-    let isAsking: Bool
-    var readsCopies: Bool { false }
-
-    func postpone() { call.isPostponed = true }
-
-    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
-        preconditionFailure("\(id) in a transaction of a simulated client")
-    }
-
-    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
-        preconditionFailure("simulated clients change no slots by transactions")
-    }
-}
-
 extension World {
     /// The node's side of a call.
     ///
@@ -142,21 +121,25 @@ extension World {
         _ call: OpenSlotCall, of request: DataRequest, at node: SimNode, _ process: SimProcess,
         into reply: inout ReplyWriter
     ) -> HashSlot? {
-        let route = process.gate.openRoute(call.slot)
+        let verdict = process.gate.admit(ServingGate.Request(.slot(call.slot)))
+        var route: OpenRoute?
+        if case .openSlot(let open, _) = verdict { route = open }
         // `ASKING` names no opening. No node can protect a client that is late by a whole opening,
         // so such clients are left out.
         let isAsking = call.askedIn != nil && call.askedIn == route?.opening
-        let thread = OpenSlotThread(
-            call: call, gate: process.gate, keyspace: process.keyspace,
-            wallMilliseconds: node.clock.wallMilliseconds(at: time), isAsking: isAsking)
+        var thread = thread(for: request, at: node, process)
+        thread.isAsking = isAsking
         if let script = call.script {
             _ = run(script, of: request, isAsking: isAsking, at: node, process, into: &reply)
         } else if call.commands.count > 1 {
-            executeTransaction(on: thread, into: &reply)
+            thread.executeTransaction(call.commands, in: ClientSession(), into: &reply)
         } else {
-            executeCommand(on: thread, into: &reply)
+            withCommandFrame(call.commands[0]) { frame in
+                guard let id = thread.commands.resolve(frame, into: &reply) else { return }
+                thread.execute(id, frame, by: thread.verdict(on: id, frame), into: &reply)
+            }
         }
-        if call.isPostponed || process.isPostponed { return nil }
+        if process.isPostponed { return nil }
         let bytes = Array(reply.bytes)
         trace(.client, node, UInt64(bytes.count)) {
             let words =
@@ -171,35 +154,6 @@ extension World {
                 for checker in checkers { checker.served(call.slot, by: node, in: self) }
             }
         }
-        return route != nil || process.gate.admits(call.slot) ? call.slot : nil
-    }
-
-    private func executeCommand(on thread: OpenSlotThread, into reply: inout ReplyWriter) {
-        let (gate, slot) = (thread.gate, thread.call.slot)
-        withCommandFrame(thread.call.commands[0]) { frame in
-            guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-            let call = KeyspaceCall(id, frame, slot: slot, now: thread.wallMilliseconds)
-            if gate.admits(slot) { return thread.keyspace.execute(call, into: &reply) }
-            guard let route = gate.openRoute(slot) else { return gate.refuse(slot, into: &reply) }
-            let admission = gate.execute(
-                call, by: route, isAsking: thread.isAsking, in: thread.keyspace, into: &reply)
-            if admission == .postponed { thread.postpone() }
-        }
-    }
-
-    private func executeTransaction(on thread: OpenSlotThread, into reply: inout ReplyWriter) {
-        let session = ClientSession()
-        session.begin(into: &reply)
-        for command in thread.call.commands {
-            reply.removeAll()
-            withCommandFrame(command) { frame in
-                guard let id = CommandTable.standard.resolve(frame, into: &reply) else { return }
-                session.queue(id, frame, byteLimit: 1 << 20, thread, into: &reply)
-            }
-            // The client needs the first refusal only.
-            if thread.call.isPostponed || reply.bytes.first == UInt8(ascii: "-") { return }
-        }
-        reply.removeAll()
-        session.execute(thread, into: &reply)
+        return verdict.dependsOnKeys ? call.slot : nil
     }
 }

@@ -45,6 +45,7 @@ enum MutantPlan {
         case .leaseFromReceipt, .repliesLeaveLate, .leaseUnconfirmed, .quarantineReleasedEarly,
             .newLeaderForgetsLeases, .readUnconfirmed, .olderRoundConfirms:
             ["stale-reads", "lease-drift"]
+        case .servedWithoutLease: ["stale-reads", "failovers"]
         case .unfitServesOn: ["wrong-topology", "copies", "old-disk"]
         case .stuckThreadKeepsLease: ["stuck-threads"]
         case .engineSpeaksForThreads: ["slots-return", "stale-reads"]

@@ -60,10 +60,10 @@ extension Command {
         Command("lmpop", -4, [.write], keys: [.counted(at: 1, popAccess)], [.write, .list, .slow]) {
             $0.lmpop($1, blocks: false, into: &$2)
         },
-        Command("lmove", 5, [.write, .denyOOM], keys: moved, [.write, .list, .slow]) {
+        Command("lmove", 5, [.write, .denyOOM], keys: moved, [.write, .list, .slow], diskUse: .consumes) {
             $0.lmove($1, into: &$2)
         },
-        Command("rpoplpush", 3, [.write, .denyOOM], keys: moved, [.write, .list, .slow]) {
+        Command("rpoplpush", 3, [.write, .denyOOM], keys: moved, [.write, .list, .slow], diskUse: .consumes) {
             $0.lmove($1, from: .tail, to: .head, blocks: false, into: &$2)
         },
     ]
@@ -83,11 +83,11 @@ extension Command {
         ) { $0.lmpop($1, blocks: true, into: &$2) },
         Command(
             "blmove", 6, [.write, .denyOOM, .noScript, .blocking], keys: moved,
-            [.write, .list, .slow, .blocking]
+            [.write, .list, .slow, .blocking], diskUse: .consumes
         ) { $0.lmove($1, into: &$2) },
         Command(
             "brpoplpush", 4, [.write, .denyOOM, .noScript, .blocking], keys: moved,
-            [.write, .list, .slow, .blocking]
+            [.write, .list, .slow, .blocking], diskUse: .consumes
         ) { $0.lmove($1, from: .tail, to: .head, blocks: true, into: &$2) },
     ]
 }

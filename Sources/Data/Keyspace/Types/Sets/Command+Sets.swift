@@ -13,7 +13,7 @@ extension Command {
         Command(
             "smove", 4, [.write, .fast],
             keys: [.at(1, [.readWrite, .access, .delete]), .at(2, [.readWrite, .insert])],
-            [.write, .set, .fast]
+            [.write, .set, .fast], diskUse: .consumes
         ) { $0.smove($1, into: &$2) },
         Command(
             "spop", -2, [.write, .fast], keys: [.at(1, [.readWrite, .access, .delete])],

@@ -65,11 +65,11 @@ extension Command {
         ) { $0.xgroupDeleteConsumer($1, into: &$2) },
         Command(
             "xreadgroup", -7, [.write, .blocking], keys: [streamsToRead(from: 4)],
-            [.write, .stream, .slow, .blocking]
+            [.write, .stream, .slow, .blocking], diskUse: .consumes
         ) { $0.xreadgroup($1, into: &$2) },
         Command(
             "xack", -4, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.write, .stream, .fast]
+            [.write, .stream, .fast], diskUse: .deletes
         ) { $0.xack($1, into: &$2) },
         Command(
             "xpending", -3, [.readOnly], keys: [.at(1, [.readOnly, .access])],
@@ -77,11 +77,12 @@ extension Command {
         ) { $0.xpending($1, into: &$2) },
         Command(
             "xclaim", -6, [.write, .fast], keys: [.at(1, [.readWrite, .update])],
-            [.write, .stream, .fast], tips: [.nondeterministicOutput]
+            [.write, .stream, .fast], tips: [.nondeterministicOutput], diskUse: .consumes
         ) { $0.xclaim($1, into: &$2) },
         Command(
             "xautoclaim", -6, [.write, .fast], keys: [.at(1, [.readWrite, .delete])],
-            [.write, .stream, .fast], tips: [.nondeterministicOutput], mayTakeLong: true
+            [.write, .stream, .fast], tips: [.nondeterministicOutput], mayTakeLong: true,
+            diskUse: .consumes
         ) { $0.xautoclaim($1, into: &$2) },
     ]
 

@@ -1,0 +1,196 @@
+// "May this run here now?" has one answer for a command, a transaction, a script, a waiter and a
+// scan (DESIGN D13). The callers only carry the verdict out.
+
+package import ClusterEngine
+@_spi(Mutants) package import EmberCluster
+package import Keyspace
+package import RESPCodec
+
+extension ServingGate {
+    /// What a request asks of this node.
+    package struct Request {
+        var routing: KeyRouting
+        var isWrite: Bool
+        /// `READONLY`: the client reads from replicas, and knows that they may be behind.
+        var readsCopies: Bool
+        /// Whether it reads or writes keys without naming them, as `KEYS` does.
+        var touchesAllKeys = false
+        /// Whether it may write keys of any slot, as `FLUSHALL` does. It waits for every slot that
+        /// changes hands, because it could not remove keys that the other shard has by now.
+        var writesAllKeys = false
+        /// Whether it runs scripts, which may touch keys that it does not name.
+        var hasScripts = false
+        /// Whether its keys are sharded channels. Messages change no data, so they need no lease.
+        /// Redis too serves them in a cluster that is down.
+        package var isOfChannels = false
+        /// Set if the request writes now, and so needs room on the links and on the disk.
+        package var write: WriteSize?
+
+        package init(_ routing: KeyRouting, isWrite: Bool = false, readsCopies: Bool = false) {
+            self.routing = routing
+            self.isWrite = isWrite
+            self.readsCopies = readsCopies
+        }
+
+        /// A command that is executed now.
+        package init(
+            _ id: CommandID, _ frame: CommandFrame, at routing: KeyRouting, readsCopies: Bool
+        ) {
+            self.init(routing, isWrite: id.isWrite, readsCopies: readsCopies)
+            touchesAllKeys = !id.isKeyed && id.touchesAllKeys
+            writesAllKeys = touchesAllKeys && isWrite
+            if isWrite { write = WriteSize(id, frame) }
+        }
+    }
+
+    /// What becomes of a request.
+    package enum Verdict {
+        /// This node is the primary, and holds the lease.
+        case serve
+        /// The slot is open, so the keys of the request decide.
+        ///
+        /// - isDiskFull: The request is refused if it turns out to be for this node.
+        case openSlot(OpenRoute, isDiskFull: Bool)
+        /// This node is a replica. Its store must have a whole copy, too.
+        case readCopy
+        /// The request touches no keys, or `cluster-allow-reads-when-down` is set. Another node may
+        /// have become the primary, so the data may be old.
+        case serveWithoutLease
+        case wait(RequestWait)
+        case refuse(Refusal)
+
+        /// Whether the reply must wait for the lease and for the effects written so far. In an open
+        /// slot that holds for `ASK` too, because a failover may bring the key back.
+        package var dependsOnKeys: Bool {
+            switch self {
+            case .serve: true
+            case .openSlot(let route, _): route.role != .replica
+            case .readCopy, .serveWithoutLease, .wait, .refuse: false
+            }
+        }
+    }
+
+    /// Decides by the routing, the lease and the disk of the last refresh. It locks nothing.
+    ///
+    /// The verdict is ``Verdict/serve`` if ``isClear`` holds, the slot is owned here, and a write
+    /// is below ``writeByteLimit``. The path of `GET` and `SET` tests that by itself.
+    package func admit(_ request: Request) -> Verdict {
+        if request.writesAllKeys, hasPausedSlots { return .wait(.service) }
+        let verdict: Verdict =
+            switch request.routing {
+            case .slot(let slot): route(request, to: slot)
+            case .anywhere: routeWithoutSlot(request)
+            case .crossSlot: .refuse(.crossSlot)
+            }
+        guard let write = request.write, verdict.dependsOnKeys else { return verdict }
+        if isThrottled { return .wait(.links) }
+        switch room(for: write) {
+        case .enough: return verdict
+        case .afterRewrite: return .wait(.service)
+        case .exhausted:
+            guard case .openSlot(let route, _) = verdict else { return .refuse(.diskFull) }
+            return .openSlot(route, isDiskFull: true)
+        }
+    }
+
+    /// Whether this node alone serves the slot now, as its primary.
+    package func serves(_ slot: HashSlot) -> Bool {
+        if case .serve = admit(Request(.slot(slot))) { true } else { false }
+    }
+
+    private func route(_ request: Request, to slot: HashSlot) -> Verdict {
+        if Mutant.servedWithoutLease.isPlanted, routing.isOwnedHere(slot) { return .serve }
+        if mayRead, routing.isPaused(slot) || routing.isClaimed(slot) { return .wait(.service) }
+        if request.isOfChannels {
+            return hasChannels(of: slot) ? .serveWithoutLease : .refuse(refusal(of: slot))
+        }
+        if mayRead, routing.isOwnedHere(slot) { return .serve }
+        let readsCopy = request.readsCopies && !request.isWrite && mayReadCopy(of: slot)
+        if let open = routing.openRoute(slot), open.role == .replica ? readsCopy : mayRead {
+            return .openSlot(open, isDiskFull: false)
+        }
+        if readsCopy { return .readCopy }
+        if mustWait { return .wait(.service) }
+        if !request.isWrite, mayReadWhenDown, routing.isOwnedHere(slot) {
+            return .serveWithoutLease
+        }
+        return .refuse(refusal(of: slot))
+    }
+
+    private func routeWithoutSlot(_ request: Request) -> Verdict {
+        if mayRead { return .serve }
+        guard request.touchesAllKeys else {
+            return request.hasScripts && mustWait ? .wait(.service) : .serveWithoutLease
+        }
+        // As in Redis, a replica answers `SCAN` and its kin without `READONLY`.
+        if !request.isWrite, routing.isReplica, !routing.isSealed { return .readCopy }
+        if mustWait { return .wait(.service) }
+        if !request.isWrite, mayReadWhenDown { return .serveWithoutLease }
+        return .refuse(request.isWrite && routing.isReplica && !isLoading ? .readOnly : outage)
+    }
+
+    private func mayReadCopy(of slot: HashSlot) -> Bool {
+        !routing.isSealed && routing.isReplicatedHere(slot)
+    }
+
+    private var mayReadWhenDown: Bool { readsWhenDown && !routing.isSealed }
+
+    // MARK: Refusals
+
+    /// Who serves a slot that this node does not serve, or why nobody does.
+    package func refusal(of slot: HashSlot) -> Refusal {
+        guard !isHeldBack else { return .down }
+        switch routing.route(slot) {
+        case .unassigned: return .unassigned
+        case .moved(let index) where !routing.isSealed:
+            return .moved(slot, to: routing.target(index).text(forTLS: isClientTLS))
+        case .here, .moved, .paused, .open, .primaryGone: return outage
+        }
+    }
+
+    /// The refusal after ``Verdict/readCopy``, if the store has no whole copy.
+    func refusal(ofCopyAt routing: KeyRouting) -> Refusal {
+        routing.slot.map(refusal(of:)) ?? outage
+    }
+
+    private var outage: Refusal { isLoading ? .loading : .down }
+}
+
+/// The reason why a request is tried again later.
+package enum RequestWait: Hashable, Sendable {
+    /// The node expects a lease, a slot, or room in its memory or on its disk.
+    case service
+    /// The links have too much to send.
+    case links
+    /// `CLIENT PAUSE` holds the request back.
+    case pause
+}
+
+/// The reason why this node does not execute a request.
+package enum Refusal: Hashable, Sendable {
+    case crossSlot
+    /// - to: The primary of the slot, as `host:port`.
+    case moved(HashSlot, to: String)
+    /// No shard has the slot.
+    case unassigned
+    /// The primary is gone, or has no lease.
+    case down
+    case loading
+    case readOnly
+    case diskFull
+}
+
+extension ReplyWriter {
+    /// Writes the error of Redis.
+    package mutating func refuse(_ refusal: Refusal) {
+        switch refusal {
+        case .crossSlot: error("CROSSSLOT Keys in request don't hash to the same slot")
+        case .moved(let slot, let target): error(text: "MOVED \(slot) \(target)")
+        case .unassigned: error("CLUSTERDOWN Hash slot not served")
+        case .down: error("CLUSTERDOWN The cluster is down")
+        case .loading: error("LOADING Redis is loading the dataset in memory")
+        case .readOnly: error("READONLY You can't write against a read only replica.")
+        case .diskFull: refuseForFullDisk()
+        }
+    }
+}

@@ -1,0 +1,64 @@
+// Carries out the verdict on one command of the keyspace.
+
+import ClusterEngine
+import EmberCluster
+package import Keyspace
+package import RESPCodec
+
+extension ServingGate {
+    /// Executes the command as the verdict allows, or writes why it is refused. The caller holds
+    /// the reply if the verdict ``Verdict/dependsOnKeys``.
+    ///
+    /// - Returns: Nil unless nothing is written, and the command must be tried again.
+    package func execute(
+        _ call: KeyspaceCall, by verdict: Verdict, isAsking: Bool,
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
+    ) -> RequestWait? {
+        switch verdict {
+        case .serve:
+            let isExecuted =
+                keyspace.executeWithinShare(call, into: &reply)
+                || executeBeyondShare(call, in: keyspace, into: &reply)
+            if !isExecuted { return .service }
+        case .openSlot(let route, let isDiskFull):
+            let request = OpenSlotRequest(
+                CommandTable.standard[call.command], call.arguments, in: call.slot,
+                isAsking: isAsking)
+            let admission = execute(
+                call, as: request, by: route, isDiskFull: isDiskFull, in: keyspace, into: &reply)
+            if admission == .postponed { return .service }
+        case .readCopy:
+            if keyspace.readCopy(call, into: &reply) { break }
+            reply.refuse(refusal(ofCopyAt: call.command.isKeyed ? .slot(call.slot) : .anywhere))
+        case .serveWithoutLease: keyspace.execute(call, into: &reply)
+        case .wait(let reason): return reason
+        case .refuse(let refusal): reply.refuse(refusal)
+        }
+        return nil
+    }
+
+    private func execute(
+        _ call: KeyspaceCall, as request: OpenSlotRequest, by route: OpenRoute, isDiskFull: Bool,
+        in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
+    ) -> Admission {
+        var memory = Admission.admitted
+        if call.command.mayNeedMemory {
+            memory = admitGrowth(
+                of: call.arguments.byteCount + call.arguments.uncompressedByteCount, in: call.slot,
+                mayNeedMore: call.command.mayOutgrowRequest, keyspace, now: call.time)
+        }
+        guard memory != .postponed else { return .postponed }
+        return keyspace.withUnit(.slot(call.slot)) { unit in
+            let admission = admitKeys(
+                of: request, by: route, isDiskFull: isDiskFull, in: unit, now: call.time,
+                into: &reply)
+            guard admission == .admitted else { return admission }
+            guard memory == .admitted else {
+                reply.refuseForFullMemory()
+                return .refused
+            }
+            unit.execute(call, into: &reply)
+            return .admitted
+        }
+    }
+}

@@ -1,0 +1,48 @@
+// Which writes the key disk has room for (DESIGN D15).
+
+import EmberCluster
+package import Keyspace
+import RESPCodec
+
+/// What a write asks of the disk.
+package struct WriteSize {
+    var byteCount: Int
+    var use: DiskUse
+
+    package init(byteCount: Int, _ use: DiskUse) {
+        self.byteCount = byteCount
+        self.use = use
+    }
+
+    /// A compressed value counts with its full size, which it has in the next base.
+    init(_ id: CommandID, _ frame: CommandFrame) {
+        self.init(byteCount: frame.byteCount + frame.uncompressedByteCount, id.diskUse)
+    }
+}
+
+/// Whether the disk has room for a write.
+enum WriteRoom: Hashable, Sendable {
+    case enough
+    /// The write waits, because a rewrite of the log is about to free space.
+    case afterRewrite
+    /// The write is refused.
+    case exhausted
+}
+
+extension ServingGate {
+    func room(for write: WriteSize) -> WriteRoom {
+        if write.use == .deletes, disk.admitsDeletions { return .enough }
+        if write.byteCount < byteLimit(for: write.use) { return .enough }
+        return disk.isRewriting ? .afterRewrite : .exhausted
+    }
+
+    /// ``KeyspaceCall/diskByteLimit`` for an admitted command. Without a lease a read must store
+    /// nothing, as `PFCOUNT` would.
+    package func diskByteLimit(for id: CommandID) -> Int {
+        mayServe ? byteLimit(for: id.diskUse) : 0
+    }
+
+    private func byteLimit(for use: DiskUse) -> Int {
+        use == .grows ? writeByteLimit : max(writeByteLimit, disk.consumerByteLimit)
+    }
+}

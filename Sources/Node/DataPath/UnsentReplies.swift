@@ -1,0 +1,47 @@
+import ClusterEngine
+@_spi(Mutants) package import EmberCluster
+
+/// What the replies of one connection depend on, while they are written and not sent.
+///
+/// ``release(isCommitted:clock:refreshedGate:)`` is the last check of every reply, also of one that
+/// has waited in ``HeldReplies`` (DESIGN D13).
+package struct UnsentReplies {
+    /// The lease under which the first of them was composed; nil if they depend on no key.
+    package var lease: ReplyLease?
+    /// Whether one of them acknowledges a write.
+    package var acknowledgesWrite: Bool
+
+    package init(lease: ReplyLease? = nil, acknowledgesWrite: Bool = false) {
+        self.lease = lease
+        self.acknowledgesWrite = acknowledgesWrite
+    }
+
+    /// Whether the replies may leave now. If not, their connection must be closed: an error would
+    /// make the client repeat a write that may have happened.
+    ///
+    /// A process can be stopped between execution and release, and another node can be the primary
+    /// when it resumes (DESIGN D5). No other node is the primary while the lease lasts, unless this
+    /// node has returned the lease; then the successor has all writes that the replies depend on.
+    ///
+    /// - Parameters:
+    ///   - isCommitted: Whether the kernel has all effects so far, or there is no disk.
+    ///   - clock: Reads the lease clock.
+    ///   - refreshedGate: Called when the lease has ended, because it may have been renewed.
+    package mutating func release(
+        isCommitted: Bool, clock: () -> Instant, refreshedGate: () -> ServingGate
+    ) -> Bool {
+        guard isCommitted || !acknowledgesWrite else { return false }
+        acknowledgesWrite = false
+        guard let lease = lease.take(), clock() >= lease.until else { return true }
+        if Mutant.repliesLeaveLate.isPlanted { return true }
+        return refreshedGate().replyLease?.primarySince == lease.primarySince
+    }
+}
+
+/// The lease that a node had when it executed a command.
+package struct ReplyLease: Hashable, Sendable {
+    /// The end of the lease, on the lease clock.
+    package let until: Instant
+    /// ``RoutingSnapshot/primarySince`` at that time.
+    package let primarySince: Revision
+}

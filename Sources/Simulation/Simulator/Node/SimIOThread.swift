@@ -1,0 +1,61 @@
+import DataPath
+import Keyspace
+import RESPCodec
+
+/// The node's I/O thread, for one request of a client.
+struct SimIOThread: CommandThread {
+    let process: SimProcess
+    let wallMilliseconds: Int64
+    var readsCopies = false
+    var isAsking = false
+
+    var gate: ServingGate { process.gate }
+    var keyspace: EmbeddedKeyspace<UnguardedPartitions> { process.keyspace }
+
+    func wait(for _: RequestWait) { process.isPostponed = true }
+
+    /// The world holds every reply that is no refusal.
+    func dependOnKeys() {}
+
+    func verdict(on id: CommandID, _ frame: CommandFrame) -> ServingGate.Verdict {
+        let routing = commands.routing(of: frame, for: id)
+        return gate.admit(ServingGate.Request(id, frame, at: routing, readsCopies: readsCopies))
+    }
+
+    func execute(
+        _ id: CommandID, _ frame: CommandFrame, by verdict: ServingGate.Verdict,
+        waiter: Waiter? = nil, into reply: inout ReplyWriter
+    ) {
+        var call = KeyspaceCall(
+            id, frame, slot: commands.routing(of: frame, for: id).slot ?? History.watchedSlots[0],
+            now: wallMilliseconds, diskByteLimit: gate.diskByteLimit(for: id))
+        call.waiter = waiter.map { .passUnretained($0) }
+        let reason = gate.execute(call, by: verdict, isAsking: isAsking, in: keyspace, into: &reply)
+        if let reason { wait(for: reason) }
+    }
+
+    /// `MULTI`, the commands and `EXEC` come in one batch. The client needs the first refusal only.
+    func executeTransaction(
+        _ queued: [[[UInt8]]], in session: ClientSession, into reply: inout ReplyWriter
+    ) {
+        session.begin(into: &reply)
+        for command in queued {
+            reply.removeAll()
+            withCommandFrame(command) { frame in
+                guard let id = commands.resolve(frame, into: &reply) else { return }
+                session.queue(id, frame, byteLimit: 1 << 20, self, into: &reply)
+            }
+            guard reply.bytes.first == UInt8(ascii: "+") else { return }
+        }
+        reply.removeAll()
+        session.execute(self, into: &reply)
+    }
+
+    func executeOther(_ id: CommandID, _ frame: CommandFrame, into reply: inout ReplyWriter) {
+        preconditionFailure("\(id) in a transaction of a simulated client")
+    }
+
+    func changeSlots(_ transaction: Transaction, into reply: inout ReplyWriter) {
+        preconditionFailure("simulated clients change no slots by transactions")
+    }
+}

@@ -1,0 +1,87 @@
+import ClusterEngine
+import ClusterService
+import DataPath
+import EmberCluster
+import Keyspace
+import RaftConsensus
+import Testing
+
+/// The verdicts of the gate, and the last check of a reply.
+@Suite struct AdmissionTests {
+    private let own = KeyRouting.slot(keySlot("bar"))
+    private let foreign = KeyRouting.slot(keySlot("c"))
+
+    private func verdict(
+        _ request: ServingGate.Request, _ published: PublishedState
+    ) -> String {
+        switch ServingGate(published.serving, at: .zero).admit(request) {
+        case .refuse(.moved(_, let target)): "moved to \(target)"
+        case .refuse(let refusal): "\(refusal)"
+        case .wait(let reason): "wait for \(reason)"
+        case let verdict: "\(verdict)"
+        }
+    }
+
+    @Test func `a primary without a lease waits for one, reads when told to, or refuses`() {
+        let published = PublishedState(view: ClusterFixture().view)
+        let (read, write) = (ServingGate.Request(own), ServingGate.Request(own, isWrite: true))
+        published.publishLease(until: .distantFuture)
+        #expect([read, write].map { verdict($0, published) } == ["serve", "serve"])
+        #expect(verdict(.init(foreign), published) == "moved to 127.0.0.1:7002")
+        #expect(verdict(.init(.crossSlot), published) == "crossSlot")
+        published.serving.publishLease(until: .zero, orWaitUntil: .distantFuture)
+        #expect(verdict(write, published) == "wait for service")
+        #expect(verdict(.init(.anywhere), published) == "serveWithoutLease")
+        published.publishLease(until: .zero)
+        #expect([read, write].map { verdict($0, published) } == ["down", "down"])
+        published.serving.allowsReadsWhenDown = true
+        #expect([read, write].map { verdict($0, published) } == ["serveWithoutLease", "down"])
+    }
+
+    @Test func `a replica reads its copy after READONLY, also while a primary is chosen`() {
+        var fixture = ClusterFixture()
+        fixture.selfID = ClusterFixture.replica
+        fixture.selfAddress = ClusterFixture.address(3)
+        let published = PublishedState(view: fixture.view)
+        let read = ServingGate.Request(own, readsCopies: true)
+        let write = ServingGate.Request(own, isWrite: true, readsCopies: true)
+        #expect(verdict(read, published) == "readCopy")
+        #expect(verdict(write, published) == "moved to 127.0.0.1:7001")
+        published.serving.publishLease(until: .zero, orWaitUntil: .distantFuture)
+        #expect([read, write].map { verdict($0, published) } == ["readCopy", "wait for service"])
+    }
+
+    @Test func `a slot whose primary is gone is down, and not without an owner`() {
+        let routing = RoutingSnapshot(
+            state: ClusterFixture().state, selfID: ClusterFixture.first, member: .init(1),
+            absent: [ClusterFixture.second])
+        #expect(routing.route(keySlot("c")) == .primaryGone)
+        // The address of the second primary is this node's now.
+        var fixture = ClusterFixture()
+        fixture.selfAddress = ClusterFixture.address(1)
+        #expect(verdict(.init(foreign), PublishedState(view: fixture.view)) == "down")
+        let empty = PublishedState(view: ClusterFixture.alone(slots: []).view)
+        #expect(verdict(.init(foreign), empty) == "unassigned")
+    }
+
+    @Test func `a reply leaves within its lease, or within a later one of the same primary`() {
+        var fixture = ClusterFixture.alone()
+        let published = PublishedState(view: fixture.view)
+        let end = Instant.zero.advanced(by: .seconds(1))
+        published.publishLease(until: end)
+        let lease = ServingGate(published.serving, at: .zero).replyLease
+        func leaves(at now: Instant, isCommitted: Bool = true) -> Bool {
+            var unsent = UnsentReplies(lease: lease, acknowledgesWrite: true)
+            return unsent.release(isCommitted: isCommitted, clock: { now }) {
+                ServingGate(published.serving, at: now)
+            }
+        }
+        #expect(leaves(at: .zero) && !leaves(at: .zero, isCommitted: false) && !leaves(at: end))
+        published.publishLease(until: .distantFuture)
+        #expect(leaves(at: end))
+        fixture.revision += 1
+        fixture.primarySince = 41
+        published.publish(fixture.view, at: end)
+        #expect(!leaves(at: end))
+    }
+}
