@@ -223,6 +223,7 @@ package struct PrimaryLink: Identifiable, Sendable {
         }
         switch phase {
         case .greeting: return false
+        case .copying where store.areKeysBusy: return false
         case .copying(let slot):
             copyNext(slot, of: store.keyspace, byteLimit: store.partByteLimit)
             return true

@@ -26,6 +26,8 @@ package final class ReplicatedStore<Partitions: PartitionAccess, Log: BacklogAcc
     /// Clients of a partition wait while about so many bytes of its keys are copied: for a replica,
     /// another shard or the disk.
     package var partByteLimit = LinkMessage.bodyByteLimit
+    /// Set while a slow script may hold a partition. Work that would lock one is left for later.
+    package var areKeysBusy = false
     /// Nil when the keys are in memory only.
     package var disk: (any StoreDisk)? {
         didSet { keyspace.setSavesOrphans(disk != nil) }

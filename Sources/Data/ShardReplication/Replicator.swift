@@ -134,7 +134,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     private func connect(at now: Instant) {
         guard let assignment, case .replica(let target) = assignment.role, primary == nil,
-            pause == nil
+            pause == nil, !store.areKeysBusy
         else { return }
         store.abandonCopy(in: assignment.shard)
         guard now >= nextAttempt else { return }
@@ -195,7 +195,7 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     /// During a pause, closes the link to the primary once the target is reached or the drain time
     /// is over.
     package func endTaking(at now: Instant) {
-        guard let pause, let link = primary else { return }
+        guard let pause, let link = primary, !store.areKeysBusy else { return }
         let isDone = pause.target == 0 ? pause.drainEnd <= now : store.offset >= pause.target
         guard isDone || link.phase != .following else { return }
         end(link.id, .roleChanged, at: now)
@@ -319,9 +319,11 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func tick(at now: Instant) {
         excuseReplicas(at: now)
         clock.note(store.offset, at: now)
-        if let pause, pause.end <= now { resume(at: now) }
+        if let pause, pause.end <= now, !store.areKeysBusy { resume(at: now) }
         endTaking(at: now)
-        if let link = primary, link.heard.duration(to: now) > settings.silenceLimit {
+        if let link = primary, !store.areKeysBusy,
+            link.heard.duration(to: now) > settings.silenceLimit
+        {
             // Nothing is read from the primary while too much waits for the disk.
             let reason: LinkEnd =
                 store.isCongested
@@ -386,12 +388,14 @@ package final class Replicator<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Takes the next step of such a digest.
     package func continueDigests(at now: Instant) {
+        guard !store.areKeysBusy else { return }
         primary?.continueDigests(in: store.keyspace)
         continueVerification(at: now)
     }
 
     /// Answers wait in their links until the primary has its own digest.
     private func continueVerification(at now: Instant) {
+        guard !store.areKeysBusy else { return }
         repeat {
             if verification?.isDone == true { verification?.pending = nil }
             if let pending = verification?.pending {

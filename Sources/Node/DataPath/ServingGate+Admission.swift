@@ -160,7 +160,7 @@ extension ServingGate {
 package enum RequestWait: Hashable, Sendable {
     /// The node expects a lease, a slot, or room in its memory or on its disk.
     case service
-    /// The links have too much to send.
+    /// The links have too much to send, or their thread needs the keys of a slow script.
     case links
     /// `CLIENT PAUSE` holds the request back.
     case pause

@@ -28,7 +28,9 @@ extension DataDriver {
         return false
     }
 
-    private var mayRewrite: Bool { store.histories != nil && ports.disk?.mayRewrite == true }
+    private var mayRewrite: Bool {
+        store.histories != nil && ports.disk?.mayRewrite == true && !store.areKeysBusy
+    }
 
     func requestRewriteStep() {
         guard !isRewriteStepDue, mayRewrite else { return }

@@ -45,9 +45,24 @@ extension DataDriver {
 
     /// Takes the next bytes of a link. They may be cut anywhere.
     package func receive(_ bytes: [UInt8], on link: DataLink, at now: Instant) {
+        takeInput(at: now) {
+            guard store.areKeysBusy, needsKeys(link) else {
+                return take(bytes, on: link, heardAt: now, at: now)
+            }
+            postponed.byteCount += bytes.count
+            if !postponed.hasRoom { ports.setReading(false, on: link) }
+            postponed.inputs.append { [unowned self] later in
+                guard !isStopped else { return }
+                ports.setReading(true, on: link)
+                take(bytes, on: link, heardAt: now, at: later)
+            }
+        }
+    }
+
+    private func take(_ bytes: [UInt8], on link: DataLink, heardAt heard: Instant, at now: Instant) {
         switch link.kind {
         case .replication:
-            replicator.receive(bytes, on: link.id, at: now)
+            replicator.receive(bytes, on: link.id, at: heard)
             admitReplicas(at: now)
         case .migration: mover.receive(bytes, on: link.id, at: now)
         case .keys: keyMover.receive(bytes, on: link.id, at: now)
@@ -63,6 +78,11 @@ extension DataDriver {
 
     /// The connection is closed, or could not be opened.
     package func closed(_ link: DataLink, _ reason: String, at now: Instant) {
+        guard needsKeys(link) else { return takeInput(at: now) { end(link, reason, at: now) } }
+        takeInputOnKeys(at: now) { [unowned self] in end(link, reason, at: $0) }
+    }
+
+    private func end(_ link: DataLink, _ reason: String, at now: Instant) {
         switch link.kind {
         case .replication:
             replicator.closed(link.id, reason, at: now)
@@ -85,7 +105,8 @@ extension DataDriver {
         guard let link = replicator.primary.map({ DataLink(.replication, $0.id) }) else { return }
         // A store without a history is never rewritten. Only a copy frees its disk.
         let needsCopy = store.histories == nil && replicator.primary?.phase == .asking
-        ports.setReading(replicator.isPaused || needsCopy || !store.isCongested, on: link)
+        let hasRoom = replicator.isPaused || needsCopy || !store.isCongested
+        ports.setReading(hasRoom && postponed.hasRoom, on: link)
         replicator.diskHasMore(at: now)
         write(to: link, at: now)
     }
@@ -104,7 +125,7 @@ extension DataDriver {
         let replicas = flow.replicas.limits(
             for: member.readers, end: end, delayLimit: member.delayLimit, at: now)
         for id in mover.receivers.map(\.id) {
-            ports.setReading(end < replicas.writeLimit, on: DataLink(.migration, id))
+            ports.setReading(end < replicas.writeLimit && postponed.hasRoom, on: DataLink(.migration, id))
         }
         let sender = mover.sender.flatMap {
             $0.isComplete ? nil : FlowControl.Reader(sent: $0.sent)

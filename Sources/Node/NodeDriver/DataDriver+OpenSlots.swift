@@ -23,11 +23,13 @@ extension DataDriver {
     package func transfer(
         _ transfer: KeyTransfer, at now: Instant, answer: @escaping (KeyTransfer.Outcome) -> Void
     ) {
-        guard !isStopped else { return answer(.stopped) }
-        let ticket = keyCallers.nextTicket()
-        keyCallers.transfers[ticket] = answer
-        keyMover.transfer(transfer, for: ticket, at: now)
-        step(at: now)
+        takeInputOnKeys(at: now) { [unowned self] now in
+            guard !isStopped else { return answer(.stopped) }
+            let ticket = keyCallers.nextTicket()
+            keyCallers.transfers[ticket] = answer
+            keyMover.transfer(transfer, for: ticket, at: now)
+            step(at: now)
+        }
     }
 
     func queryDrain(

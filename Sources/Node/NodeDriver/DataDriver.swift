@@ -44,6 +44,8 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     var resumeCount = 0
     var keyCallers = KeyCallers()
     var keyJobs = KeyJobWork()
+    var postponed = PostponedInputs()
+    var isTakingInput = false
     var flush = FlushProgress()
     var flow: (replicas: FlowControl, migration: FlowControl)
     var flowLimits = FlowControl.Limits()
@@ -92,6 +94,14 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Takes a task of another thread. Tasks after ``stop(at:)`` are dropped.
     package func handle(_ task: DataTask, at now: Instant) {
+        switch task {
+        case .effectsAppended, .disk: takeInput(at: now) { carryOut(task, at: now) }
+        case .barrier where postponed.inputs.isEmpty: carryOut(task, at: now)
+        default: takeInputOnKeys(at: now) { [unowned self] in carryOut(task, at: $0) }
+        }
+    }
+
+    private func carryOut(_ task: DataTask, at now: Instant) {
         guard !isStopped else { return }
         switch task {
         case .follow(let assignment, let hold): follow(assignment, after: hold, at: now)
@@ -130,6 +140,10 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func timerFired(at now: Instant) {
         guard !isStopped else { return }
         let due = timers.takeDue(at: now)
+        takeInput(at: now) { handle(due, at: now) }
+    }
+
+    private func handle(_ due: [DataTimers.Name], at now: Instant) {
         if due == [.batch], sendBatch(at: now) { return armTimer() }
         if due.contains(.batch) { endBatches() }
         if due.contains(.step) {
@@ -138,7 +152,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         }
         if due.contains(.drain) { replicator.endTaking(at: now) }
         if due.contains(.tick) || due.contains(.retry) || due.contains(.absence) { tick(at: now) }
-        if due.contains(.migrationTick) {
+        if due.contains(.migrationTick), !store.areKeysBusy {
             mover.tick(at: now)
             keyMover.tick(at: now)
         }
@@ -150,6 +164,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     package func stop(at now: Instant) {
         step(at: now)
         isStopped = true
+        takePostponed(at: now)
         replies.effects.limitWrites(to: .max)
         if ports.disk != nil { store.noteStop() }
         answerWaiters { _ in true }
@@ -268,6 +283,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
 
     /// Produces all outputs of an input. If a port reports an event meanwhile, the loop runs again.
     func step(at now: Instant) {
+        guard isTakingInput else { return takeInput(at: now) { step(at: now) } }
         isStepDue = true
         guard !isStepping, !isStopped else { return }
         isStepping = true
@@ -276,11 +292,13 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         while isStepDue {
             isStepDue = false
             member.noteAcknowledged()
-            secureArrivals(at: now)
-            secureKeys(at: now)
+            if !store.areKeysBusy {
+                secureArrivals(at: now)
+                secureKeys(at: now)
+            }
             flushForWaiters()
             reportKeyJobs()
-            writeToMigrations(at: now)
+            if !store.areKeysBusy { writeToMigrations(at: now) }
             writeToReplicas(at: now)
             limitWriters(at: now)
             // The journal is written before the acknowledgement, because the primary relies on
@@ -335,7 +353,9 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
     }
 
     private func setTicks(at now: Instant) {
-        if replicator.hasPendingDigest { timers.set(.step, to: now.advanced(by: Self.yieldTime)) }
+        if replicator.hasPendingDigest, !store.areKeysBusy {
+            timers.set(.step, to: now.advanced(by: Self.yieldTime))
+        }
         if needsTicks {
             timers.set(.tick, to: now.advanced(by: replicator.settings.heartbeatInterval))
         }
@@ -343,7 +363,7 @@ package final class DataDriver<Partitions: PartitionAccess, Log: BacklogAccess> 
         timers.set(.migrationTick, to: now.advanced(by: Self.migrationTickInterval))
     }
 
-    private func armTimer() {
+    func armTimer() {
         if let deadline = timers.arm() { ports.setTimer(to: deadline) }
     }
 

@@ -49,6 +49,11 @@ package protocol DataPorts: AnyObject {
     var wallMilliseconds: Int64 { get }
     /// A gate with the routing and the lease of this moment; nil if the node serves no clients.
     func refreshedGate() -> ServingGate?
+    /// Asks for the right to lock partitions, until ``endKeyWork()``.
+    ///
+    /// - Returns: False while a slow script may hold one.
+    func beginKeyWork(at now: Instant) -> Bool
+    func endKeyWork()
 
     /// Hands a change to the log, and answers with ``DataTask/proposalEnded(_:isDecided:)``.
     func propose(_ command: ClusterCommand)

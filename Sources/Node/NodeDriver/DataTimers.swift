@@ -12,6 +12,8 @@ struct DataTimers {
         case migrationTick
         /// A key job has its next turn.
         case keyJobs
+        /// A slow script may have released the keys.
+        case keys
         /// The next batch of effects is due.
         case batch
         /// The last bytes of a dead primary have had time to arrive.

@@ -28,6 +28,7 @@ private final class DrivenNode: DataPorts {
     private(set) var driver: DataDriver<UnguardedPartitions, UnguardedBacklog>!
     var link: DataLink?
     var takesBytes = true
+    var hasSlowScript = false
     var output: [UInt8] = []
     private(set) var deadlines: [Instant] = []
     private(set) var proposals: [ClusterCommand] = []
@@ -54,6 +55,8 @@ private final class DrivenNode: DataPorts {
     func setTimer(to deadline: Instant) { deadlines.append(deadline) }
     var wallMilliseconds: Int64 { 0 }
     func refreshedGate() -> ServingGate? { nil }
+    func beginKeyWork(at now: Instant) -> Bool { !hasSlowScript }
+    func endKeyWork() {}
     func propose(_ command: ClusterCommand) { proposals.append(command) }
     func claim(_ slots: SlotSet) {}
     func report(_ report: DataReport) { if case .paused = report { pauseCount += 1 } }
@@ -74,12 +77,12 @@ private final class DrivenNode: DataPorts {
     }
 
     /// Carries bytes both ways until there are none. No time passes.
-    private func exchange(_ first: DrivenNode, _ second: DrivenNode) {
+    private func exchange(_ first: DrivenNode, _ second: DrivenNode, at time: Instant? = nil) {
         for _ in 0..<100 where !(first.output + second.output).isEmpty {
             for (from, to) in [(first, second), (second, first)] {
                 let bytes = from.output
                 from.output = []
-                if let link = to.link { to.driver.receive(bytes, on: link, at: now) }
+                if let link = to.link { to.driver.receive(bytes, on: link, at: time ?? now) }
             }
         }
     }
@@ -93,6 +96,44 @@ private final class DrivenNode: DataPorts {
         }
         #expect(primary.proposals == [.setInSync(ShardWorld.shard, primarySince: 1, members)])
         #expect(replica.driver.replicator.current == now)
+    }
+
+    /// Lets 15 s pass, which is longer than a link may be silent.
+    private func idle(_ primary: DrivenNode, _ replica: DrivenNode) -> Instant {
+        let times = (1...60).map { now.advanced(by: .milliseconds(250) * $0) }
+        for time in times {
+            for node in [primary, replica] { node.driver.timerFired(at: time) }
+            exchange(primary, replica, at: time)
+        }
+        return times[59]
+    }
+
+    @Test func `a primary feeds its replica during a slow script, and reads its keys afterwards`() {
+        let (primary, replica) = linked()
+        primary.hasSlowScript = true
+        var isCompared = false
+        primary.driver.compare(at: now) { isCompared = $0 != nil }
+        primary.node.send("SET", "a", "1")
+        let end = idle(primary, replica)
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+        #expect(replica.driver.replicator.ended.isEmpty && !isCompared)
+        #expect(primary.driver.replicator.verification == nil)
+        primary.hasSlowScript = false
+        primary.driver.timerFired(at: end)
+        #expect(primary.driver.replicator.verification != nil)
+    }
+
+    @Test func `a replica keeps its link during a slow script, and applies the effects afterwards`()
+    {
+        let (primary, replica) = linked()
+        replica.hasSlowScript = true
+        primary.node.send("SET", "a", "1")
+        let end = idle(primary, replica)
+        #expect(replica.driver.store.offset < primary.driver.store.offset)
+        replica.hasSlowScript = false
+        replica.driver.timerFired(at: end)
+        #expect(replica.driver.store.offset == primary.driver.store.offset)
+        #expect([primary, replica].allSatisfy { $0.driver.replicator.ended.isEmpty })
     }
 
     @Test func `waits that are answered leave no timers behind`() {

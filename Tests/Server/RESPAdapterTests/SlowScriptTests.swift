@@ -48,6 +48,25 @@ import TransportSecurity
         Issue.record("\(words) is still executed")
     }
 
+    @Test func `a script gives way to a step that waits for its keys, and no later step begins`()
+        async throws
+    {
+        try await withNode(configure: soonBusy) { node, client in
+            let scripts = node.control.published.serving.scripts.slow
+            try #require(scripts.beginStep(at: node.control.now()))
+            let script = "redis.call('SET', KEYS[1], 1) " + loop
+            try await start(["EVAL", script, "1", "k"], by: client, at: node)
+            let first = try #require(scripts.oldest)
+            try await client.wait { !scripts.isRunning(first) }
+            scripts.endStep()
+            #expect(scripts.unlessStalling(at: first.startedAt) { true } == nil)
+            try await client.wait { scripts.isStalling(at: node.control.now()) }
+            node.control.published.serving.scripts.settings.limitMilliseconds = 1
+            #expect(try await client.reply().hasPrefix(stopped))
+            try await client.expect("EXISTS", "k", is: ":0\r\n")
+        }
+    }
+
     @Test(arguments: [1, 3])
     func `clients of every thread get BUSY, and a new one kills the script`(
         threads: Int

@@ -106,7 +106,9 @@ final class ScriptRun: ScriptHost {
     func poll() -> ScriptVerdict {
         // A slow script can afford to save large values, and is the one that may be stopped.
         if watch.isSlow { unit.saveLargeValues() }
-        return watch.poll()
+        let verdict = watch.poll(mayGiveWay: !isInTransaction && unit.canUndo)
+        if verdict == .abort { interruption = .waits(.links) }
+        return verdict
     }
 
     func log(_ level: ScriptLogLevel, _ message: UnsafeRawBufferPointer) {

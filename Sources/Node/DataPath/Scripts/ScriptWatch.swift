@@ -44,7 +44,11 @@ final class ScriptWatch: ScriptSupervisor {
         return slow?.beginWriting() ?? true
     }
 
-    func poll() -> ScriptVerdict {
+    func poll() -> ScriptVerdict { poll(mayGiveWay: false) }
+
+    /// - Parameter mayGiveWay: Whether the script can be undone and run again. The verdict is
+    ///   `abort` if it should be.
+    func poll(mayGiveWay: Bool) -> ScriptVerdict {
         guard let request else { return .proceed }
         let now = request.thread.readClock()
         let start = startedAt ?? now
@@ -62,6 +66,7 @@ final class ScriptWatch: ScriptSupervisor {
         if now >= nextProbe {
             nextProbe = now.advanced(by: Self.probeInterval)
             registry.slow.answerProbes()
+            if mayGiveWay, !script.isKilled, registry.slow.givesWay(script, at: now) { return .abort }
         }
         request.thread.attend(during: script, at: now)
         return script.isKilled ? Self.killed : .proceed

@@ -51,7 +51,18 @@ package final class SlowScripts: Sendable {
         var scripts: [SlowScript] = []
         /// The probes of the watchdog that have no answer yet.
         var probes: [WatchedThread: @Sendable () -> Void] = [:]
+        /// Steps of other threads that may lock partitions.
+        var stepCount = 0
+        /// No step begins before this time, because a script has given way and starts again.
+        var reservedUntil = Instant.zero
+
+        func isStalling(at now: Instant) -> Bool {
+            scripts.first.map { $0.startedAt.duration(to: now) >= stallTime } == true
+        }
     }
+
+    /// Other threads wait for the partition of a script that has run for less than this.
+    private static let stallTime = Duration.milliseconds(100)
 
     private let state = Mutex(State())
 
@@ -63,9 +74,7 @@ package final class SlowScripts: Sendable {
     }
 
     /// Whether a script has run for so long that no thread should wait for a partition any more.
-    package func isStalling(at now: Instant) -> Bool {
-        oldest.map { $0.startedAt.duration(to: now) >= .milliseconds(100) } == true
-    }
+    package func isStalling(at now: Instant) -> Bool { state.withLock { $0.isStalling(at: now) } }
 
     /// The script for which clients get `-BUSY` now, if there is one.
     package func busy(at now: Instant, _ settings: ScriptSettings) -> SlowScript? {
@@ -90,6 +99,40 @@ package final class SlowScripts: Sendable {
             can either wait the script termination or kill the server in a hard way using the \
             SHUTDOWN NOSAVE command.
             """
+    }
+
+    // MARK: Threads that must not wait
+
+    /// Begins a step that may lock any partition. No script that can be undone keeps it waiting for
+    /// more than some tenths of a second.
+    ///
+    /// - Returns: False while a script stalls the node. Otherwise ``endStep()`` must follow.
+    package func beginStep(at now: Instant) -> Bool {
+        state.withLock { state in
+            guard now >= state.reservedUntil, !state.isStalling(at: now) else { return false }
+            state.stepCount += 1
+            return true
+        }
+    }
+
+    package func endStep() { state.withLock { $0.stepCount -= 1 } }
+
+    /// Runs `body` as a step; nil if none may begin.
+    package func unlessStalling<Result>(at now: Instant, _ body: () -> Result) -> Result? {
+        guard beginStep(at: now) else { return nil }
+        defer { endStep() }
+        return body()
+    }
+
+    /// Whether the script must be undone and run again, because a step has begun before it was
+    /// known to be slow, and has not ended. No step meets its next run.
+    func givesWay(_ script: SlowScript, at now: Instant) -> Bool {
+        guard script.startedAt.duration(to: now) >= Self.stallTime * 2 else { return false }
+        return state.withLock { state in
+            guard state.stepCount > 0 else { return false }
+            state.reservedUntil = now.advanced(by: Self.stallTime * 3)
+            return true
+        }
     }
 
     // MARK: The watchdog

@@ -30,6 +30,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     struct Ports: Sendable {
         let keyByteCount: @Sendable () -> Int
         let saveOrphans: @Sendable ((Int) -> Bool, ([UInt8], UInt64) -> Bool) -> Void
+        /// The two above lock partitions, and no flush may wait for a script.
+        let scripts: SlowScripts?
         /// Whether a primary may wait for this disk.
         let isReplica: @Sendable () -> Bool
         /// Puts an event into the queue of the data thread.
@@ -60,6 +62,8 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
     /// The same for a flush that clients wait for.
     private let flushBegan = Atomic<Int64>(0)
     private let isFlushPlanned = Atomic<Bool>(false)
+    /// The last estimate of a new base.
+    private let knownKeyByteCount = Atomic<Int>(0)
     private let baseTiming = Mutex(RunTiming())
 
     /// - Parameter time: How long the recovery has taken.
@@ -99,10 +103,18 @@ final class KeyLogThread<Storage: Disk & Sendable>: KeyDisk, KeyLogHost {
 
     // MARK: KeyLogHost
 
-    var keyByteCount: Int { ports.keyByteCount() }
+    var keyByteCount: Int {
+        unlessStalling { knownKeyByteCount.store(ports.keyByteCount(), ordering: .relaxed) }
+        return knownKeyByteCount.load(ordering: .relaxed)
+    }
 
     func saveOrphans(hasRoom: (Int) -> Bool, write: ([UInt8], UInt64) -> Bool) {
-        ports.saveOrphans(hasRoom, write)
+        unlessStalling { ports.saveOrphans(hasRoom, write) }
+    }
+
+    private func unlessStalling(_ step: () -> Void) {
+        guard let scripts = ports.scripts else { return step() }
+        scripts.unlessStalling(at: NodeClock.now(), step)
     }
 
     func withWriter<Result: Sendable>(_ body: (inout KeyLogWriter<Storage>) -> Result) -> Result {

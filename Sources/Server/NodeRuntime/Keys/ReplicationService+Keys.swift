@@ -73,6 +73,7 @@ extension ReplicationService {
         let ports = KeyLogThread<Storage>.Ports(
             keyByteCount: { [keyspace] in keyspace.copyByteCount },
             saveOrphans: { [keyspace] in keyspace.saveOrphans(hasRoom: $0, write: $1) },
+            scripts: serving?.scripts.slow,
             isReplica: { [weak self] in self?.isReplica.load(ordering: .relaxed) ?? false },
             send: { [weak self] in self?.send(.disk($0)) },
             recover: { [unowned self] () throws(KeyLogError) in

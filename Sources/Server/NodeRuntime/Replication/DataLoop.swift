@@ -129,6 +129,12 @@ extension DataLoop: DataPorts {
         outputs.serving.map { ServingGate($0, at: NodeClock.now()) }
     }
 
+    func beginKeyWork(at now: Instant) -> Bool {
+        outputs.serving?.scripts.slow.beginStep(at: now) ?? true
+    }
+
+    func endKeyWork() { outputs.serving?.scripts.slow.endStep() }
+
     func propose(_ command: ClusterCommand) {
         outputs.control.propose(command) { [enqueue = outputs.enqueue] isDecided in
             enqueue(.proposalEnded(command, isDecided: isDecided))

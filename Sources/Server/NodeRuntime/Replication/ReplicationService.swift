@@ -55,7 +55,7 @@ package final class ReplicationService<Partitions: PartitionAccess & Sendable>: 
     let backlog: GuardedBacklog
     let effects: EffectProgress
     let log: Logger
-    private let serving: ServingState?
+    let serving: ServingState?
     private let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let loop: any EventLoop
     private let dataLoop: NIOLoopBoundBox<DataLoop<Partitions>?>

@@ -87,6 +87,10 @@ final class SimDataThread: DataPorts {
 
     var wallMilliseconds: Int64 { node.clock.wallMilliseconds(at: world.time) }
 
+    /// A simulated script ends within its event.
+    func beginKeyWork(at _: Instant) -> Bool { true }
+    func endKeyWork() {}
+
     func refreshedGate() -> ServingGate? {
         process.map { ServingGate($0.published.serving, at: node.clock.now(at: world.time)) }
     }

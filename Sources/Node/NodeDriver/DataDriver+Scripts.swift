@@ -1,0 +1,63 @@
+// A slow script may hold a partition for many seconds, and the data thread must not wait for it.
+//
+// So each input first asks for the keys. Without them the driver still sends heartbeats and the
+// backlog, takes acknowledgements and releases replies. Key jobs, copies, rewrites and migrations
+// rest, and inputs that need keys are postponed in their order. A script that is in the way of an
+// input which has the keys is undone, and runs again; see `SlowScripts`.
+
+import EmberCluster
+import Keyspace
+import ShardReplication
+
+/// The inputs that wait for the end of a slow script.
+struct PostponedInputs {
+    /// Links are not read beyond this. Heartbeats stay far below it, so they keep their true time.
+    private static let byteLimit = 1 << 20
+
+    var inputs: [(Instant) -> Void] = []
+    /// The bytes of links among them.
+    var byteCount = 0
+
+    var hasRoom: Bool { byteCount < Self.byteLimit }
+}
+
+extension DataDriver {
+    /// How often the driver asks for the keys while a script has them.
+    private static var keyPollInterval: Duration { .milliseconds(10) }
+
+    /// Handles an input. ``ReplicatedStore/areKeysBusy`` says whether `body` may lock partitions.
+    func takeInput(at now: Instant, _ body: () -> Void) {
+        // A port may report an event before it returns.
+        guard !isTakingInput else { return body() }
+        isTakingInput = true
+        defer { isTakingInput = false }
+        store.areKeysBusy = !ports.beginKeyWork(at: now)
+        if store.areKeysBusy {
+            body()
+            timers.set(.keys, to: now.advanced(by: Self.keyPollInterval))
+            if !isStopped { armTimer() }
+        } else {
+            takePostponed(at: now)
+            body()
+            ports.endKeyWork()
+        }
+    }
+
+    /// Handles an input that needs the keys, now or when they are free.
+    func takeInputOnKeys(at now: Instant, _ input: @escaping (Instant) -> Void) {
+        takeInput(at: now) {
+            if store.areKeysBusy, !isStopped { postponed.inputs.append(input) } else { input(now) }
+        }
+    }
+
+    func takePostponed(at now: Instant) {
+        guard !postponed.inputs.isEmpty else { return }
+        for input in exchange(&postponed, with: PostponedInputs()).inputs { input(now) }
+    }
+
+    /// Only the link of a replica that has had its answer brings nothing that needs keys.
+    func needsKeys(_ link: DataLink) -> Bool {
+        guard link.kind == .replication else { return true }
+        return !replicator.replicas.contains { $0.id == link.id && $0.phase != .greeting }
+    }
+}
