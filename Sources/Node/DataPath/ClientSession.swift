@@ -24,17 +24,16 @@ package final class ClientSession {
 
     /// Nil outside of `MULTI` and `EXEC`.
     package private(set) var transaction: Transaction?
-    private var watched: [WatchedKey] = []
-    private var watchedBytes = 0
+    private var watched = Watches()
     /// Set when a watched key is known to have changed, so that nobody checks all keys again.
     private var isWatchBroken = false
 
     package init() {}
 
     /// Memory of the transaction and the watches.
-    package var byteCount: Int { (transaction?.byteCount ?? 0) + watchedBytes }
+    package var byteCount: Int { (transaction?.byteCount ?? 0) + watched.byteCount }
 
-    package var isWatching: Bool { !watched.isEmpty }
+    package var isWatching: Bool { !watched.keys.isEmpty }
 
     // MARK: Transactions
 
@@ -64,7 +63,7 @@ package final class ClientSession {
         // Only `EXEC` needs room.
         request.write = nil
         let isAdmitted = admit(request, thread, into: &reply) {
-            OpenSlotRequest(spec, frame, in: $0, isAsking: thread.isAsking)
+            OpenSlotRequest(spec, frame, by: $0, thread.asking)
         }
         guard isAdmitted else { return }
         if id.mayNeedMemory, case .slot(let slot) = route,
@@ -126,21 +125,23 @@ package final class ClientSession {
         guard let transaction else { return reply.error("ERR EXEC without MULTI") }
         let verdict = thread.gate.admit(transaction.request(readsCopies: thread.readsCopies))
         if case .wait(let reason) = verdict { return thread.wait(for: reason) }
+        if watched.areUndecided(at: thread.gate) { return thread.wait(for: .service) }
         if verdict.dependsOnKeys { thread.dependOnKeys() }
         // The transaction is over, so its commands see none.
-        let (watched, byteCount) = (watched, watchedBytes)
-        (self.transaction, self.watched, watchedBytes) = (nil, [], 0)
+        let watched = exchange(&self.watched, with: Watches())
+        self.transaction = nil
         let admission = execute(
             transaction, by: verdict, watching: watched, thread, isOverdue, into: &reply)
         guard admission == .postponed else {
-            return thread.keyspace.release(watched)
+            return thread.keyspace.release(watched.keys)
         }
-        (self.transaction, self.watched, watchedBytes) = (transaction, watched, byteCount)
+        self.transaction = transaction
+        self.watched = watched
         thread.wait(for: .service)
     }
 
     private func execute(
-        _ transaction: Transaction, by verdict: ServingGate.Verdict, watching watched: [WatchedKey],
+        _ transaction: Transaction, by verdict: ServingGate.Verdict, watching watched: Watches,
         _ thread: some CommandThread, _ isOverdue: () -> Bool, into reply: inout ReplyWriter
     ) -> Admission {
         if case .refuse(let refusal) = verdict {
@@ -152,14 +153,13 @@ package final class ClientSession {
         }
         let memory = admitGrowth(of: transaction, thread, into: &reply)
         guard memory == .admitted else { return memory }
-        let now = thread.wallMilliseconds
         var run = TransactionRun(transaction, reply)
         guard run.admitScripts(thread) else { return .postponed }
         defer { run.executeOthers(thread, isOverdue: isOverdue, into: &reply) }
-        return thread.keyspace.withUnit(transaction.scope, watching: watched) { unit in
+        return thread.keyspace.withUnit(transaction.scope, watching: watched.keys) { unit in
             let admission = Self.admitKeys(of: transaction, by: verdict, in: unit, thread, &reply)
             guard admission == .admitted else { return admission }
-            if !watched.allSatisfy({ unit.isUnchanged($0, now: now) }) {
+            if !watched.areUnchanged(in: unit, thread) {
                 reply.nullArray()
             } else if transaction.hasWrites, unit.lacksReplicas {
                 reply.error(
@@ -176,7 +176,7 @@ package final class ClientSession {
 
     /// False if the reply is written, or comes later.
     private func mayExecute(
-        _ transaction: Transaction, watching watched: [WatchedKey], _ thread: some CommandThread,
+        _ transaction: Transaction, watching watched: Watches, _ thread: some CommandThread,
         into reply: inout ReplyWriter
     ) -> Bool {
         if transaction.isAborted {
@@ -215,7 +215,7 @@ package final class ClientSession {
     ) -> Admission {
         if case .openSlot(let route, let isDiskFull) = verdict {
             return thread.gate.admitKeys(
-                of: OpenSlotRequest(transaction, in: route.id, thread), by: route,
+                of: OpenSlotRequest(transaction, by: route, thread), by: route,
                 isDiskFull: isDiskFull, in: unit, now: thread.wallMilliseconds, into: &reply)
         }
         guard case .readCopy = verdict, !unit.isCopy(at: transaction.routing) else {
@@ -236,44 +236,40 @@ package final class ClientSession {
         let route: KeyRouting =
             keys.dropFirst().allSatisfy { keySlot(frame[$0]) == slot } ? .slot(slot) : .crossSlot
         let request = ServingGate.Request(route, readsCopies: thread.readsCopies)
-        let isAdmitted = admit(request, thread, into: &reply) { _ in
+        let isAdmitted = admit(request, thread, into: &reply) { route in
             OpenSlotRequest(
-                slot, keys: keys.map { Array(frame[$0]) }, isWrite: false, isAsking: thread.isAsking
-            )
+                slot, keys: keys.map { Array(frame[$0]) }, isWrite: false,
+                isAsking: route.accepts(thread.asking))
         }
         guard isAdmitted else { return }
         guard transaction == nil else {
             return reply.error("ERR WATCH inside MULTI is not allowed")
         }
-        guard watched.count + frame.count <= Self.watchLimit else {
+        guard watched.keys.count + frame.count <= Self.watchLimit else {
             return reply.error(text: "ERR more than \(Self.watchLimit) keys are watched")
         }
-        let byteCount = keys.reduce(watchedBytes) { $0 + frame[$1].count + Self.watchByteCount }
+        let byteCount = keys.reduce(watched.byteCount) {
+            $0 + frame[$1].count + Self.watchByteCount
+        }
         guard byteCount <= byteLimit else {
             return reply.error(text: "ERR the watched keys take more than \(byteLimit) bytes")
         }
-        watchedBytes = byteCount
-        for position in keys {
-            watched.append(
-                thread.keyspace.watch(frame[position], in: slot, now: thread.wallMilliseconds))
-        }
+        watched.byteCount = byteCount
+        for position in keys { watched.add(frame[position], in: slot, thread) }
         reply.ok()
     }
 
     /// `UNWATCH` without its reply.
     package func unwatch(_ thread: some CommandThread) {
-        guard !watched.isEmpty else { return }
-        thread.keyspace.release(watched)
-        (watched, watchedBytes) = ([], 0)
+        guard isWatching else { return }
+        thread.keyspace.release(watched.keys)
+        watched = Watches()
     }
 
-    private static func hasChanges(
-        _ watched: [WatchedKey], _ thread: some CommandThread
-    ) -> Bool {
-        guard let first = watched.first else { return false }
-        let now = thread.wallMilliseconds
-        return thread.keyspace.withUnit(.slot(first.slot), watching: watched) { unit in
-            !watched.allSatisfy { unit.isUnchanged($0, now: now) }
+    private static func hasChanges(_ watched: Watches, _ thread: some CommandThread) -> Bool {
+        guard let first = watched.keys.first else { return false }
+        return thread.keyspace.withUnit(.slot(first.slot), watching: watched.keys) { unit in
+            !watched.areUnchanged(in: unit, thread)
         }
     }
 
@@ -285,14 +281,14 @@ package final class ClientSession {
     /// - Parameter openRequest: Called only if the slot is open, because it copies the keys.
     private func admit(
         _ request: ServingGate.Request, _ thread: some CommandThread,
-        into reply: inout ReplyWriter, openRequest: (HashSlot) -> OpenSlotRequest
+        into reply: inout ReplyWriter, openRequest: (OpenRoute) -> OpenSlotRequest
     ) -> Bool {
         let verdict = thread.gate.admit(request)
         switch verdict {
         case .serve, .readCopy, .serveWithoutLease: return true
         case .openSlot(let route, _):
             if verdict.dependsOnKeys { thread.dependOnKeys() }
-            let keys = openRequest(route.id)
+            let keys = openRequest(route)
             let admission = thread.keyspace.withUnit(.slot(route.id)) { unit in
                 thread.gate.admitKeys(
                     of: keys, by: route, in: unit, now: thread.wallMilliseconds, into: &reply)
@@ -320,8 +316,8 @@ package protocol CommandThread {
     var wallMilliseconds: Int64 { get }
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies: Bool { get }
-    /// Whether `ASKING` came before the present command, or before its `MULTI`.
-    var isAsking: Bool { get }
+    /// Set if `ASKING` came before the present command, or before its `MULTI`.
+    var asking: Asking? { get }
     /// The client's part in client-side caching, for its present command.
     var tracker: Tracker { get }
     /// This thread, if its table has the commands that run scripts.

@@ -11,7 +11,7 @@ extension ServingGate {
     ///
     /// - Returns: Nil unless nothing is written, and the command must be tried again.
     package func execute(
-        _ call: KeyspaceCall, by verdict: Verdict, isAsking: Bool,
+        _ call: KeyspaceCall, by verdict: Verdict, asking: Asking?,
         in keyspace: EmbeddedKeyspace<some PartitionAccess>, into reply: inout ReplyWriter
     ) -> RequestWait? {
         switch verdict {
@@ -22,8 +22,7 @@ extension ServingGate {
             if !isExecuted { return .service }
         case .openSlot(let route, let isDiskFull):
             let request = OpenSlotRequest(
-                CommandTable.standard[call.command], call.arguments, in: call.slot,
-                isAsking: isAsking)
+                CommandTable.standard[call.command], call.arguments, by: route, asking)
             let admission = execute(
                 call, as: request, by: route, isDiskFull: isDiskFull, in: keyspace, into: &reply)
             if admission == .postponed { return .service }

@@ -53,17 +53,31 @@ extension ServingGate {
     }
 }
 
+/// A client's `ASKING`. It does not count for a slot that opens later: the key that the client was
+/// sent after may be at the source again by then.
+package struct Asking: Sendable {
+    fileprivate let lastOpening: Revision
+
+    package init(at gate: ServingGate) { lastOpening = gate.routing.lastOpening }
+}
+
+extension OpenRoute {
+    func accepts(_ asking: Asking?) -> Bool { asking.map { opening <= $0.lastOpening } == true }
+}
+
 extension OpenSlotRequest {
-    init(_ spec: CommandSpec, _ frame: CommandFrame, in slot: HashSlot, isAsking: Bool) {
+    init(_ spec: CommandSpec, _ frame: CommandFrame, by route: OpenRoute, _ asking: Asking?) {
         self.init(
-            slot, keys: spec.keyNames(in: frame), isWrite: spec.id.isWrite,
-            isAsking: isAsking || spec.flags.contains(.asking))
+            route.id, keys: spec.keyNames(in: frame), isWrite: spec.id.isWrite,
+            isAsking: route.accepts(asking) || spec.flags.contains(.asking))
     }
 
-    init(_ transaction: Transaction, in slot: HashSlot, _ thread: some CommandThread) {
+    init(_ transaction: Transaction, by route: OpenRoute, _ thread: some CommandThread) {
         var keys: [[UInt8]] = []
         transaction.forEach { id, frame in keys += thread.commands[id].keyNames(in: frame) }
-        self.init(slot, keys: keys, isWrite: transaction.hasWrites, isAsking: thread.isAsking)
+        self.init(
+            route.id, keys: keys, isWrite: transaction.hasWrites,
+            isAsking: route.accepts(thread.asking))
         isTransaction = true
     }
 }

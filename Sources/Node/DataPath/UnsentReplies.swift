@@ -20,21 +20,20 @@ package struct UnsentReplies {
     /// make the client repeat a write that may have happened.
     ///
     /// A process can be stopped between execution and release, and another node can be the primary
-    /// when it resumes (DESIGN D5). No other node is the primary while the lease lasts, unless this
-    /// node has returned the lease; then the successor has all writes that the replies depend on.
+    /// when it resumes (DESIGN D5).
     ///
     /// - Parameters:
     ///   - isCommitted: Whether the kernel has all effects so far, or there is no disk.
     ///   - clock: Reads the lease clock.
-    ///   - refreshedGate: Called when the lease has ended, because it may have been renewed.
+    ///   - refreshedGate: See ``ReplyLease/isUnbroken(at:_:)``.
     package mutating func release(
         isCommitted: Bool, clock: () -> Instant, refreshedGate: () -> ServingGate
     ) -> Bool {
         guard isCommitted || !acknowledgesWrite else { return false }
         acknowledgesWrite = false
-        guard let lease = lease.take(), clock() >= lease.until else { return true }
+        guard let lease = lease.take() else { return true }
         if Mutant.repliesLeaveLate.isPlanted { return true }
-        return refreshedGate().replyLease?.primarySince == lease.primarySince
+        return lease.isUnbroken(at: clock(), refreshedGate)
     }
 }
 
@@ -44,4 +43,14 @@ package struct ReplyLease: Hashable, Sendable {
     package let until: Instant
     /// ``RoutingSnapshot/primarySince`` at that time.
     package let primarySince: Revision
+
+    /// Whether what was written under this lease is still part of the shard's data.
+    ///
+    /// No other node is the primary while the lease lasts, unless this node has returned the lease;
+    /// then the successor has all its writes.
+    ///
+    /// - Parameter refreshedGate: Called when the lease has ended, because it may have been renewed.
+    package func isUnbroken(at now: Instant, _ refreshedGate: () -> ServingGate) -> Bool {
+        now < until || refreshedGate().replyLease?.primarySince == primarySince
+    }
 }

@@ -44,7 +44,9 @@ extension DataDriver {
     /// disk. Otherwise their connections would be closed when this node is no primary any more. A
     /// stalled disk holds no reply back.
     private func reportPause(at now: Instant) {
-        guard let last = pauses.last, !store.areKeysBusy, var report = member.quiescedReport else { return }
+        guard let last = pauses.last, !store.areKeysBusy, var report = member.quiescedReport else {
+            return
+        }
         var awaitsReplies = replies.areWaiting
         if Mutant.handoverDropsReplies.isPlanted { awaitsReplies = false }
         guard !awaitsReplies else {
@@ -145,7 +147,9 @@ extension DataDriver {
     /// - Parameter answer: Gets nil if this node is no primary, or stops.
     package func compare(at now: Instant, answer: @escaping (Verification?) -> Void) {
         takeInputOnKeys(at: now) { [unowned self] now in
-            guard case .primary? = replicator.assignment?.role, !isStopped else { return answer(nil) }
+            guard case .primary? = replicator.assignment?.role, !isStopped else {
+                return answer(nil)
+            }
             comparisons.append(answer)
             if comparisons.count == 1 { replicator.verify(at: now) }
             step(at: now)

@@ -59,7 +59,8 @@ extension DataDriver {
         }
     }
 
-    private func take(_ bytes: [UInt8], on link: DataLink, heardAt heard: Instant, at now: Instant) {
+    private func take(_ bytes: [UInt8], on link: DataLink, heardAt heard: Instant, at now: Instant)
+    {
         switch link.kind {
         case .replication:
             replicator.receive(bytes, on: link.id, at: heard)
@@ -125,7 +126,8 @@ extension DataDriver {
         let replicas = flow.replicas.limits(
             for: member.readers, end: end, delayLimit: member.delayLimit, at: now)
         for id in mover.receivers.map(\.id) {
-            ports.setReading(end < replicas.writeLimit && postponed.hasRoom, on: DataLink(.migration, id))
+            ports.setReading(
+                end < replicas.writeLimit && postponed.hasRoom, on: DataLink(.migration, id))
         }
         let sender = mover.sender.flatMap {
             $0.isComplete ? nil : FlowControl.Reader(sent: $0.sent)

@@ -198,6 +198,9 @@ package final class RoutingSnapshot: Sendable {
     /// Nil unless the slot is open, and this node has a part in that.
     package func openRoute(_ slot: HashSlot) -> OpenRoute? { openRoutes[slot] }
 
+    /// The latest ``OpenRoute/opening``; 0 without open slots.
+    package var lastOpening: Revision { openRoutes.lazy.map(\.opening).max() ?? 0 }
+
     package var hasOpenSlots: Bool { !openRoutes.isEmpty }
 
     package func target(_ index: Int) -> RedirectTarget { targets[index] }

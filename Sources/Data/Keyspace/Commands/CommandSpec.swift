@@ -45,7 +45,8 @@ package struct CommandSpec: Sendable {
         self.mayTakeLong = mayTakeLong
         self.touchesAllKeys = touchesAllKeys
         self.container = container
-        let onlyDeletes = !flags.contains(.denyOOM) && keys.allSatisfy { $0.access.contains(.delete) }
+        let onlyDeletes =
+            !flags.contains(.denyOOM) && keys.allSatisfy { $0.access.contains(.delete) }
         diskUse = onlyDeletes ? .deletes : .grows
     }
 

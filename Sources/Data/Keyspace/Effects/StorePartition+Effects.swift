@@ -48,6 +48,8 @@ extension StorePartition {
 
     mutating func beginLoading() {
         take(.loading)
+        // The copy does not show what was written and removed since this store fell behind.
+        watches.changeAll { _ in true }
         keeping.forgetGenerations()
     }
 

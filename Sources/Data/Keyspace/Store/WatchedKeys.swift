@@ -12,7 +12,7 @@ package import EmberCluster
 package final class WatchedKey: @unchecked Sendable {
     package let slot: HashSlot
     fileprivate let hash: UInt32
-    fileprivate let key: [UInt8]
+    package let key: [UInt8]
     /// Whether a change of a stream's groups counts. As in Redis, it does not for `WATCH`.
     fileprivate var seesGroups = false
     fileprivate var isChanged = false

@@ -89,7 +89,7 @@ extension ScriptRun {
         let new = keys.filter { !admittedKeys.contains($0) }
         guard !new.isEmpty else { return true }
         var request = OpenSlotRequest(
-            route.id, keys: new, isWrite: traits.mayWrite, isAsking: thread.isAsking)
+            route.id, keys: new, isWrite: traits.mayWrite, isAsking: route.accepts(thread.asking))
         request.isUndeclared = !admittedKeys.isEmpty || hasWritten || isInTransaction
         request.isTransaction = request.isUndeclared
         let mark = reply.count

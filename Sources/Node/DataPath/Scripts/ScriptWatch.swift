@@ -66,7 +66,9 @@ final class ScriptWatch: ScriptSupervisor {
         if now >= nextProbe {
             nextProbe = now.advanced(by: Self.probeInterval)
             registry.slow.answerProbes()
-            if mayGiveWay, !script.isKilled, registry.slow.givesWay(script, at: now) { return .abort }
+            if mayGiveWay, !script.isKilled, registry.slow.givesWay(script, at: now) {
+                return .abort
+            }
         }
         request.thread.attend(during: script, at: now)
         return script.isKilled ? Self.killed : .proceed

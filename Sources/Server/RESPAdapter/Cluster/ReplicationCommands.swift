@@ -31,9 +31,9 @@ enum ReplicationCommands {
         let count = try request.integer(at: 1)
         let deadline = try Self.deadline(of: request, client)
         // A transaction waits for nobody, and its own writes are not on their way yet.
-        guard !client.isInExec else { return reply.integer(0) }
+        guard !client.isInExec, !client.mayHaveLostWrite else { return reply.integer(0) }
         client.block(
-            on: PendingReply { .integer(await $0.replicas.wait(for: count, until: deadline)) })
+            on: PendingReply { .copies(await $0.replicas.wait(for: count, until: deadline)) })
     }
 
     /// `WAITAOF numlocal numreplicas timeout`, as of Redis 7.2: whether this node has flushed the
@@ -60,11 +60,13 @@ enum ReplicationCommands {
             throw .line(
                 "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.")
         }
-        guard !client.isInExec else { return reply.raw("*2\r\n:0\r\n:0\r\n") }
+        guard !client.isInExec, !client.mayHaveLostWrite else {
+            return reply.raw("*2\r\n:0\r\n:0\r\n")
+        }
         let pending = PendingReply { service in
             let (here, replicas) = await service.replicas.waitForFlush(
                 here: local == 1, on: Int(count), until: deadline)
-            return .several([.success(.integer(here ? 1 : 0)), .success(.integer(replicas))])
+            return .several([.success(.copies(here ? 1 : 0)), .success(.copies(replicas))])
         }
         client.block(on: pending)
     }

@@ -1,5 +1,6 @@
 import ClusterEngine
 import ClusterService
+import DataPath
 import EmberCluster
 import HostSystem
 import Keyspace
@@ -8,6 +9,11 @@ import Synchronization
 
 /// The top-level commands about the connection itself.
 enum ConnectionCommands {
+    static func asking(_: Request, _ client: Client, into reply: inout ReplyWriter) {
+        client.options.asking = Asking(at: client.gate)
+        reply.ok()
+    }
+
     /// `PING [message]`
     static func ping(_ request: Request, into reply: inout ReplyWriter) throws(CommandError) {
         guard request.count <= 2 else { throw request.arityError }

@@ -115,7 +115,7 @@ extension ServerCommand {
         Row(
             "replconf", -1, [.admin, .noScript, .always, .allowBusy], .slowAdmin,
             .client(FileCommands.configureReplication)),
-        Row("asking", 1, .fast, .fastConnection, .setting { $0.isAsking = true }),
+        Row("asking", 1, .fast, .fastConnection, .client(ConnectionCommands.asking)),
         Row(
             "migrate", -6, .write, keys: MigrateOrder.keySpecs,
             [.keyspace, .write, .slow, .dangerous], tips: .varies, inTransaction: .refused,

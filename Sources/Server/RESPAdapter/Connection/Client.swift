@@ -23,7 +23,7 @@ struct ClientOptions {
     /// `READONLY`: the client reads from replicas, and knows that they may be behind.
     var readsCopies = false
     /// Set by `ASKING`, until the next command or the next transaction has ended.
-    var isAsking = false
+    var asking: Asking?
     /// Whether the client is a server of Redis that wants to be a replica.
     var isReplica = false
     /// Goes with each command on keys.
@@ -52,6 +52,10 @@ struct Client {
     var subscriber: Subscriber { Subscriber(connection) }
     /// Whether `EXEC` executes the present command, which cannot wait then.
     var isInExec: Bool { state.pointee.isInExec }
+    /// Whether another node has been the primary since the client's last write.
+    var mayHaveLostWrite: Bool {
+        state.pointee.writeLease.map { $0.primarySince != gate.routing.primarySince } == true
+    }
     /// Whether the client sends nothing more, or the server stops.
     var isLeaving: Bool { state.pointee.closesWhenServed }
     /// Whether the buffers of all clients have reached their limit.
@@ -184,7 +188,7 @@ extension Client: CommandThread {
     var gate: ServingGate { thread.state.pointee.gate }
     var keyspace: NodeKeyspace { connection.server.keyspace }
     var wallMilliseconds: Int64 { thread.state.pointee.wallMilliseconds }
-    var isAsking: Bool { options.isAsking }
+    var asking: Asking? { options.asking }
     var readsCopies: Bool { options.readsCopies }
     var tracker: Tracker { options.tracker }
 

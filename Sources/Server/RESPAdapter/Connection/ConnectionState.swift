@@ -59,6 +59,8 @@ struct ConnectionState: ~Copyable {
     var waiterMemory = MemoryShare()
     /// The replies that are written and not flushed.
     var unsent = UnsentReplies()
+    /// The lease of the client's last write, for `WAIT`; nil before its first one.
+    var writeLease: ReplyLease?
     /// Replies that wait in the I/O thread until their effects are safe, and their size. The
     /// server's total includes them.
     var heldReplies = 0

@@ -34,7 +34,9 @@ extension RESPConnection {
         else { return writeOrHold(output, context) }
         if thread.state.pointee.dependsOnKeys {
             noteLease()
-            if thread.state.pointee.acknowledgesWrite { state.pointee.unsent.acknowledgesWrite = true }
+            if thread.state.pointee.acknowledgesWrite {
+                state.pointee.unsent.acknowledgesWrite = true
+            }
             thread.state.pointee.dependsOnKeys = false
         }
         socket.write(output)
@@ -56,17 +58,20 @@ extension RESPConnection {
     func release(_ context: ChannelHandlerContext) -> Bool {
         if state.pointee.announcement != .done, awaitsAnnouncement() { return true }
         let mayLeave = state.pointee.unsent.release(
-            isCommitted: server.persistence?.commit() != false, clock: NodeClock.now
-        ) {
-            thread.state.pointee.refresh(server, at: 0)
-            return thread.state.pointee.gate
-        }
+            isCommitted: server.persistence?.commit() != false, clock: NodeClock.now,
+            refreshedGate: refreshedGate)
         guard mayLeave else {
             closeWithoutReply(context)
             return false
         }
         socket.flush()
         return true
+    }
+
+    /// Call it only between two batches.
+    func refreshedGate() -> ServingGate {
+        thread.state.pointee.refresh(server, at: 0)
+        return thread.state.pointee.gate
     }
 
     /// Replies that depend on no key leave at once, so that `PING` is answered while replicas are

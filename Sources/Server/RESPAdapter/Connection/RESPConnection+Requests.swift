@@ -146,7 +146,7 @@ extension RESPConnection {
         guard state.pointee.access.isUnrestricted || permits(id, frame) else {
             return releaseWaiter()
         }
-        if state.pointee.isInTransaction || state.pointee.options.isAsking
+        if state.pointee.isInTransaction || state.pointee.options.asking != nil
             || state.pointee.isSubscribed || thread.state.pointee.pause != nil
         {
             executeInContext(id, frame)
@@ -174,7 +174,7 @@ extension RESPConnection {
 
     /// `ASKING` counts for one command. As in Redis, a transaction is one command.
     func endAsking() {
-        if !state.pointee.isInTransaction { state.pointee.options.isAsking = false }
+        if !state.pointee.isInTransaction { state.pointee.options.asking = nil }
     }
 
     private func executeInTransaction(_ id: CommandID, _ frame: CommandFrame) {
@@ -222,7 +222,7 @@ extension RESPConnection {
         if case .serve = verdict { return executeInKeyspace(call) }
         let (gate, mark) = (shared.pointee.gate, shared.pointee.reply.count)
         let reason = gate.execute(
-            call, by: verdict, isAsking: options.isAsking, in: server.keyspace,
+            call, by: verdict, asking: options.asking, in: server.keyspace,
             into: &shared.pointee.reply)
         if let reason { return wait(for: reason) }
         if verdict.dependsOnKeys { shared.pointee.dependsOnKeys = true }
@@ -269,9 +269,15 @@ extension RESPConnection {
     /// A write has its reply at `mark`. If that is an error, nothing was written.
     @inline(never)
     func noteWrite(_ reply: UnsafeRawBufferPointer, since mark: Int) {
-        if reply.count > mark, reply[mark] != UInt8(ascii: "-") {
-            thread.state.pointee.acknowledgesWrite = true
-        }
+        if reply.count > mark, reply[mark] != UInt8(ascii: "-") { acknowledgeWrite() }
+    }
+
+    /// The reply leaves only if the write is kept.
+    @inline(__always)
+    func acknowledgeWrite() {
+        let shared = thread.state
+        shared.pointee.acknowledgesWrite = true
+        state.pointee.writeLease = shared.pointee.replyLease ?? shared.pointee.gate.replyLease
     }
 
     /// Everything without keys of its own.

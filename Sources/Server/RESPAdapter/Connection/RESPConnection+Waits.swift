@@ -6,6 +6,7 @@ import ClusterEngine
 import ClusterService
 import DataPath
 import EmberCluster
+import HostSystem
 import Keyspace
 import NIOCore
 import RESPCodec
@@ -16,6 +17,9 @@ enum LateReply: Sendable {
     /// The same for a write: it leaves when the effects are safe.
     case written
     case integer(Int)
+    /// The number of copies that have the stream. It counts for the client's last write only if no
+    /// failover can have dropped that write.
+    case copies(Int)
     /// A simple string.
     case text(String)
     case bulk(String)
@@ -126,9 +130,12 @@ extension RESPConnection {
         case .success(.written):
             thread.state.pointee.refresh(server, at: 0)
             thread.state.pointee.dependsOnKeys = true
-            thread.state.pointee.acknowledgesWrite = true
+            acknowledgeWrite()
             thread.state.pointee.reply.ok()
         case .success(.integer(let value)): thread.state.pointee.reply.integer(value)
+        case .success(.copies(let count)):
+            let isKept = state.pointee.writeLease?.isUnbroken(at: NodeClock.now(), refreshedGate)
+            thread.state.pointee.reply.integer(isKept == false ? 0 : count)
         case .success(.text(let text)): thread.state.pointee.reply.simple(text: text)
         case .success(.bulk(let text)): thread.state.pointee.reply.bulk(text: text)
         case .success(.several(let results)):

@@ -137,7 +137,8 @@ enum PubSubCommands {
     private static func admitsSlot(
         of request: Request, _ client: Client, into reply: inout ReplyWriter
     ) -> Bool {
-        var channels = ServingGate.Request(client.commands.routing(of: request.frame, for: request.id))
+        var channels = ServingGate.Request(
+            client.commands.routing(of: request.frame, for: request.id))
         channels.isOfChannels = true
         switch client.gate.admit(channels) {
         case .serve, .openSlot, .readCopy, .serveWithoutLease: return true

@@ -26,7 +26,7 @@ extension Client: ScriptThread {
 
     // MARK: The reply
 
-    func acknowledgeWrite() { thread.state.pointee.acknowledgesWrite = true }
+    func acknowledgeWrite() { connection.acknowledgeWrite() }
 
     func repeatError() { connection.state.pointee.isErrorCounted = true }
 

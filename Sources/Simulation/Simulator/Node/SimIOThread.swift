@@ -7,7 +7,7 @@ struct SimIOThread: CommandThread {
     let process: SimProcess
     let wallMilliseconds: Int64
     var readsCopies = false
-    var isAsking = false
+    var asking: Asking?
 
     var gate: ServingGate { process.gate }
     var keyspace: EmbeddedKeyspace<UnguardedPartitions> { process.keyspace }
@@ -30,7 +30,7 @@ struct SimIOThread: CommandThread {
             id, frame, slot: commands.routing(of: frame, for: id).slot ?? History.watchedSlots[0],
             now: wallMilliseconds, diskByteLimit: gate.diskByteLimit(for: id))
         call.waiter = waiter.map { .passUnretained($0) }
-        let reason = gate.execute(call, by: verdict, isAsking: isAsking, in: keyspace, into: &reply)
+        let reason = gate.execute(call, by: verdict, asking: asking, in: keyspace, into: &reply)
         if let reason { wait(for: reason) }
     }
 

@@ -401,7 +401,8 @@ extension World {
                 handedOverOffset: effects.handedOverOffset,
                 stalledReadOffset: effects.stalledReadOffset, process.gate)
             switch step {
-            case .write(let held) where mayLeave(under: process.gate.replyLease, behind: held.written, node, process):
+            case .write(let held)
+            where mayLeave(under: process.gate.replyLease, behind: held.written, node, process):
                 effects.noteWaiting(-1)
                 for checker in checkers {
                     checker.released(since: held.primarySince, by: node, in: self)

@@ -81,7 +81,7 @@ extension World {
     ///
     /// - Returns: Whether the reply depends on keys.
     func run(
-        _ script: SimScript, of request: DataRequest, isAsking: Bool = false, at node: SimNode,
+        _ script: SimScript, of request: DataRequest, asking: Asking? = nil, at node: SimNode,
         _ process: SimProcess, into reply: inout ReplyWriter
     ) -> Bool {
         var script = script
@@ -89,7 +89,7 @@ extension World {
         if isHealed { script.course = .ends }
         let thread = SimScriptThread(
             of: process, wallMilliseconds: node.clock.wallMilliseconds(at: time),
-            readsCopies: request.readsCopies, isAsking: isAsking, isSlow: script.course != .ends)
+            readsCopies: request.readsCopies, asking: asking, isSlow: script.course != .ends)
         withCommandFrame(script.request(for: request.commands)) { frame in
             guard let id = thread.commands.resolve(frame, into: &reply) else { return }
             guard script.isInTransaction else {
@@ -119,7 +119,7 @@ private final class SimScriptThread: ScriptThread {
 
     let wallMilliseconds: Int64
     let readsCopies: Bool
-    let isAsking: Bool
+    let asking: Asking?
     private(set) var dependsOnKeys = false
     private let process: SimProcess
     /// The time between two polls grows, so that a slow script reaches its limit after a few.
@@ -127,11 +127,12 @@ private final class SimScriptThread: ScriptThread {
     private var clock = Instant.zero
 
     init(
-        of process: SimProcess, wallMilliseconds: Int64, readsCopies: Bool, isAsking: Bool,
+        of process: SimProcess, wallMilliseconds: Int64, readsCopies: Bool, asking: Asking?,
         isSlow: Bool
     ) {
         (self.process, self.wallMilliseconds) = (process, wallMilliseconds)
-        (self.readsCopies, self.isAsking) = (readsCopies, isAsking)
+        self.readsCopies = readsCopies
+        self.asking = asking
         step = isSlow ? 1_000_000 : 0
     }
 

@@ -128,9 +128,9 @@ extension World {
         // so such clients are left out.
         let isAsking = call.askedIn != nil && call.askedIn == route?.opening
         var thread = thread(for: request, at: node, process)
-        thread.isAsking = isAsking
+        if isAsking { thread.asking = Asking(at: process.gate) }
         if let script = call.script {
-            _ = run(script, of: request, isAsking: isAsking, at: node, process, into: &reply)
+            _ = run(script, of: request, asking: thread.asking, at: node, process, into: &reply)
         } else if call.commands.count > 1 {
             thread.executeTransaction(call.commands, in: ClientSession(), into: &reply)
         } else {

@@ -60,10 +60,15 @@ extension Command {
         Command("lmpop", -4, [.write], keys: [.counted(at: 1, popAccess)], [.write, .list, .slow]) {
             $0.lmpop($1, blocks: false, into: &$2)
         },
-        Command("lmove", 5, [.write, .denyOOM], keys: moved, [.write, .list, .slow], diskUse: .consumes) {
+        Command(
+            "lmove", 5, [.write, .denyOOM], keys: moved, [.write, .list, .slow], diskUse: .consumes
+        ) {
             $0.lmove($1, into: &$2)
         },
-        Command("rpoplpush", 3, [.write, .denyOOM], keys: moved, [.write, .list, .slow], diskUse: .consumes) {
+        Command(
+            "rpoplpush", 3, [.write, .denyOOM], keys: moved, [.write, .list, .slow],
+            diskUse: .consumes
+        ) {
             $0.lmove($1, from: .tail, to: .head, blocks: false, into: &$2)
         },
     ]
