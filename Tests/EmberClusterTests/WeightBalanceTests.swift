@@ -35,11 +35,28 @@ import Testing
         _ = journal.assign(slots(0, 5_460), to: 1)
         _ = journal.assign(slots(5_461, 10_921), to: 2)
         _ = journal.assign(slots(10_922, 16_383), to: 3)
-        let heavy: [Int: UInt64] = [0: 1_000, 1: 1_000, 6_000: 1_200]
+        let heavy: [Int: UInt64] = [0: 1_000, 1: 1_000, 6_000: 1_050]
         let load = weights { heavy[$0.index] ?? 0 }
         let plan = journal.state.balancingPlan(by: load, tolerance: 5)
         #expect(plan.slots.count == 1)
-        #expect(sums(after: plan, of: load, in: journal.state) == [1_000, 1_200, 1_000])
+        #expect(sums(after: plan, of: load, in: journal.state) == [1_000, 1_050, 1_000])
+    }
+
+    @Test(arguments: [[553], [553, 554]])
+    func `a slot that is heavier than a share gets a shard for itself`(heavy: [Int]) {
+        var journal = Journal(nodes: 3)
+        for (position, range) in BootstrapManifest.evenSplit(over: 3).enumerated() {
+            _ = journal.assign(SlotSet([range]), to: position + 1)
+        }
+        let load = weights { heavy.contains($0.index) ? 120_000_000 : 700 }
+        let plan = journal.state.balancingPlan(by: load, tolerance: 5)
+        let counts = (1...3).map { holding(after: plan, of: $0, in: journal.state).count }
+        #expect(holding(after: plan, of: 1, in: journal.state) == slots(553, 553))
+        #expect(counts.count { $0 == 1 } == heavy.count)
+        let after = journal.state.projected(after: plan)
+        #expect(after.balancingPlan(by: load, tolerance: 5).moves.isEmpty)
+        let overloads = after.overloads(by: load, weights: [:], leaving: [], tolerance: 5)
+        #expect(overloads.compactMap { $0.slot?.id.index }.sorted() == heavy)
     }
 
     @Test func `slots of the same weight move next to each other`() {

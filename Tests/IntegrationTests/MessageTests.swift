@@ -55,7 +55,8 @@ extension RealProcesses {
                     try await withSubscriber(["ssubscribe", "bar"], at: owner) { lines in
                         #expect(
                             try await nodes[1].client.redisCluster("spublish", "bar", "x") == "1")
-                        _ = try await owner.send("DELETE", "/v1/slots/assignments?slots=5061")
+                        _ = try await owner.send(
+                            "DELETE", "/v1/slots/assignments?slots=5061&override=stops_writes")
                         try await eventually("it is notified", holds: { try lines().count == 9 })
                         #expect(
                             try lines()[3...] == [

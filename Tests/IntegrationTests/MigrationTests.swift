@@ -100,13 +100,34 @@ extension RealProcesses {
                     #expect(try plan.json["blockers"].list.map { $0["code"].string } == codes)
                     #expect(plan.text.contains("not known") == false)
                 }
-                let job = try await clients[0].send("POST", "/v1/migrations?wait=60s", all)
+                #expect(try await clients[0].send("POST", "/v1/migrations", all).status == 422)
+                let job = try await clients[0].send(
+                    "POST", "/v1/migrations?wait=60s&override=no_memory", all)
                 #expect(job.status == 424, "\(job.text)")
                 // Slot 15495, and most of the tenth that is left.
                 for number in 0..<60 {
                     #expect(connections.ask(["SET", "{a}\(number)", value], in: "") == "+OK")
                 }
+                try await expectFullMemoryIsKnown(clients, connections)
             }
+        }
+
+        private func expectFullMemoryIsKnown(
+            _ clients: [NodeClient], _ connections: ClusterConnections
+        ) async throws {
+            let lower = try await clients[0].send(
+                "PATCH", "/v1/cluster/config", #"{"parameters":{"maxmemory":"2mb"}}"#)
+            #expect(lower.status == 422 && lower.text.contains("stops_writes"), "\(lower.text)")
+            let value = String(repeating: "x", count: 10_000)
+            let refused = (60..<1_000).first {
+                connections.ask(["SET", "{a}\($0)", value], in: "") != "+OK"
+            }
+            #expect(refused != nil)
+            try await eventually(
+                "the other node calls the cluster failing",
+                holds: {
+                    try await clients[0].get("/v1/cluster").json["health"].string == "failing"
+                })
         }
 
         @Test func `the plan of a dry run is carried out once, and metrics count it`() async throws

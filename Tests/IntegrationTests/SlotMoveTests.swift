@@ -3,7 +3,7 @@ import Testing
 extension RealProcesses {
     /// Slots that change hands without their keys.
     @Suite struct SlotMoves {
-        private static let path = "/v1/slots/assignments"
+        private static let path = "/v1/slots/assignments?override=stops_writes,loses_keys"
 
         private func give(_ slot: Int, to client: NodeClient, through entry: NodeClient)
             async throws
@@ -20,7 +20,7 @@ extension RealProcesses {
                 try await Cluster.bootstrap(clients)
                 #expect(try await clients[0].redis("set", "bar", "old") == "OK")
 
-                let taken = try await clients[0].send("DELETE", Self.path + "?slots=5061")
+                let taken = try await clients[0].send("DELETE", Self.path + "&slots=5061")
                 #expect(taken.status == 200, "\(taken.text)")
                 #expect(try taken.json["left_behind"][0]["key_count"].int == 1)
                 #expect(try await clients[0].redis("dbsize") == "0")
@@ -32,7 +32,7 @@ extension RealProcesses {
                 #expect(try await clients[0].redisCluster("set", "bar", "new") == "OK")
                 #expect(try await clients[0].redisCluster("del", "bar") == "1")
                 #expect(
-                    try await clients[1].send("DELETE", Self.path + "?slots=5061").status == 200)
+                    try await clients[1].send("DELETE", Self.path + "&slots=5061").status == 200)
                 #expect(try await give(5061, to: clients[0], through: clients[1]).status == 200)
                 #expect(try await clients[0].redis("get", "bar") == "")
                 #expect(try await clients[0].redis("cluster", "countkeysinslot", "5061") == "0")
@@ -44,7 +44,7 @@ extension RealProcesses {
                 let clients = nodes.map(\.client)
                 try await Cluster.bootstrap(Array(clients[..<2]))
                 #expect(
-                    try await clients[1].send("DELETE", Self.path + "?slots=5061").status == 200)
+                    try await clients[1].send("DELETE", Self.path + "&slots=5061").status == 200)
                 try await Cluster.waitUntilLed(clients[2])
                 #expect(try await clients[2].redis("cluster", "addslots", "5061", "1") == "OK")
                 #expect(try await clients[2].redis("set", "bar", "brought") == "OK")

@@ -33,6 +33,8 @@ class ChangeDialog {
   /** For the present form: `{values, change, key}`, and then `plan` or `error`. */
   attempt = null;
   isSending = false;
+  /** The harm that the user has accepted for the present form. */
+  overrides = [];
 
   constructor(action) {
     this.action = action;
@@ -40,7 +42,10 @@ class ChangeDialog {
     this.form = el(
       "form",
       {
-        oninput: () => this.plan(TYPING_DELAY),
+        oninput: ({ target }) => {
+          if (target.name !== "reason") this.overrides = [];
+          this.plan(TYPING_DELAY);
+        },
         onkeydown: (event) => this.guardEnter(event),
         onsubmit: (event) => this.submit(event),
       },
@@ -71,7 +76,7 @@ class ChangeDialog {
   async plan(delay = 0, remark = null) {
     const values = Object.fromEntries(new FormData(this.form));
     const attempt = (this.attempt = this.form.checkValidity()
-      ? { values, change: this.action.request(values), key: randomKey(), remark }
+      ? { values, change: this.change(values), key: randomKey(), remark }
       : null);
     this.draw();
     await sleep(delay);
@@ -87,12 +92,36 @@ class ChangeDialog {
     this.draw();
   }
 
+  change(values) {
+    const change = this.action.request(values);
+    return { ...change, path: withQuery(change.path, { override: this.overrides.join() }) };
+  }
+
+  /** A button for each harm that blocks the plan. It plans again, and changes nothing yet. */
+  get overrideButtons() {
+    const { plan, error } = this.attempt ?? {};
+    const blockers = error?.problem?.blockers ?? plan?.blockers ?? [];
+    const codes = blockers.filter(({ code, override }) => code === override).map(({ code }) => code);
+    const accept = (code) => {
+      this.overrides = [...this.overrides, code];
+      this.plan(0, "You have overridden a blocker. Its harm is now among the warnings.");
+    };
+    return [...new Set(codes)].map((code) =>
+      el(
+        "button",
+        { key: code, type: "button", onclick: () => accept(code) },
+        `Override: ${words(code)}`,
+      ),
+    );
+  }
+
   get canSubmit() {
     const plan = this.attempt?.plan;
     return !this.isSending && plan?.blockers.length === 0 && plan.plan.length > 0;
   }
 
   get isDangerous() {
+    if (this.overrides.length > 0) return true;
     return this.attempt && this.action.isDangerous?.(this.attempt.values);
   }
 
@@ -140,10 +169,11 @@ class ChangeDialog {
         { ariaLive: "polite" },
         attempt ? planView(attempt, action) : muted("Fill in the form to see the plan."),
       ),
-      attempt && commands(action, attempt),
+      attempt && commands(action, attempt, this.overrides),
       el(
         "div.buttons",
         el("button", { type: "button", onclick: () => this.dialog.close() }, "Close"),
+        this.overrideButtons,
         el(
           `button.primary${isDangerous ? ".danger" : ""}`,
           { disabled: !this.canSubmit },
@@ -201,9 +231,10 @@ function step({ action, subject, slots = [] }, title) {
   );
 }
 
-function commands(action, { values, change: { method, path, body } }) {
+function commands(action, { values, change: { method, path, body } }, overrides) {
   const { reason } = values;
   const flags = reason && !action.commandLacksReason ? ["--reason", reason] : [];
+  flags.push(...overrides.flatMap((code) => ["--override", code]));
   const emberctl = [
     ["emberctl", ...action.command(values)],
     ["--endpoints", location.origin, ...flags],

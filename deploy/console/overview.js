@@ -15,6 +15,8 @@ import { facts, muted, nodeLink, time, toneOf } from "./widgets.js";
 /** These conditions do not count for the health. */
 const ADVISORY = ["tolerates_failure", "automation_enabled"];
 
+const hasSlots = (shard) => shard.slot_count > 0;
+
 export const overviewPage = () => [
   verdict(cluster.summary),
   problemsCard(),
@@ -44,7 +46,7 @@ function verdict(summary) {
         el(
           "div",
           el("h1", capitalized(health)),
-          el("p", reasons.join(" ") || "Every slot is served, and every node is alive."),
+          el("p", [...new Set(reasons)].join(" ") || "Every slot is served, and every node is alive."),
         ),
       ),
       el(
@@ -57,7 +59,7 @@ function verdict(summary) {
       [
         "Shards serving",
         count(summary.serving_shard_count),
-        muted(` of ${count(summary.shard_count)}`),
+        muted(` of ${count([...cluster.shards.values()].filter(hasSlots).length)}`),
       ],
       ["Slots served", count(summary.slots_served), muted(` of ${count(SLOT_COUNT)}`)],
       [`Raft leader in term ${summary.term}`, leader_id ? nodeLink(leader_id) : "none"],

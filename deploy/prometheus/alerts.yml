@@ -144,6 +144,17 @@ groups:
           runbook_url: deploy/docs/runbooks.md#noredundancy
           summary: "No replica has all data of shard {{ $labels.shard_id }}"
           action: "GET /v1/shards/ID/replication shows what its replicas wait for."
+      - alert: ReplicasMissing
+        expr: >
+          max by (job, shard_id) (ember_shard_replicas{state="in_sync"}) > 0
+          < on (job) group_left max by (job) (ember_cluster_wanted_replicas)
+          and max by (job, shard_id) (ember_shard_slots) > 0
+        for: 10m
+        labels: { severity: ticket }
+        annotations:
+          runbook_url: deploy/docs/runbooks.md#replicasmissing
+          summary: "Shard {{ $labels.shard_id }} has fewer replicas in sync than the others"
+          action: "GET /v1/cluster/problems names the replica that is down, or a spare node."
       - alert: FullSyncLoop
         expr: increase(ember_replication_syncs_total{kind="full",result="failed"}[30m]) > 3
         labels: { severity: ticket }
@@ -221,7 +232,7 @@ groups:
           summary: "Shard {{ $labels.shard_id }} of {{ $labels.job }} refuses writes"
           action: >-
             The condition writes_accepted of GET /v1/cluster says why. The shard takes writes again
-            by itself when its disk has room, or a replica is in sync.
+            by itself when its disk or memory has room, or a replica is in sync.
       - alert: MemoryAlmostFull
         expr: >
           ember_keyspace_memory_bytes > 0.9 * (ember_keyspace_memory_limit_bytes > 0)

@@ -16,6 +16,9 @@ extension ClusterEngine {
         disk.keys(writingSince: start, isFull: isFull)
     }
 
+    /// Says whether the store refuses writes for lack of memory.
+    package mutating func memory(isFull: Bool) { dataPath.memory(isFull: isFull) }
+
     /// Call this when time has passed or a write has ended.
     mutating func watchDisk(at now: Instant) {
         if let event = disk.check(timeout: settings.diskTimeout, at: now) { outbox.log(event) }

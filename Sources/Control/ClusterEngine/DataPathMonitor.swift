@@ -25,6 +25,8 @@ struct DataPathMonitor: Sendable {
 
     /// Set while the keys of this node are being read from its disk.
     private(set) var isLoading = false
+    /// Whether writes are refused for lack of memory.
+    private(set) var isMemoryFull = false
     /// End of the stream of this node's shard, in bytes.
     private(set) var streamOffset: UInt64 = 0
     /// The topology that the slowest I/O thread uses.
@@ -39,6 +41,8 @@ struct DataPathMonitor: Sendable {
     // MARK: Progress
 
     mutating func keys(areLoading: Bool) { isLoading = areLoading }
+
+    mutating func memory(isFull: Bool) { isMemoryFull = isFull }
 
     mutating func streamCame(to offset: UInt64) { streamOffset = offset }
 

@@ -301,10 +301,10 @@ extension LeaseRequest: WireCodable {
         writer.value(place)
         writer.varint(applied)
         // The first versions refuse more fields, and know no replicas.
-        let hasOffset = offset > 0 || isDiskFull
+        let hasOffset = offset > 0 || outage != nil
         if seen != applied || hasOffset { writer.varint(seen) }
         if hasOffset { writer.varint(offset) }
-        if isDiskFull { writer.bool(true) }
+        if let outage { writer.uint8(outage.rawValue) }
     }
 
     package init(from reader: inout WireReader) throws(WireError) {
@@ -315,11 +315,8 @@ extension LeaseRequest: WireCodable {
         let seen = reader.remaining == 0 ? nil : try reader.counter("seen")
         let hasOffset = reader.remaining > 0
         let offset = hasOffset ? try reader.counter("offset") : 0
-        let isDiskFull = reader.remaining > 0
-        if isDiskFull, !(try reader.bool("is disk full")) {
-            throw reader.error("is disk full", .malformed("false is not written"))
-        }
-        if hasOffset, offset == 0, !isDiskFull {
+        let outage: Outage.Kind? = reader.remaining > 0 ? try reader.choice("outage") : nil
+        if hasOffset, offset == 0, outage == nil {
             throw reader.error("offset", .malformed("an empty stream is not written"))
         }
         if let seen, seen > applied || seen == applied && !hasOffset {
@@ -327,6 +324,6 @@ extension LeaseRequest: WireCodable {
         }
         self.init(
             shard: shard, epoch: epoch, place: place, applied: applied, seen: seen, offset: offset,
-            isDiskFull: isDiskFull)
+            outage: outage)
     }
 }

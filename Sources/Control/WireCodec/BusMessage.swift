@@ -194,16 +194,16 @@ package struct LeaseRequest: Hashable, Sendable {
     package let seen: Revision
     /// End of the shard's stream; 0 without replicas. It shows how far these are behind.
     package let offset: UInt64
-    /// Whether the primary refuses writes because its disk is full. Not at the first feature level.
-    package let isDiskFull: Bool
+    /// What the primary cannot do even with a lease. Below feature level 7, only a full disk.
+    package let outage: Outage.Kind?
 
     /// - Parameter seen: Nil for `applied`.
     package init(
         shard: ShardID, epoch: ShardEpoch, place: BootPlace, applied: Revision,
-        seen: Revision? = nil, offset: UInt64 = 0, isDiskFull: Bool = false
+        seen: Revision? = nil, offset: UInt64 = 0, outage: Outage.Kind? = nil
     ) {
         self.offset = offset
-        self.isDiskFull = isDiskFull
+        self.outage = outage
         self.seen = min(seen ?? applied, applied)
         self.place = place
         self.shard = shard

@@ -5,6 +5,8 @@ extension ClusterCommand {
         if case .requested = change { return .fourth }
         return switch action {
         case .audit: .fourth
+        case .automate(.report(let outages)) where outages.contains { $0.kind == .memoryFull }:
+            .seventh
         case .changeFunctions: .sixth
         case .automate(.skip(let skipped)) where skipped.cause == .processEnded: .third
         case .configure(let change) where !change.parameters.isEmpty: .sixth

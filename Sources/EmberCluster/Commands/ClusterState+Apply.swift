@@ -178,7 +178,7 @@ extension ClusterState {
                     message: "it serves \(served.count) slots"
                         + (shard.replicas.isEmpty ? advice : "")))
         }
-        if let blocker = shard.blockerOfReplicas { blockers.append(blocker) }
+        if let blocker = blockerOfReplicas(in: shard.id) { blockers.append(blocker) }
         if let blocker = blockerOfOpenSlots(in: shard.id) { blockers.append(blocker) }
         return blockers
     }

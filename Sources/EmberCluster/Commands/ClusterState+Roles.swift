@@ -68,9 +68,23 @@ extension ClusterState {
                     code: .servesSlots, subject: "node:\(node.id)",
                     message: "it serves \(served.count) slots; a replica has none of its own"))
         }
-        if let blocker = own.blockerOfReplicas { blockers.append(blocker) }
+        if let blocker = blockerOfReplicas(in: own.id) { blockers.append(blocker) }
         if let blocker = blockerOfOpenSlots(in: own.id) { blockers.append(blocker) }
         return blockers
+    }
+
+    /// Why the primary cannot leave the shard; nil without replicas.
+    package func blockerOfReplicas(in id: ShardID) -> Blocker? {
+        guard let count = shards[id]?.replicas.count, count > 0 else { return nil }
+        let left = count == 1 ? "its replica" : "its \(count) replicas"
+        let advice =
+            slots.slots(of: id).isEmpty
+            ? "remove \(left) first, or move \(count == 1 ? "it" : "them") to another shard"
+            : "make a replica the primary first, with POST /v1/failovers, or CLUSTER FAILOVER at "
+                + "the replica"
+        return Blocker(
+            code: .hasReplicas, subject: "shard:\(id)",
+            message: "\(left) would be left without a primary; \(advice)")
     }
 
     /// The primary says whose data is complete. Clients do not see it, so the revision stays.
@@ -185,16 +199,6 @@ extension Shard {
     /// Whether one of the nodes has whole data, as the log knows.
     package func isInSync(anyOf nodes: [NodeID]) -> Bool {
         inSync.contains { nodes.contains($0.node) }
-    }
-
-    /// Why the primary cannot leave the shard; nil without replicas.
-    package var blockerOfReplicas: Blocker? {
-        guard !replicas.isEmpty else { return nil }
-        let left = replicas.count == 1 ? "its replica" : "its \(replicas.count) replicas"
-        return Blocker(
-            code: .hasReplicas, subject: "shard:\(id)",
-            message: "\(left) would be left without a primary; make a replica the primary first, "
-                + "with POST /v1/failovers, or CLUSTER FAILOVER at the replica")
     }
 
     /// Maximum number of replicas. A handful is usual.

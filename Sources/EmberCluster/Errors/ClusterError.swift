@@ -119,6 +119,13 @@ public struct Blocker: Hashable, Sendable {
         case roleTooHigh = "role_too_high"
         /// The users of a backup would take the role `admin` from the client that restores them.
         case locksOut = "locks_out"
+        /// Slots that take writes now would refuse them.
+        case stopsWrites = "stops_writes"
+        /// Keys would be lost for good.
+        case losesKeys = "loses_keys"
+
+        /// The names that a client can give to make a change in spite of its harm.
+        public static let overrides: [Code] = [.stopsWrites, .losesKeys, .noMemory]
     }
 
     /// For programs; it does not change between releases.
@@ -127,9 +134,12 @@ public struct Blocker: Hashable, Sendable {
     public let subject: String
     /// For people: what is in the way, and often the request that removes it.
     public let message: String
+    /// Whether the client can lift it by naming its code. Such a blocker never enters the log.
+    public let isOverridable: Bool
 
     /// Creates an entry for ``ClusterError/blocked(_:)``.
-    public init(code: Code, subject: String, message: String) {
+    public init(code: Code, subject: String, message: String, isOverridable: Bool = false) {
+        self.isOverridable = isOverridable
         self.code = code
         self.subject = subject
         self.message = message

@@ -1,28 +1,90 @@
 extension ClusterState {
     /// Few moves after which each shard has about its share of what the slots weigh together.
     ///
-    /// An empty slot weighs a little, so that slots without keys are spread by their number. The
-    /// other parameters are those of ``balancingPlan(weights:excluding:leaving:tolerance:)``.
+    /// An empty slot weighs a little, so that slots without keys are spread by their number. A slot
+    /// that is heavier than any share gets a shard for itself. The other parameters are those of
+    /// ``balancingPlan(weights:excluding:leaving:tolerance:)``.
     public func balancingPlan(
         by load: SlotWeights, weights: [ShardID: Int] = [:], excluding excluded: Set<ShardID> = [],
         leaving untouched: Set<ShardID> = [], tolerance: Int = 0
     ) -> MigrationPlan {
         let isStaying = { (id: ShardID) in !excluded.contains(id) && weights[id] != 0 }
         let holdings = futureHoldings(leaving: untouched, isStaying)
-        let sum = holdings.reduce(0) { $0 + (isStaying($1.shard) ? weights[$1.shard] ?? 1 : 0) }
-        guard sum > 0 else { return MigrationPlan([]) }
+        var staying = holdings.filter { isStaying($0.shard) }
+        guard !staying.isEmpty else { return MigrationPlan([]) }
         let load = PositiveWeights(load)
-        let total = holdings.reduce(0) { $0 + load[$1.slots] }
-        var spread = WeightSpread(load, tolerance: tolerance)
-        for holding in holdings where isStaying(holding.shard) {
-            let share = total * Double(weights[holding.shard] ?? 1) / Double(sum)
-            spread.add(holding, share: share)
+        func weight(_ holding: SlotHolding) -> Double { Double(weights[holding.shard] ?? 1) }
+        var total = holdings.reduce(0) { $0 + load[$1.slots] }
+
+        // 1) Each slot that is too heavy gets one of the largest shards, if possible its own.
+        let largest = staying.map(weight).max() ?? 1
+        let share = total * largest / staying.map(weight).reduce(0, +)
+        var moves: [SlotMove] = []
+        var alone = SlotSet()
+        for (slot, owner) in load.slots(above: share * (1 + Double(tolerance) / 100), of: holdings)
+        {
+            func rank(_ holding: SlotHolding) -> (Double, Int, Double) {
+                (weight(holding), holding.shard == owner ? 1 : 0, -load[holding.slots])
+            }
+            guard staying.count > 1, let keeper = staying.max(by: { rank($0) < rank($1) })?.shard
+            else { break }
+            if keeper != owner { moves.append(SlotMove(SlotSet(slot), from: owner, to: keeper)) }
+            staying.removeAll { $0.shard == keeper }
+            alone.insert(slot)
+            total -= load[slot]
         }
-        let leaving = holdings.filter { !isStaying($0.shard) && !$0.movable.isEmpty }
-        if leaving.isEmpty, spread.isEven(within: Double(tolerance)) { return MigrationPlan([]) }
+
+        // 2) The other shards share the rest.
+        let sum = staying.map(weight).reduce(0, +)
+        var spread = WeightSpread(load, tolerance: tolerance)
+        for holding in staying {
+            spread.add(holding.without(alone), share: total * weight(holding) / sum)
+        }
+        let takers = Set(staying.map(\.shard))
+        let leaving = holdings.filter { !takers.contains($0.shard) }.map { $0.without(alone) }
+        if leaving.allSatisfy(\.movable.isEmpty), spread.isEven(within: Double(tolerance)) {
+            return MigrationPlan(moves)
+        }
         for holding in leaving { spread.giveAll(of: holding) }
         spread.even()
-        return MigrationPlan(spread.moves)
+        return MigrationPlan(moves + spread.moves)
+    }
+
+    /// The shards that weigh more than their shares allow. The parameters are those of
+    /// ``balancingPlan(by:weights:excluding:leaving:tolerance:)``.
+    package func overloads(
+        by load: SlotWeights, weights: [ShardID: Int], leaving untouched: Set<ShardID>,
+        tolerance: Int
+    ) -> [Overload] {
+        let ids = shards.map(\.id).filter { !untouched.contains($0) && weights[$0] != 0 }
+        let sums = ids.map { slots.slots(of: $0).slots.reduce(0) { $0 + Double(load[$1]) } }
+        let total = sums.reduce(0, +)
+        let unit = total / Double(ids.reduce(0) { $0 + (weights[$1] ?? 1) })
+        // A plan stops within about a hundredth of the shares, whatever its tolerance.
+        let factor = 1 + Double(max(tolerance, 2)) / 100
+        return zip(ids, sums).compactMap { id, sum in
+            let share = unit * Double(weights[id] ?? 1)
+            guard sum > share * factor else { return nil }
+            let heaviest = slots.slots(of: id).slots.first { Double(load[$0]) > share }
+            return Overload(
+                shard: id, percentOfShare: Int(sum * 100 / share),
+                slot: heaviest.map { ($0, Int(Double(load[$0]) * 100 / total)) })
+        }
+    }
+}
+
+/// A shard that weighs more than its share.
+package struct Overload: Sendable {
+    package let shard: ShardID
+    package let percentOfShare: Int
+    /// A slot that alone is heavier than the share, with its part of the weight of all shards.
+    package let slot: (id: HashSlot, percentOfAll: Int)?
+}
+
+extension SlotHolding {
+    fileprivate func without(_ others: SlotSet) -> SlotHolding {
+        SlotHolding(
+            shard: shard, slots: slots.subtracting(others), movable: movable.subtracting(others))
     }
 }
 
@@ -179,6 +241,15 @@ private struct PositiveWeights {
 
     /// Without what is added to each.
     func known(_ slot: HashSlot) -> Double { Double(load[slot]) }
+
+    /// The movable slots that are heavier than the limit, the heaviest first.
+    func slots(
+        above limit: Double, of holdings: [SlotHolding]
+    ) -> [(slot: HashSlot, owner: ShardID)] {
+        holdings.flatMap { holding in
+            holding.movable.slots.filter { known($0) > limit }.map { ($0, holding.shard) }
+        }.sorted { (known($1.0), $0.0) < (known($0.0), $1.0) }
+    }
 
     subscript(slot: HashSlot) -> Double { known(slot) + lightest }
 

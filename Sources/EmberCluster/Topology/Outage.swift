@@ -3,10 +3,22 @@
 public struct Outage: Identifiable, Hashable, Sendable {
     /// What clients of the shard experience.
     public enum Kind: UInt8, Hashable, Sendable, CaseIterable {
-        /// The primary has no lease, so it refuses all commands.
+        /// The primary has no lease, or its threads or its disk hang. It serves no command.
         case unserved = 0
         /// The disk of the primary is full, so clients can only read.
         case diskFull = 1
+        /// The keys fill the memory of the primary, so it refuses writes that need more. Needs
+        /// feature level 7.
+        case memoryFull = 2
+
+        /// Nil if clients cannot even read.
+        package var writeRefusal: WriteRefusal? {
+            switch self {
+            case .unserved: nil
+            case .diskFull: .diskFull
+            case .memoryFull: .memoryFull
+            }
+        }
     }
 
     /// The shard. It has at most one outage.
@@ -33,6 +45,8 @@ package enum WriteRefusal: Hashable, Sendable {
     case noReplica
     /// The disk of the primary is full: `-MISCONF`.
     case diskFull
+    /// The keys fill `maxmemory` of the primary, and none can be evicted: `-OOM`.
+    case memoryFull
 }
 
 extension ClusterState {
@@ -49,6 +63,6 @@ extension ClusterState {
     /// Nil if the shard takes writes.
     package func writeRefusal(of shard: Shard) -> WriteRefusal? {
         if lacksReplicas(shard) { return .noReplica }
-        return outage(of: shard)?.kind == .diskFull ? .diskFull : nil
+        return outage(of: shard)?.kind.writeRefusal
     }
 }

@@ -25,12 +25,12 @@ extension ClusterService {
         if case .configure(let settings) = change {
             change = .configure(try published.normalized(settings))
         }
-        if let view = dryRunView { throw endDryRun(with: try Self.plan(for: change, in: view)) }
+        if let view = dryRunView { throw endDryRun(with: try await plan(for: change, in: view)) }
         switch change {
-        case .configure(let settings): try await commit(.configure(settings))
-        case .automate(let change): try await commit(.automate(change))
+        case .configure(let settings): try await commitReviewed(.configure(settings), for: change)
+        case .automate(let step): try await commitReviewed(.automate(step), for: change)
         case .describeNode(let id, let description):
-            try await commit(.describeNode(id, description))
+            try await commitReviewed(.describeNode(id, description), for: change)
         case .removeNode(let id): try await removeNode(id)
         case .replicate(let id, let primary): try await replicate(id, from: primary)
         case .setVoting(let id, let preference): try await setVoting(of: id, to: preference)
@@ -61,31 +61,56 @@ extension ClusterService {
         return true
     }
 
-    private static func plan(
+    private func commitReviewed(
+        _ command: ClusterCommand, for change: ChangeRequest
+    ) async throws(ClusterError) {
+        // The plan asks other nodes, which a client without the role must not cause.
+        try authorize(command.requiredRole)
+        try await review { () async throws(ClusterError) in
+            try await plan(for: change, in: planningView())
+        }
+        try await commit(command)
+    }
+
+    private func plan(
         for change: ChangeRequest, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        switch change {
-        case .configure(let settings): try planSettings(settings, in: view)
-        case .automate(let change):
-            try plan(.automate(change), as: .automate(view.state.id), in: view)
+    ) async throws(ClusterError) -> ChangePlan {
+        func plan(
+            _ command: ClusterCommand, as step: ChangePlan.Step
+        ) throws(ClusterError) -> ChangePlan {
+            var plan = try Self.plan(command, as: step, in: view)
+            plan.addHarm(of: .apply(command), in: view)
+            return plan
+        }
+        return switch change {
+        case .configure(let settings): try await planSettings(settings, in: view)
+        case .automate(let change): try plan(.automate(change), as: .automate(view.state.id))
         case .describeNode(let id, let description):
-            try plan(.describeNode(id, description), as: .describeNode(id), in: view)
-        case .removeNode(let id): try planRemoval(of: id, in: view)
-        case .replicate(let id, let primary): try planReplication(of: id, from: primary, in: view)
-        case .setVoting(let id, let preference): try planVoting(of: id, to: preference, in: view)
+            try plan(.describeNode(id, description), as: .describeNode(id))
+        case .removeNode(let id): try Self.planRemoval(of: id, in: view)
+        case .replicate(let id, let primary):
+            try Self.planReplication(
+                of: id, from: primary, in: view,
+                memory: await published.memory(of: [id, primary], in: view))
+        case .setVoting(let id, let preference):
+            try Self.planVoting(of: id, to: preference, in: view)
         }
     }
 
-    private static func planSettings(
+    private func planSettings(
         _ change: SettingsChange, in view: ClusterView
-    ) throws(ClusterError) -> ChangePlan {
-        var plan = try plan(.configure(change), in: view)
-        let (before, after) = (view.state.settings, change.changed(view.state.settings))
-        if after != before { plan.steps = [.configure(view.state.id)] }
-        if after.requiresReplicas, !before.requiresReplicas {
-            plan.warnings = view.state.shards.filter { !$0.hasOtherInSync }
-                .map { .refusesWrites($0.id) }
+    ) async throws(ClusterError) -> ChangePlan {
+        let command = ClusterCommand.configure(change)
+        var plan = try Self.plan(command, as: .configure(view.state.id), in: view)
+        var memory: [NodeID: NodeMemory] = [:]
+        let names = NodeMemory.Limit.parameters
+        if change.parameters.keys.contains(where: [names.byteCount, names.policy].contains) {
+            let shards = Impact(in: view).shards
+            memory = await published.memory(of: shards.compactMap(\.primary), in: view)
+            let silent = shards.filter { $0.primary.flatMap { memory[$0] } == nil }.map(\.id)
+            if !silent.isEmpty { plan.warnings.append(.memoryUnknown(silent)) }
         }
+        plan.addHarm(of: .apply(command), in: view, memory: memory)
         return plan
     }
 }

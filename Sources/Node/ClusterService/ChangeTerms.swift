@@ -18,6 +18,8 @@ package struct ChangeTerms: Sendable {
     package var revisions: [Revision]?
     /// Make the change once, however often it is asked for. 1 to 64 printable characters.
     package var key: IdempotencyKey?
+    /// The harm that the client accepts: some of ``Blocker/Code/overrides``.
+    package var overrides: Set<Blocker.Code> = []
 
     package init(of subject: Precondition.Subject) { self.subject = subject }
 }
@@ -33,6 +35,7 @@ package enum RequestOutcome<Result: Sendable>: Sendable {
 final class ChangeContext: Sendable {
     let key: IdempotencyKey?
     let condition: Precondition?
+    let overrides: Set<Blocker.Code>
     /// The state that a dry run plans on.
     let dryRun: Reading?
     /// What the same request has made before.
@@ -43,11 +46,13 @@ final class ChangeContext: Sendable {
     let progress = Mutex<(hasCommitted: Bool, plan: ChangePlan?)>((false, nil))
 
     init(
-        key: IdempotencyKey? = nil, condition: Precondition? = nil, dryRun: Reading? = nil,
+        key: IdempotencyKey? = nil, condition: Precondition? = nil,
+        overrides: Set<Blocker.Code> = [], dryRun: Reading? = nil,
         receipt: Receipt? = nil, repeatsJob: Bool = false
     ) {
         self.key = key
         self.condition = condition
+        self.overrides = overrides
         self.dryRun = dryRun
         self.receipt = receipt
         self.repeatsJob = repeatsJob
@@ -78,7 +83,9 @@ extension ClusterService {
         if let reading = context.dryRun {
             let found = context.progress.withLock { $0.plan }
             if found == nil, case .failure = result { return .done(result) }
-            var plan = found ?? ChangePlan(revision: reading.view.state.revision)
+            var plan =
+                found?.overriding(terms.overrides)
+                ?? ChangePlan(revision: reading.view.state.revision)
             // The client sends this revision as its condition.
             if !terms.subject.isInTopology {
                 plan.revision = (try? reading.view.state.revision(of: terms.subject)) ?? 0
@@ -101,7 +108,8 @@ extension ClusterService {
     private func context(for terms: ChangeTerms) async throws(ClusterError) -> ChangeContext {
         try Self.check(terms.key?.text)
         guard terms.key != nil || terms.revisions != nil else {
-            return ChangeContext(dryRun: terms.isDryRun ? await dryRunReading() : nil)
+            return ChangeContext(
+                overrides: terms.overrides, dryRun: terms.isDryRun ? await dryRunReading() : nil)
         }
         // A node that lags could accept an old revision, or miss a key. One that joins another
         // cluster takes only the withdrawal of that join, which must not wait for its end.
@@ -118,7 +126,8 @@ extension ClusterService {
             }
         }
         return ChangeContext(
-            key: terms.key, condition: try view.state.condition(for: terms), dryRun: dryRun)
+            key: terms.key, condition: try view.state.condition(for: terms),
+            overrides: terms.overrides, dryRun: dryRun)
     }
 
     // MARK: For use cases

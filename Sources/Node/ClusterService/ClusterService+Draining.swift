@@ -44,13 +44,19 @@ extension ClusterService {
     package func planDrain(
         of node: NodeID, idempotencyKey: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
+        var plan: ChangePlan
+        let step: Impact.Step
         switch try view.drain(of: node, idempotencyKey) {
-        case .existing(let job): try Self.plan(job.kind, idempotencyKey, in: view)
+        case .existing(let job): return try Self.plan(job.kind, idempotencyKey, in: view)
         case .handOver(let order):
-            try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
-        case .migrate(let plan):
-            try await planMigration(plan, idempotencyKey: idempotencyKey, in: view)
+            plan = try await planFailoverWithHarm(order, idempotencyKey: idempotencyKey, in: view)
+            step = .handOver(order.shard, to: nil)
+        case .migrate(let moves):
+            plan = try await planMigration(moves, idempotencyKey: idempotencyKey, in: view)
+            step = .move(moves)
         }
+        if plan.blockers.isEmpty { plan.addHarm(ofStopping: node, after: step, in: view) }
+        return plan
     }
 }
 

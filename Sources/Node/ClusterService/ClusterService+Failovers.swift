@@ -52,6 +52,23 @@ extension ClusterService {
         plan.warnings = preview.warnings(of: order.mode)
         return plan
     }
+
+    /// The same plan, after the replicas have said whether the keys fit their memory limits.
+    func planFailoverWithHarm(
+        _ order: FailoverOrder, idempotencyKey: String?, in view: ClusterView
+    ) async throws(ClusterError) -> ChangePlan {
+        var plan = try Self.planFailover(order, idempotencyKey: idempotencyKey, in: view)
+        guard plan.blockers.isEmpty, let shard = view.state.shards[order.shard],
+            let successor = FailoverPreview(
+                shard, naming: order.successor, mode: order.mode, in: view
+            ).successor
+        else { return plan }
+        // Only a handover can wait for the primary.
+        let asked = order.mode == .graceful ? [shard.primary, successor] : [successor]
+        let memory = await published.memory(of: asked, in: view)
+        plan.addHarm(of: .handOver(shard.id, to: successor), in: view, memory: memory)
+        return plan
+    }
 }
 
 extension Shard {

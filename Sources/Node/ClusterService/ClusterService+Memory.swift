@@ -1,4 +1,4 @@
-// A dry run compares the keys that a migration moves with the memory of their targets. The targets
+// A plan compares the keys that a migration moves with the memory of their targets. The targets
 // check again as the keys arrive; see `SlotMover+Target.swift`.
 
 import ClusterEngine
@@ -20,41 +20,47 @@ extension ClusterService {
         let limited = Set(rooms.filter { $0.byteCount != nil }.map(\.shard))
         guard !limited.isEmpty else { return }
 
-        let planned = migration.slots
-        let running = view.state.movesUnderWay.map {
-            SlotMove($0.slots.subtracting(planned), from: $0.source, to: $0.target)
-        }
-        let moves = (migration.moves + running).filter {
+        let moves = (migration.moves + view.state.movesUnderWay).filter {
             limited.contains($0.source) || limited.contains($0.target)
         }
         let weights =
             (try? await weighSlots(.memory, of: Set(moves.map(\.source)))) ?? SlotWeights()
-        for room in rooms { plan.compare(room, with: moves, weights, in: view.state) }
+        let impact = Impact(
+            of: .move(migration, weights: weights), in: view, memory: rooms.memory(in: view.state))
+        for shard in impact.shards where limited.contains(shard.id) {
+            let incoming = shard.slots.subtracting(view.state.slots.slots(of: shard.id))
+            if let excess = shard.memory?.excess, excess > 0 {
+                plan.block(shard.id, lacking: excess, in: view.state)
+            } else if !incoming.subtracting(weights.slots).isEmpty {
+                plan.warnings.append(.roomUnknown(shard.id))
+            }
+        }
+    }
+}
+
+extension [MemoryRoom] {
+    /// Each primary as a store that has this much room. A limit of 0 would mean none.
+    fileprivate func memory(in state: ClusterState) -> [NodeID: NodeMemory] {
+        var memory: [NodeID: NodeMemory] = [:]
+        for room in self {
+            guard let free = room.byteCount, let shard = state.shards[room.shard] else { continue }
+            let limit = NodeMemory.Limit(byteCount: Swift.max(1, Int(clamping: free)))
+            memory[shard.primary] = NodeMemory(byteCount: 0, limit: limit)
+        }
+        return memory
     }
 }
 
 extension ChangePlan {
-    fileprivate mutating func compare(
-        _ room: MemoryRoom, with moves: [SlotMove], _ weights: SlotWeights, in state: ClusterState
+    fileprivate mutating func block(
+        _ shard: ShardID, lacking byteCount: Int, in state: ClusterState
     ) {
-        guard let free = room.byteCount else { return }
-        let incoming = MigrationPlan(moves.filter { $0.target == room.shard }).slots
-        let outgoing = MigrationPlan(moves.filter { $0.source == room.shard }).slots
-        let needed = incoming.slots.reduce(0) { $0 + weights[$1] }
-        let available = outgoing.slots.reduce(free) { $0 + weights[$1] }
-        guard needed > available else {
-            if !incoming.subtracting(weights.slots).isEmpty {
-                warnings.append(.roomUnknown(room.shard))
-            }
-            return
-        }
-        let address = state.shards[room.shard].flatMap { state.nodes[$0.primary] }?.address.resp
-        let blocker = Blocker(
-            code: .noMemory, subject: "shard:\(room.shard)",
-            message: "shard \(room.shard.short) would get \(needed) bytes of keys and has memory "
-                + "for \(available); raise --max-memory of \(address ?? "its primary"), of which a "
-                + "tenth stays free for its own clients, or move fewer slots")
-        blockers.append(.blocked([blocker]))
-        warnings.append(.movesInPart(room.shard))
+        let address = state.shards[shard].flatMap { state.address(of: $0.primary) }
+        let message =
+            "shard \(shard.short) lacks \(byteCount) bytes for the keys that it would get; raise "
+            + "--max-memory of \(address ?? "its primary"), of which a tenth stays free for its "
+            + "own clients, or move fewer slots"
+        add(Harm(code: .noMemory, subject: "shard:\(shard)", message: message))
+        warnings.append(.movesInPart(shard))
     }
 }

@@ -44,6 +44,7 @@ extension ClusterService {
         }
         plan.steps = migration.moves.map { .moveSlots($0.slots.ranges, to: $0.target) }
         plan.warnings = view.obstacles(of: migration).map { .waits("\($0.reason)") }
+        plan.addHarm(of: .move(migration), in: view)
         await compareMemory(for: migration, in: view, into: &plan)
         return plan
     }

@@ -24,7 +24,8 @@ extension ClusterService {
 
     /// Removes a node for good; it is notified, and goes on as a cluster of one.
     ///
-    /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas.
+    /// - Throws: ``ClusterError/blocked(_:)`` while the node serves slots or has replicas, and for
+    ///   harm that is not overridden.
     package func removeNode(
         _ id: NodeID
     ) async throws(ClusterError) {
@@ -35,7 +36,9 @@ extension ClusterService {
         }
         let blockers = state.removalBlockers(of: node)
         if !blockers.isEmpty { throw .blocked(blockers) }
-        try await commit(.removeNode(id))
+        try await commit(.removeNode(id), taking: id) { view throws(ClusterError) in
+            try Self.planRemoval(of: id, in: view)
+        }
     }
 
     /// `CLUSTER FORGET`: as ``removeNode(_:)``, but the replicas of a primary without
@@ -92,13 +95,15 @@ extension ClusterService {
             ])
         }
         // Before the slots go, because the removal would be refused after that.
-        if !isReplica, let blocker = view.state.shards[node.shard]?.blockerOfReplicas {
+        if !isReplica, let blocker = view.state.blockerOfReplicas(in: node.shard) {
             throw .blocked([blocker])
         }
         let slots = view.state.slots(servedBy: node.id)
         if !slots.isEmpty { try await commit(.unassignSlots(slots, from: node.shard)) }
         if view.state.nodes.count > 1 {
-            try await commit(.removeNode(node.id))
+            try await commit(.removeNode(node.id), taking: node.id) { view throws(ClusterError) in
+                try Self.planRemoval(of: node.id, in: view)
+            }
             let cluster = view.state.id
             _ = await control.published.view(by: deadline(.seconds(5))) { $0.state.id != cluster }
         }

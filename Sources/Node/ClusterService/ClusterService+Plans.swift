@@ -57,9 +57,8 @@ package struct ChangePlan: Hashable, Sendable {
         case nodeIsAbsent
         case ownsSlotsAlready(ShardID)
         case ownsNoneOfThem
-        /// Keys stay on a node that does not serve them: for ever, or until the shard gets the
-        /// slots back.
-        case leavesKeys(LeftBehind, forGood: Bool)
+        /// Keys stay on a node that does not serve them, until the shard gets the slots back.
+        case leavesKeys(LeftBehind)
         /// The primary is not asked to hand over.
         case losesLatestWrites
         case takesIncompleteData
@@ -70,8 +69,12 @@ package struct ChangePlan: Hashable, Sendable {
         case roomUnknown(ShardID)
         /// The migration begins, and fails when this target is full.
         case movesInPart(ShardID)
-        /// The shard has no replica in sync.
-        case refusesWrites(ShardID)
+        /// The change leaves the cluster worse than it was, as this clause says.
+        case harm(String)
+        /// The change may not fit the memory of these shards, whose primaries have not answered.
+        case memoryUnknown([ShardID])
+        /// The shards stay uneven after a rebalance, as this clause says.
+        case uneven(String)
         /// The source has something that is not stored here. The import fails unless it may leave
         /// things out.
         case leavesOut(LeftOut, isPartial: Bool)
@@ -162,6 +165,8 @@ extension ClusterService {
         if view.state.nodes[id] != nil { plan.steps = [.removeNode(id)] }
         if id == view.selfID { plan.warnings.append(.removesThisNode) }
         if !view.health(of: id).isPresent { plan.warnings.append(.nodeIsAbsent) }
+        plan.addHarm(ofDissolvingShardOf: id, in: view.state)
+        plan.addHarm(of: .apply(.removeNode(id)), in: view)
         return plan
     }
 
@@ -180,7 +185,10 @@ extension ClusterService {
                 plan.steps.append(.assignSlots(new.ranges, to: .shard(assignment.shard)))
             }
         }
-        plan.warnings += left.map { .leavesKeys($0, forGood: true) }
+        for keys in left {
+            let message = "\(keys.clause), never served again"
+            plan.add(Harm(code: .losesKeys, subject: "shard:\(keys.shard)", message: message))
+        }
         return plan
     }
 
@@ -197,7 +205,8 @@ extension ClusterService {
             if !taken.isEmpty { plan.steps.append(.unassignSlots(taken.ranges, from: owner.id)) }
         }
         if plan.steps.isEmpty { plan.warnings.append(.ownsNoneOfThem) }
-        plan.warnings += left.map { .leavesKeys($0, forGood: false) }
+        plan.warnings += left.map { .leavesKeys($0) }
+        plan.addHarm(of: .apply(.unassignSlots(slots, from: shard)), in: view)
         return plan
     }
 
@@ -290,5 +299,13 @@ extension ClusterState {
     /// By the address that the request gives.
     func member(at target: JoinTarget) -> ClusterNode? {
         nodes.first { $0.listens(at: target.host, port: target.respPort) }
+    }
+}
+
+extension [ShardID] {
+    /// The first few of them, as the subject of a clause.
+    package var names: String {
+        (count == 1 ? "shard " : "shards ") + prefix(3).map(\.short).joined(separator: ", ")
+            + (count > 3 ? " and \(count - 3) more" : "")
     }
 }

@@ -85,6 +85,7 @@ extension ClusterService {
         var plan = try plan(.preferVoting(node, preference), in: view)
         guard let current = view.state.nodes[node] else { throw .unknownNode(node) }
         if current.voting != preference { plan.steps = [.setVoting(node)] }
+        plan.addHarm(of: .apply(.preferVoting(node, preference)), in: view)
         return plan
     }
 }

@@ -11,10 +11,12 @@ extension ClusterService {
     ) async throws(ClusterError) {
         _ = try await stableState()
         let view = view
-        let plan = try Self.planReplication(of: node, from: primary, in: view)
-        if let refusal = plan.blockers.first { throw refusal }
         let shard = try Self.shard(ledBy: primary, in: view.state)
-        try await commit(.replicate(node, shard, expecting: nil))
+        let command = ClusterCommand.replicate(node, shard, expecting: nil)
+        if let refusal = try Self.plan(command, in: view).blockers.first { throw refusal }
+        try await commit(command, taking: node) { view throws(ClusterError) in
+            try Self.planReplication(of: node, from: primary, in: view)
+        }
     }
 
     /// The plan of ``replicate(_:from:)``.
@@ -22,11 +24,21 @@ extension ClusterService {
     /// - Throws: ``ClusterError/unsupported(_:)`` when the other node is no
     ///   primary.
     package static func planReplication(
-        of node: NodeID, from primary: NodeID, in view: ClusterView
+        of node: NodeID, from primary: NodeID, in view: ClusterView,
+        memory: [NodeID: NodeMemory] = [:]
     ) throws(ClusterError) -> ChangePlan {
         let shard = try shard(ledBy: primary, in: view.state)
-        var plan = try plan(.replicate(node, shard, expecting: nil), in: view)
-        if view.state.nodes[node]?.shard != shard { plan.steps = [.replicate(node, shard)] }
+        let command = ClusterCommand.replicate(node, shard, expecting: nil)
+        var plan = try plan(command, in: view)
+        guard view.state.nodes[node]?.shard != shard else { return plan }
+        plan.steps = [.replicate(node, shard)]
+        plan.addHarm(ofDissolvingShardOf: node, in: view.state)
+        plan.addHarm(of: .apply(command), in: view)
+        if var copy = memory[primary], let limit = memory[node]?.limit, limit != copy.limit {
+            copy.limit = limit
+            let clause = "the keys of the shard do not fit into maxmemory of node \(node.short)"
+            if copy.excess > 0 { plan.warnings.append(.harm(clause)) }
+        }
         return plan
     }
 

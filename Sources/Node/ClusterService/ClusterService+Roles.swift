@@ -24,6 +24,7 @@ extension WriteRefusal {
         switch self {
         case .noReplica: "no replica is in sync (-NOREPLICAS)"
         case .diskFull: "the disk of the primary is full (-MISCONF)"
+        case .memoryFull: "the keys fill maxmemory of the primary (-OOM)"
         }
     }
 }
@@ -56,8 +57,9 @@ extension ClusterService {
         guard let shard = view.selfNode.flatMap({ state.shards[$0.shard] }),
             shard.primary == view.selfID
         else { return nil }
-        // This node knows of its full disk before the log does.
-        return published.effects.refusesWrites ? .diskFull : state.writeRefusal(of: shard)
+        // This node knows of its full disk or memory before the log does.
+        if published.effects.refusesWrites { return .diskFull }
+        return published.isMemoryFull ? .memoryFull : state.writeRefusal(of: shard)
     }
 
     /// Whether this node answers reads of its shard with the present data.

@@ -7,10 +7,11 @@ import RaftConsensus
 package enum ClusterHealth: String, Hashable, Sendable, CaseIterable {
     /// Nothing of the following is the case.
     case healthy
-    /// Not failing, but a slot has no owner, a node is not alive, a replica lacks data of its
-    /// primary, or this node is joining another cluster.
+    /// Not failing, but a node is not alive, a shard lacks a replica or one is not in sync, or a
+    /// node is joining or waits for its role.
     case degraded
-    /// No leader is known, or there are two, or some slot is not served or takes no writes.
+    /// No leader is known, or there are two, or some slot has no owner, is not served or takes no
+    /// writes.
     case failing
 }
 
@@ -33,7 +34,11 @@ package struct ClusterSummary: Hashable, Sendable {
     package let replicaCount: Int
     /// Replicas that lack a part of their primary's data, so that they could not take over.
     package let replicasBehind: [NodeID]
-    /// Shards that serve slots and refuse all writes.
+    /// See ``Impact/wantedReplicaCount``.
+    package let wantedReplicaCount: Int
+    /// Shards with slots that have fewer replicas than that.
+    package let shardsLackingReplicas: [ShardID]
+    /// Shards that serve slots and refuse writes.
     package let readOnlyShards: [ShardID]
 
     package func nodeCount(_ health: MemberHealth) -> Int { nodesByHealth[Int(health.rawValue)] }
@@ -61,16 +66,19 @@ package struct ClusterSummary: Hashable, Sendable {
         nodesByHealth = nodes
         shardsWithSlots = owning
         servingShards = serving
-        failureTolerance = Self.failureTolerance(view)
+        let impact = Impact(in: view)
+        failureTolerance = impact.failureTolerance
+        wantedReplicaCount = impact.wantedReplicaCount
+        shardsLackingReplicas = impact.shardsLackingReplicas
         replicaCount = view.state.shards.reduce(0) { $0 + $1.replicas.count }
         replicasBehind = view.state.shards.flatMap { shard in
             shard.replicas.filter { !view.isInSync($0, in: shard) }
         }
         if view.raft.leader == nil || view.condition.secondLeader != nil || slotsDead > 0
-            || !readOnly.isEmpty
+            || !readOnly.isEmpty || !view.state.slots.isComplete
         {
             health = .failing
-        } else if !view.state.slots.isComplete || nodes[0] < view.state.nodes.count
+        } else if nodes[0] < view.state.nodes.count || !shardsLackingReplicas.isEmpty
             || view.state.seal != nil || !replicasBehind.isEmpty
             || view.condition.notFormed != nil || !view.state.waitingNewcomers.isEmpty
         {
@@ -78,15 +86,6 @@ package struct ClusterSummary: Hashable, Sendable {
         } else {
             health = .healthy
         }
-    }
-
-    private static func failureTolerance(_ view: ClusterView) -> Int {
-        let voters = view.raft.members.filter(\.isVoter)
-        let alive = voters.filter { member in
-            let node = view.state.nodes.first { $0.raftID == member.id.rawValue }
-            return node.map { view.health(of: $0.id).isPresent } ?? false
-        }
-        return max(0, alive.count - (voters.count / 2 + 1))
     }
 }
 

@@ -34,6 +34,14 @@ extension ClusterService {
             if case .keyImport(let order) = request { begin(job, order.credentials) }
             return try await unconditional.follow(job, for: timeout)
         }
+        // A migration is reviewed when its moves are worked out.
+        switch request {
+        case .failover, .drain:
+            try await review { () async throws(ClusterError) in
+                try await plan(request, key, in: planningView())
+            }
+        case .bootstrap, .join, .migration, .keyImport, .keyJob: break
+        }
         let job =
             switch request {
             case .bootstrap(let manifest):
@@ -86,7 +94,8 @@ extension ClusterService {
         case .join(let target):
             try Self.planJoin(
                 target, isSilent: await isSilent(target, in: view), idempotencyKey: key, in: view)
-        case .failover(let order): try Self.planFailover(order, idempotencyKey: key, in: view)
+        case .failover(let order):
+            try await planFailoverWithHarm(order, idempotencyKey: key, in: view)
         case .drain(let node): try await planDrain(of: node, idempotencyKey: key, in: view)
         case .migration(let order): try await planRequest(order, idempotencyKey: key, in: view)
         case .keyImport(let order): try await planImport(order, idempotencyKey: key)

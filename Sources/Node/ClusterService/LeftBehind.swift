@@ -13,6 +13,13 @@ package struct LeftBehind: Hashable, Sendable {
     package let slots: SlotSet
     /// Only the node itself knows the number; nil when another node answers, or a script is slow.
     package let keyCount: Int?
+
+    /// Says which keys stay where.
+    package var clause: String {
+        let keys = keyCount.map { "\($0) keys" } ?? "any keys"
+        let place = slots.count == 1 ? "slot \(slots)" : "\(slots.count) slots"
+        return "\(keys) of \(place) stay on node \(node.short)"
+    }
 }
 
 /// The result of a change of slot owners.
@@ -36,8 +43,8 @@ extension ClusterService {
             leftBehind(
                 assignment.slots, of: former.filter { $0.shard != assignment.shard }, in: view)
         }
-        if dryRunView != nil {
-            throw endDryRun(with: try Self.planAssignment(assignments, leaving: left, in: view))
+        try await review { () throws(ClusterError) in
+            try Self.planAssignment(assignments, leaving: left, in: view)
         }
         try await assign(assignments)
         return SlotReport(shards: assignments.map(\.shard), leftBehind: left)
@@ -51,9 +58,8 @@ extension ClusterService {
         let view = try await viewToPlanOn()
         let runs = view.state.slots.runs.filter { shard == nil || $0.shard == shard }
         let left = leftBehind(slots, of: runs, in: view)
-        if dryRunView != nil {
-            throw endDryRun(
-                with: try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view))
+        try await review { () throws(ClusterError) in
+            try Self.planUnassignment(of: slots, from: shard, leaving: left, in: view)
         }
         let owners = view.state.shards.map(\.id).filter { owner in
             (shard == nil || shard == owner)

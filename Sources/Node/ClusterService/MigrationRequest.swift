@@ -36,7 +36,10 @@ extension ClusterService {
         if let earlier = try view.state.migration(repeating: key, of: request.slots) {
             return earlier
         }
-        let plan = try await moves(for: request, in: view)
+        let plan = try await moves(for: request, in: view).plan
+        try await review { () async throws(ClusterError) in
+            try await planMigration(plan, idempotencyKey: key, in: view)
+        }
         return try await startMigration(
             plan, for: .migration(request.goal), createdBy: author, idempotencyKey: key,
             expecting: condition(of: request))
@@ -47,8 +50,10 @@ extension ClusterService {
         _ request: MigrationRequest, idempotencyKey key: String?, in view: ClusterView
     ) async throws(ClusterError) -> ChangePlan {
         _ = try view.state.migration(repeating: key, of: request.slots)
-        let plan = try await moves(for: request, in: view)
-        return try await planMigration(plan, idempotencyKey: key, in: view)
+        let (moves, warnings) = try await moves(for: request, in: view)
+        var plan = try await planMigration(moves, idempotencyKey: key, in: view)
+        plan.warnings += warnings
+        return plan
     }
 
     /// Changes how an operation moves its slots, and returns it.
@@ -80,11 +85,12 @@ extension ClusterService {
 
     private func moves(
         for request: MigrationRequest, in view: ClusterView
-    ) async throws(ClusterError) -> MigrationPlan {
+    ) async throws(ClusterError) -> (plan: MigrationPlan, warnings: [ChangePlan.Warning]) {
         if let condition = condition(of: request), let refusal = view.state.refusal(of: condition) {
             throw refusal
         }
         var plan: MigrationPlan
+        var warnings: [ChangePlan.Warning] = []
         switch request.goal {
         case .move(let slots, let source, let target):
             plan = try Self.moves(of: slots, from: source, to: target, in: view.state)
@@ -93,10 +99,27 @@ extension ClusterService {
             if let measure { load = try await weighSlots(measure) }
             plan = try Self.balance(
                 by: weights, of: load, excluding: excluded, tolerance: tolerance, in: view)
+            let absent = view.absentShards.sorted()
+            if !absent.isEmpty {
+                warnings.append(.uneven("the plan leaves out \(absent.names), with no primary up"))
+            }
+            guard let measure, let load else { break }
+            warnings += view.state.projected(after: plan).overloads(
+                by: load, weights: weights, leaving: excluded.union(absent), tolerance: tolerance
+            ).map { .uneven($0.clause(of: measure)) }
         case .reviewed(let slots, _): plan = try Self.moves(of: slots, in: view.state)
         }
         if let change = request.options { plan.options = change.changed(plan.options) }
-        return plan
+        return (plan, warnings)
+    }
+}
+
+extension Overload {
+    fileprivate func clause(of measure: SlotMeasure) -> String {
+        let excess = "shard \(shard.short) keeps \(percentOfShare) % of its share of the \(measure)"
+        guard let slot else { return "\(excess), because none of its slots fits elsewhere" }
+        return "\(excess): slot \(slot.id) has \(slot.percentOfAll) % of the whole cluster's, and "
+            + "cannot be split; give its keys other hash tags"
     }
 }
 

@@ -37,7 +37,17 @@ package final class PublishedState: Sendable {
         let parse: ParameterParser
     }
 
+    /// Asks these members for their memory. Those that do not answer in time are left out.
+    package typealias MemorySurvey = @Sendable ([NodeID], ClusterView) async -> [NodeID: NodeMemory]
+
+    private struct Surveyor {
+        let survey: MemorySurvey
+    }
+
     private let state: Mutex<State>
+    private let surveyor = Mutex<Surveyor?>(nil)
+    private let memoryFull = Atomic<Bool>(false)
+    private let loopbackOnly = Atomic<Bool>(false)
     private let parameterParser = Mutex<Parser?>(nil)
     private let host = Mutex<[HostCondition.Name: HostCondition]>([:])
     private let views = Atomic<UInt64>(1)
@@ -83,6 +93,12 @@ package final class PublishedState: Sendable {
     /// Whether the keys are being read from the disk, so that none can be served.
     package var isLoading: Bool { effects.isLoading }
 
+    /// Whether only clients on this machine can connect.
+    package var isLoopbackOnly: Bool {
+        get { loopbackOnly.load(ordering: .relaxed) }
+        set { loopbackOnly.store(newValue, ordering: .relaxed) }
+    }
+
     /// The latest report under this name; nil when there is none.
     package func condition(_ name: HostCondition.Name) -> HostCondition? {
         host.withLock { $0[name] }
@@ -119,6 +135,22 @@ package final class PublishedState: Sendable {
             return .failure(.notReady("node \(request.node.short) is starting or stopping"))
         }
         return .success(await handler.answer(request))
+    }
+
+    // MARK: Memory
+
+    /// Whether this node's store refuses writes for lack of memory.
+    package var isMemoryFull: Bool {
+        get { memoryFull.load(ordering: .relaxed) }
+        set { memoryFull.store(newValue, ordering: .relaxed) }
+    }
+
+    package func surveyMemory(with survey: @escaping MemorySurvey) {
+        surveyor.withLock { $0 = Surveyor(survey: survey) }
+    }
+
+    func memory(of nodes: [NodeID], in view: ClusterView) async -> [NodeID: NodeMemory] {
+        await surveyor.withLock { $0 }?.survey(nodes, view) ?? [:]
     }
 
     // MARK: Parameters
@@ -214,6 +246,7 @@ package final class PublishedState: Sendable {
         for waiter in waiters { waiter.continuation.resume(returning: view) }
         content.close()
         forwardHandler.withLock { $0 = nil }
+        surveyor.withLock { $0 = nil }
     }
 
     private func resumeWaiters(_ view: ClusterView, at now: Instant) {

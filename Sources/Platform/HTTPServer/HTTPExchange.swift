@@ -235,6 +235,7 @@ final class HTTPExchange {
             headers: connection.headers, body: body,
             clientAddress: PeerAddress(ember_mhd_client_address(connection)), requestID: requestID)
         request.identity = identity
+        request.isTLS = guest?.tls != nil
         request.certificateName = guest?.tls?.certificateName
         return request
     }

@@ -44,6 +44,8 @@ package struct HTTPRequest: Sendable {
     package var identity: (any Sendable)?
     /// The user that the client's verified certificate names.
     package var certificateName: String?
+    /// Whether it came over TLS.
+    package var isTLS = false
 
     package init(
         method: HTTPMethod, path: String, parameters: [String: String] = [:],

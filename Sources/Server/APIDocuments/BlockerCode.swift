@@ -17,6 +17,10 @@ public enum BlockerCode: String, Hashable, Sendable, CaseIterable {
     case noCandidate = "no_candidate"
     /// The keys do not fit below `--max-memory` of their target.
     case noMemory = "no_memory"
+    /// Slots that take writes now would refuse them. The override of this name accepts that.
+    case stopsWrites = "stops_writes"
+    /// Keys would be lost for good. The override of this name accepts that.
+    case losesKeys = "loses_keys"
     /// Users need a bus that is protected by `--cluster-secret-file`.
     case noClusterSecret = "no_cluster_secret"
     /// The cluster has as many users, or tokens, as it takes.

@@ -92,7 +92,8 @@ public struct BlockerDocument: Codable, Hashable, Sendable {
     public var subject: String
     /// One clause for people. Its text may change.
     public var message: String
-    /// The request field that would lift it; null if nothing does.
+    /// What would lift it; null if nothing does. Its own ``code`` is a value for the query
+    /// parameter `override`. Any other text is a field of the request.
     @Nullable public var override: String?
 
     package init(code: String, subject: String, message: String, override: String? = nil) {

@@ -20,6 +20,8 @@ extension BlockerCode {
         case .limitReached: self = .limitReached
         case .roleTooHigh: self = .roleTooHigh
         case .locksOut: self = .locksOut
+        case .stopsWrites: self = .stopsWrites
+        case .losesKeys: self = .losesKeys
         }
     }
 }
@@ -53,7 +55,9 @@ extension Problem {
         case .blocked(let blockers):
             self.init(.blockedByGuard, error.description)
             for blocker in blockers {
-                block(BlockerCode(blocker.code), blocker.subject, blocker.message)
+                block(
+                    BlockerCode(blocker.code), blocker.subject, blocker.message,
+                    isOverridable: blocker.isOverridable)
             }
         case .preconditionFailed, .otherPrimary: self.init(.preconditionFailed, detail)
         case .idempotencyKeyReused: self.init(.idempotencyKeyReused, detail)
@@ -140,8 +144,13 @@ extension Problem {
 
     /// Names one thing in the way.
     /// - Parameter subject: `node:`, `shard:`, `slot:`, `operation:` or `cluster:` and its id.
-    mutating func block(_ code: BlockerCode, _ subject: String, _ message: String) {
-        blockers.append(BlockerDocument(code: code.rawValue, subject: subject, message: message))
+    mutating func block(
+        _ code: BlockerCode, _ subject: String, _ message: String, isOverridable: Bool = false
+    ) {
+        blockers.append(
+            BlockerDocument(
+                code: code.rawValue, subject: subject, message: message,
+                override: isOverridable ? code.rawValue : nil))
     }
 }
 

@@ -314,6 +314,7 @@ final class ControlLoop: BusReceiver {
         let (version, offset) = (topologyInUse, streamOffset)
         engine.keysAreWritten(
             since: data.writingSince, isFull: published.effects.refusesWrites)
+        engine.memory(isFull: published.isMemoryFull)
         engine.takeTurn(whileThreadsUse: version, offset: offset, at: NodeClock.now())
             .carryOut(through: self)
     }

@@ -41,6 +41,7 @@ struct Node {
         let tokens = BootstrapTokens(settings, for: runtime.published.access, log: log)
         runtime.published.requireFullCoverage(settings.requiresFullCoverage)
         runtime.published.serving.allowsReadsWhenDown = settings.allowsReadsWhenDown
+        runtime.published.isLoopbackOnly = NodeSettings.isLoopback(settings.bind)
         let keyspace = makeKeyspace()
         let replication = ReplicationService(
             keyspace, backlogByteLimit: settings.backlogByteLimit,
@@ -81,7 +82,7 @@ struct Node {
         let sources = metrics(runtime, resp, service, keyspace, replication)
         api.open(
             service, metrics: sources + [{ certificates.write(to: &$0) }],
-            usage: usage(resp, keyspace))
+            usage: usage(resp))
 
         let tokenWatch = Task { try? await tokens.watch() }
         defer { tokenWatch.cancel() }

@@ -12,11 +12,10 @@ import Synchronization
 
 extension Node {
     /// The source of `/v1/nodes/stats`.
-    func usage(_ resp: RESPServer, _ keyspace: NodeKeyspace) -> NodeUsage.Source {
+    func usage(_ resp: RESPServer) -> NodeUsage.Source {
         return {
             var usage = NodeUsage()
-            usage.memoryBytes = keyspace.bytesUsed()
-            usage.memoryByteLimit = keyspace.memoryLimit
+            usage.memory = resp.memory
             (usage.commandCount, usage.clientCount) = (resp.totals.commands, resp.connections)
             return usage
         }

@@ -22,12 +22,15 @@ extension ProblemCode {
 
 extension BlockerDocument {
     var hint: String? {
+        if override == code { return "'--override \(code)' does it anyway" }
         if let override {
             return "--\(String(override.map { $0 == "_" ? "-" : $0 })) overrides this"
         }
         let id = subject.drop { $0 != ":" }.dropFirst()
         return switch BlockerCode(rawValue: code) {
-        case .servesSlots?, .hasReplicas?: "run 'emberctl node drain \(id.prefix(8))' first"
+        case .servesSlots? where subject.hasPrefix("node:"):
+            "run 'emberctl node drain \(id.prefix(8))' first"
+        case .hasReplicas?: "'emberctl node list' shows the replicas of shard \(id.prefix(8))"
         case .conflictingOperation?: "wait for it with 'emberctl operation wait \(id)'"
         case .primaryUnreachable?: "'emberctl failover --mode forced' does not ask the primary"
         case .nodeUnreachable?: "check that the node runs, and that its bus port is open"

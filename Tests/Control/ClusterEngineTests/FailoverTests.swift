@@ -307,13 +307,15 @@ import WireCodec
         #expect(cluster.run(for: .seconds(5)) { cluster.state(3)?.outages.isEmpty == true })
     }
 
-    @Test func `all nodes hear that a disk is full for keys`() throws {
+    @Test(arguments: [Outage.Kind.diskFull, .memoryFull])
+    func `all nodes hear that a primary has no room for keys`(kind: Outage.Kind) throws {
         let cluster = try replicated(seed: 44)
-        cluster.nodes[0].engine?.keysAreWritten(since: nil, isFull: true)
-        #expect(
-            cluster.run(for: .seconds(5)) { cluster.state(3)?.outages.first?.kind == .diskFull })
-        cluster.nodes[0].engine?.keysAreWritten(since: nil)
-        #expect(cluster.run(for: .seconds(5)) { cluster.state(3)?.outages.isEmpty == true })
+        for expected in [kind, nil] {
+            cluster.nodes[0].engine?.keysAreWritten(since: nil, isFull: expected == .diskFull)
+            cluster.nodes[0].engine?.memory(isFull: expected == .memoryFull)
+            #expect(
+                cluster.run(for: .seconds(5)) { cluster.state(3)?.outages.first?.kind == expected })
+        }
     }
 
     @Test func `a paused failover names a replica that is gone, too, as what it is`() throws {

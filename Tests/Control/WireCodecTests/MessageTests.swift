@@ -42,15 +42,19 @@ struct MessageTests {
 
     @Test func `a lease request names its threads only if they are behind`() throws {
         func request(
-            seen: Revision?, offset: UInt64 = 0, isDiskFull: Bool = false
+            seen: Revision?, offset: UInt64 = 0, outage: Outage.Kind? = nil
         ) -> LeaseRequest {
             LeaseRequest(
                 shard: ShardID(high: 1, middle: 2, low: 3), epoch: ShardEpoch(rawValue: 4),
-                place: .unknown, applied: 9, seen: seen, offset: offset, isDiskFull: isDiskFull)
+                place: .unknown, applied: 9, seen: seen, offset: offset, outage: outage)
         }
-        let full = request(seen: nil, isDiskFull: true)
+        let full = request(seen: nil, outage: .diskFull)
         #expect(full.wireBytes == request(seen: nil).wireBytes + [9, 0, 1])
         #expect(try LeaseRequest(wireBytes: full.wireBytes) == full)
+        for kind in Outage.Kind.allCases {
+            let bytes = request(seen: nil, outage: kind).wireBytes
+            #expect(try LeaseRequest(wireBytes: bytes).outage == kind)
+        }
         #expect(request(seen: 9, offset: 7).wireBytes == request(seen: nil).wireBytes + [9, 7])
         #expect(try LeaseRequest(wireBytes: request(seen: 9, offset: 7).wireBytes).offset == 7)
         #expect(request(seen: 9).wireBytes == request(seen: nil).wireBytes)

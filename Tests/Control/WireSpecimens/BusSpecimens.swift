@@ -25,7 +25,7 @@ extension Draw {
         let lease = LeaseRequest(
             shard: shardID(), epoch: ShardEpoch(rawValue: counter()),
             place: process().place, applied: counter(), offset: bool() ? counter() : 0,
-            isDiskFull: bool())
+            outage: bool() ? .diskFull : nil)
         return [
             ("introduce", .introduce(introduction())),
             ("join", .join(admission(), into: clusterID())),

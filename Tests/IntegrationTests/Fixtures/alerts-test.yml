@@ -285,3 +285,26 @@ tests:
         eval_time: 8m
         exp_samples:
           - { labels: '{alertname="CertificateExpiring"}', value: 1 }
+  - name: a shard has one of two replicas, and another one has none
+    interval: 1m
+    input_series:
+      - series: 'ember_cluster_wanted_replicas{job="j"}'
+        values: '2x20'
+      - series: 'ember_shard_slots{job="j",shard_id="short"}'
+        values: '9x20'
+      - series: 'ember_shard_replicas{job="j",shard_id="short",state="in_sync"}'
+        values: '1x20'
+      - series: 'ember_shard_slots{job="j",shard_id="whole"}'
+        values: '9x20'
+      - series: 'ember_shard_replicas{job="j",shard_id="whole",state="in_sync"}'
+        values: '2x20'
+      - series: 'ember_shard_slots{job="j",shard_id="alone"}'
+        values: '9x20'
+      - series: 'ember_shard_replicas{job="j",shard_id="alone",state="in_sync"}'
+        values: '0x20'
+    promql_expr_test:
+      - expr: count by (alertname, shard_id) (ALERTS{alertstate="firing",shard_id!=""})
+        eval_time: 15m
+        exp_samples:
+          - { labels: '{alertname="ReplicasMissing",shard_id="short"}', value: 1 }
+          - { labels: '{alertname="NoRedundancy",shard_id="alone"}', value: 1 }

@@ -20,8 +20,8 @@ import Testing
         #expect(summary.failureTolerance == 1)
     }
 
-    @Test func `a slot without an owner, a suspect, or a dead node without slots degrade`() {
-        #expect(summary(ViewDraft(nodes: 3, slots: HashSlot.count - 1)).health == .degraded)
+    @Test func `a slot without an owner fails; a suspect, or a dead node without slots degrade`() {
+        #expect(summary(ViewDraft(nodes: 3, slots: HashSlot.count - 1)).health == .failing)
         var suspect = ViewDraft.three
         suspect.health[2] = .suspect
         #expect(summary(suspect).health == .degraded)
@@ -70,7 +70,7 @@ import Testing
         #expect(summary(draft).slotsDead == 0)
         #expect(summary(draft).readOnlyShards == [record.id])
         draft.apply(.automate(.report([])))
-        #expect(summary(draft).health == .healthy)
+        #expect(summary(draft).readOnlyShards == [])
         draft.apply(.configure(SettingsChange(durability: .sync)))
         #expect(summary(draft).health == .failing)
         #expect(summary(draft).readOnlyShards == [shard(2)])
@@ -78,6 +78,11 @@ import Testing
 
     @Test func `a replica that could not take over degrades`() throws {
         var draft = ViewDraft.replicated
+        // One shard, so that no other one lacks a replica.
+        let other = draft.state.slots.slots(of: shard(2))
+        draft.apply(.unassignSlots(other, from: nil))
+        draft.apply(.releaseSlots(shard(2), upTo: draft.applied))
+        draft.apply(.assignSlots([SlotAssignment(shard: shard(1), slots: other)]))
         #expect(summary(draft).health == .degraded)
         #expect(summary(draft).replicasBehind == [node(3)])
         draft.synchronize()

@@ -153,7 +153,7 @@ import Testing
 
     @Test func `a primary with replicas keeps its slots, because it could not leave`() async {
         let control = ScriptedControl(ViewDraft.replicated)
-        let blocker = ViewDraft.replicated.state.shards[shard(1)]?.blockerOfReplicas
+        let blocker = ViewDraft.replicated.state.blockerOfReplicas(in: shard(1))
         await #expect(throws: ClusterError.blocked([blocker!])) {
             try await ClusterService(control).resetThisNode()
         }

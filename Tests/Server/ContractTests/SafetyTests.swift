@@ -65,9 +65,10 @@ import Testing
                 (operation.definition["parameters"]?.array ?? []).compactMap {
                     $0["$ref"]?.string?.split(separator: "/").last.map(String.init)
                 })
-            var terms: Set = operation.method == "GET" ? [] : ["DryRun", "IfMatch", "Reason"]
+            var terms: Set =
+                operation.method == "GET" ? [] : ["DryRun", "Override", "IfMatch", "Reason"]
             if operation.method == "POST" { terms.insert("IdempotencyKey") }
-            let all = ["DryRun", "IfMatch", "Reason", "IdempotencyKey"]
+            let all = ["DryRun", "Override", "IfMatch", "Reason", "IdempotencyKey"]
             #expect(declared.intersection(all) == terms, "\(operation.id)")
         }
     }

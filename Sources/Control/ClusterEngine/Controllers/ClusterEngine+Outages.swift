@@ -25,11 +25,19 @@ extension ClusterEngine {
         return true
     }
 
+    /// What this node, as a primary, reports with its request for a lease.
+    var ownOutage: Outage.Kind? {
+        guard state.featureLevel >= .seventh else { return disk.isFullForKeys ? .diskFull : nil }
+        if dataPath.stuck != nil || disk.holdsClients { return .unserved }
+        if disk.isFullForKeys { return .diskFull }
+        return dataPath.isMemoryFull ? .memoryFull : nil
+    }
+
     private func observedOutage(of shard: Shard, at now: Instant) -> Outage.Kind? {
         if let report = granter.report(of: shard.id), report.isGranted,
             report.key.primarySince == shard.primarySince, granter.latestEnd(of: shard.id) > now
         {
-            return report.isDiskFull ? .diskFull : nil
+            return report.outage
         }
         // Everybody knows of a primary that is dead.
         let isAlive = process(of: shard.primary) != nil

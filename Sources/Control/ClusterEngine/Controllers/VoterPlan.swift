@@ -67,6 +67,12 @@ package struct VoterPlan: Equatable, Sendable {
         }
     }
 
+    /// The same, if at most `limit` of them may vote.
+    static func voterCount(nodes: Int, limit: Int) -> Int {
+        let wanted = min(voterCount(nodes: nodes), limit)
+        return max(1, wanted % 2 == 1 ? wanted : wanted - 1)
+    }
+
     init(
         current: RaftConfiguration, candidates: [Candidate], leader: RaftID,
         settings: AutopilotSettings
@@ -124,9 +130,8 @@ private struct Planner {
         let willing = staying.filter { $0.preference != .never }
         // Somebody must vote, whatever the operator prefers.
         eligible = willing.isEmpty ? (staying.isEmpty ? candidates : staying) : willing
-        let wanted = min(
-            VoterPlan.voterCount(nodes: staying.count), settings.voterCountMax, eligible.count)
-        target = max(1, wanted % 2 == 1 ? wanted : wanted - 1)
+        target = VoterPlan.voterCount(
+            nodes: staying.count, limit: min(settings.voterCountMax, eligible.count))
     }
 
     // MARK: Judgements

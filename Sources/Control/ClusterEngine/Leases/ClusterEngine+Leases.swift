@@ -69,7 +69,7 @@ extension ClusterEngine {
         let request = LeaseRequest(
             shard: key.shard, epoch: shard.epoch, place: local.place, applied: reported,
             seen: seenRevision, offset: shard.replicas.isEmpty ? 0 : dataPath.streamOffset,
-            isDiskFull: disk.isFullForKeys && state.hasInSyncSets)
+            outage: ownOutage)
         if raft.isLeader {
             leaseAsked(request, as: id, by: nil, at: now)
         } else {

@@ -27,8 +27,8 @@ struct LeaseGranter: Sendable {
         let seen: Revision
         let at: Instant
         fileprivate(set) var trail = StreamTrail()
-        /// Whether the primary refuses writes because its disk is full.
-        let isDiskFull: Bool
+        /// What the primary cannot do although it has the lease.
+        let outage: Outage.Kind?
         /// Whether this leader has granted the lease.
         fileprivate(set) var isGranted: Bool
     }
@@ -112,7 +112,7 @@ struct LeaseGranter: Sendable {
         let last = reports[key.shard].flatMap { $0.key == key ? $0 : nil }
         var report = Report(
             key: key, applied: request.lease.applied, seen: request.lease.seen, at: now,
-            trail: last?.trail ?? StreamTrail(), isDiskFull: request.lease.isDiskFull,
+            trail: last?.trail ?? StreamTrail(), outage: request.lease.outage,
             isGranted: last?.isGranted == true)
         report.trail.note(request.lease.offset, at: now, keeping: length)
         reports[key.shard] = report

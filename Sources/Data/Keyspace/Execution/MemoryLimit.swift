@@ -151,6 +151,9 @@ extension EmbeddedKeyspace {
     /// Whether the policy allows to evict some key that the store has.
     package var isCache: Bool { usage().isCache }
 
+    /// The bytes of an empty store.
+    package var fixedByteCount: Int { usage().fixed }
+
     func usage() -> MemoryUsage {
         var usage = MemoryUsage()
         forEachPartition {

@@ -62,7 +62,7 @@ extension ClusterService {
 
     private func ownReport(release: String) -> NodeReport {
         var failing = readiness.filter { !$0.ok }.map { (name: $0.name, message: $0.message) }
-        if published.access.table.anonymous != nil {
+        if published.access.table.anonymous != nil, !published.isLoopbackOnly {
             failing.append((FindingRules.credentialsCheck, "clients need no credentials"))
         }
         return published.findings.report(failing, release: release, at: wallMilliseconds())

@@ -28,7 +28,8 @@ package struct Finding: Hashable, Sendable {
         case slotsUnassigned = "slots_unassigned"
         /// A shard does not serve its slots. Only a warning while that is a suspicion.
         case slotsUnserved = "slots_unserved"
-        /// A shard serves reads only, because its disk is full or no replica is in sync.
+        /// A shard serves reads only, because its disk or its memory is full, or no replica is in
+        /// sync.
         case writesRefused = "writes_refused"
         /// A shard has had too many failovers, and gets no other by itself for a time.
         case failoverBlocked = "failover_blocked"
@@ -36,9 +37,11 @@ package struct Finding: Hashable, Sendable {
         case nodeDown = "node_down"
         /// One more lost voter would leave the cluster without a leader.
         case lowFailureTolerance = "low_failure_tolerance"
+        /// A shard has fewer replicas than most shards with slots.
+        case replicasMissing = "replicas_missing"
         /// No replica could take over a shard that has slots.
         case noPromotableReplica = "no_promotable_replica"
-        /// A replica lacks data of its primary.
+        /// A replica is not in sync with its primary.
         case replicaBehind = "replica_behind"
         /// A replica is in the zone of its primary. Only `info` if the shard also has a replica in
         /// another zone.
@@ -61,7 +64,10 @@ package struct Finding: Hashable, Sendable {
         /// The check `certificate` of a node fails: a certificate expires soon or has expired, or
         /// its renewal cannot be loaded.
         case certificateExpiring = "certificate_expiring"
-        /// Some nodes serve clients that have no credentials.
+        /// Some nodes lack a kind of port, plain or with TLS, that others have. Clients that are
+        /// redirected to them cannot connect.
+        case mixedTLS = "mixed_tls"
+        /// Some nodes serve clients that have no credentials, and not only on loopback.
         case noCredentials = "no_credentials"
         /// Another check of a node's `/readyz` has failed for five seconds.
         case nodeCheckFailed = "node_check_failed"
@@ -89,7 +95,7 @@ package struct Finding: Hashable, Sendable {
                 .failoverBlocked, .notFormed:
                 .critical
             case .nodeDown, .uploadUnfinished, .lowFailureTolerance, .noPromotableReplica,
-                .replicaBehind,
+                .replicaBehind, .replicasMissing, .mixedTLS,
                 .replicaInPrimaryZone, .openSlot, .failoverDisabled, .diskNearlyFull,
                 .memoryNearlyFull, .certificateExpiring, .noCredentials, .nodeCheckFailed,
                 .clockSkew:
@@ -117,11 +123,14 @@ package struct Finding: Hashable, Sendable {
     /// ``FindingHistory`` has filled it in.
     package var since: Int64?
     /// What was observed, as a clause.
-    package let evidence: String
+    package internal(set) var evidence: String
     /// What to do, as a clause.
     package let remedy: String
     /// Carry out the remedy, in this order. Where no command can, they show more of the cause.
     package let commands: [Command]
+    /// See ``part(of:adding:)``.
+    var wholeIDs: [String] = []
+    var clause: String?
 
     init(
         _ code: Code, of subject: String, since: Int64? = nil, _ evidence: String, remedy: String,
@@ -130,12 +139,14 @@ package struct Finding: Hashable, Sendable {
         self.code = code
         severity = code.severity
         self.subject = subject
-        id = "\(code.rawValue):\(subject)"
+        id = Self.id(of: code, subject)
         self.since = since
         self.evidence = evidence
         self.remedy = remedy
         self.commands = commands
     }
+
+    static func id(of code: Code, _ subject: String) -> String { "\(code.rawValue):\(subject)" }
 
     func lowered(to severity: Severity, if condition: Bool) -> Finding {
         var finding = self

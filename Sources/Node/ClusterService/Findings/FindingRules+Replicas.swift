@@ -5,17 +5,31 @@ import EmberCluster
 import GossipProtocol
 
 extension FindingRules {
+    var replicasMissing: [Finding] {
+        guard !summary.shardsLackingReplicas.isEmpty else { return [] }
+        let offers = spareOffers
+        return summary.shardsLackingReplicas.compactMap { state.shards[$0] }.map { shard in
+            let offer = replicaOffer(to: shard, among: offers)
+            let count = shard.replicas.count
+            let own = count == 0 ? "no replica" : count == 1 ? "1 replica" : "\(count) replicas"
+            return Finding(
+                .replicasMissing, of: "shard:\(shard.id)",
+                "shard \(shard.id.short) has \(own), and others have \(summary.wantedReplicaCount)",
+                remedy: offer.remedy, offer.commands
+            ).part(of: count == 0 ? refusal(.noReplica, in: shard.id) : [])
+        }
+    }
+
     var noPromotableReplica: [Finding] {
-        let serving = servingShards
-        var spares = spareNodes(besides: serving)
-        return serving.compactMap { shard -> Finding? in
+        let offers = spareOffers
+        return servingShards.compactMap { shard -> Finding? in
             let preview = FailoverPreview(shard, in: view)
             guard preview.successor == nil else { return nil }
             let subject = "shard:\(shard.id)"
+            let claim = "no replica could take over shard \(shard.id.short)"
             let reasons = preview.candidates.map { "\(name($0.node)) \($0.verdict.explanation)" }
             let evidence =
-                "no replica could take over shard \(shard.id.short): "
-                + (reasons.isEmpty ? "it has none" : reasons.joined(separator: ", "))
+                "\(claim): " + (reasons.isEmpty ? "it has none" : reasons.joined(separator: ", "))
             if let barred = preview.candidates.first(where: { $0.verdict == .forbidden }) {
                 let body = #"{"promotion_rule": "neutral"}"#
                 return Finding(
@@ -23,27 +37,65 @@ extension FindingRules {
                     remedy: "allow \(name(barred.node)) to become the primary",
                     [.request(method: "PATCH", path: "/v1/nodes/\(barred.node)", body: body)])
             }
-            // Each spare node is offered to one shard.
-            let zone = state.nodes[shard.primary]?.zone
-            let best = spares.firstIndex { $0.zone != zone } ?? spares.indices.first
-            let spare = best.map { spares.remove(at: $0).id }
-            return Finding(
+            let offer = replicaOffer(to: shard, among: offers)
+            let finding = Finding(
                 .noPromotableReplica, of: subject, evidence,
-                remedy: (reasons.isEmpty ? "" : "bring a replica back in sync, or ")
-                    + (spare.map { "make \(name($0)) its replica" } ?? "add a node as its replica"),
-                attach(spare, to: shard))
+                remedy: (reasons.isEmpty ? "" : "bring a replica back in sync, or ") + offer.remedy,
+                offer.commands)
+            guard !shard.replicas.isEmpty else {
+                let causes: [Finding.Whole] = [
+                    (.replicasMissing, subject), (.slotsUnserved, subject),
+                ]
+                return finding.part(of: refusal(.noReplica, in: shard.id) + causes)
+            }
+            let causes = shard.replicas.flatMap { replica -> [Finding.Whole] in
+                [(.nodeDown, "node:\(replica)"), (.replicaBehind, "node:\(replica)")]
+            }
+            return finding.part(
+                of: causes, adding: "shard \(shard.id.short) has no other replica ready")
         }
     }
 
     func replicaBehind(_ id: NodeID) -> Finding? {
-        guard let shard = state.nodes[id]?.shard else { return nil }
+        guard let node = state.nodes[id] else { return nil }
+        let subject = "node:\(id)"
+        let link = Finding.Command.request(
+            method: "GET", path: "/v1/shards/\(node.shard)/replication")
+        if let down = nodeDown(node) {
+            return Finding(.replicaBehind, of: subject, down.evidence, remedy: down.remedy, [link])
+                .part(of: [(.nodeDown, subject)])
+        }
+        let evidence = "\(name(id)) is not in sync with its primary"
         return Finding(
-            .replicaBehind, of: "node:\(id)",
-            "\(name(id)) lacks data of its primary, and could not take over",
-            remedy: view.health(of: id).isPresent
-                ? "wait while it copies the keys; if it does not, check its link to the primary"
-                : "start it again",
-            [.request(method: "GET", path: "/v1/shards/\(shard)/replication")])
+            .replicaBehind, of: subject, evidence,
+            remedy: "wait while it copies the keys; if it does not, check its link to the primary",
+            [link]
+        ).part(of: refusal(.noReplica, in: node.shard), adding: evidence)
+    }
+
+    /// A spare node for each shard that needs a replica, as far as there are some.
+    var spareOffers: [ShardID: NodeID] {
+        let serving = servingShards
+        var spares = spareNodes(besides: serving)
+        var offers: [ShardID: NodeID] = [:]
+        for shard in serving where !spares.isEmpty {
+            guard
+                summary.shardsLackingReplicas.contains(shard.id)
+                    || FailoverPreview(shard, in: view).successor == nil
+            else { continue }
+            let zone = state.nodes[shard.primary]?.zone
+            offers[shard.id] = spares.remove(at: spares.firstIndex { $0.zone != zone } ?? 0).id
+        }
+        return offers
+    }
+
+    /// How the shard gets another replica.
+    func replicaOffer(
+        to shard: Shard, among offers: [ShardID: NodeID]
+    ) -> (remedy: String, commands: [Finding.Command]) {
+        let spare = offers[shard.id]
+        let remedy = spare.map { "make \(name($0)) its replica" } ?? "add a node as its replica"
+        return (remedy, attach(spare, to: shard))
     }
 
     func replicasInPrimaryZone(_ shard: Shard) -> [Finding] {
@@ -78,7 +130,7 @@ extension FindingRules {
         return nil
     }
 
-    /// Primaries without slots or replicas, and replicas whose shard keeps one that is in sync.
+    /// Primaries without slots or replicas, and replicas whose shard keeps enough that are in sync.
     private func spareNodes(besides serving: [Shard]) -> [ClusterNode] {
         let owners = Set(serving.map(\.id))
         return state.shards.flatMap { shard -> [NodeID] in
@@ -90,7 +142,7 @@ extension FindingRules {
                 view.isInSync($0, in: shard) && view.health(of: $0) == .alive
                     && state.nodes[$0]?.promotion != .mustNot
             }
-            return Array(ready.dropFirst())
+            return Array(ready.dropFirst(max(1, summary.wantedReplicaCount)))
         }.filter { view.health(of: $0) == .alive }.compactMap { state.nodes[$0] }
     }
 

@@ -15,6 +15,10 @@ extension FindingRules {
     /// would raise an alert for each node.
     static let credentialsCheck = "credentials"
 
+    /// A primary that fails one of these does not serve its slots.
+    private static let checksOfServing = [ReadinessCheck.Name.keysLoaded, .threads, .lease, .disk]
+        .map(\.rawValue)
+
     func failedChecks(_ code: Finding.Code) -> [Finding] {
         (answers ?? []).flatMap { answer in
             answer.report.failures.compactMap { finding(for: $0, in: answer) }
@@ -29,17 +33,23 @@ extension FindingRules {
         let begin = min(failure.since, answer.report.wallTime)
         let since = max(0, min(wallTime, abs(offset) > Self.skewLimit ? begin - offset : begin))
         let evidence = "\(name(node)): \(failure.message)"
+        let shard = state.nodes[node].flatMap { state.shards[$0.shard] }
+        // A replica has the keys of its primary, so it is as full.
+        let primary = shard.flatMap { $0.primary == node ? nil : "node:\($0.primary)" }
         switch HostCondition.Name(rawValue: failure.check) {
         case .diskSpace:
             return Finding(
                 .diskNearlyFull, of: subject, since: since, evidence,
-                remedy: "make room on its disk, or drain it", [Self.drain(node)])
+                remedy: "make room on its disk, or drain it", [Self.drain(node)]
+            ).part(of: primary == nil ? refusal(.diskFull, in: shard?.id) : [])
         case .memory:
-            let body = #"{"strategy": "memory"}"#
             return Finding(
                 .memoryNearlyFull, of: subject, since: since, evidence,
-                remedy: "raise its --max-memory, or spread the keys by their size",
-                [.request(method: "POST", path: "/v1/rebalances", body: body)])
+                remedy: "raise its maxmemory, or spread the keys by their size",
+                [Self.rebalanceByMemory]
+            ).part(
+                of: primary.map { [(.memoryNearlyFull, $0)] } ?? refusal(.memoryFull, in: shard?.id)
+            )
         case .certificate:
             return Finding(
                 .certificateExpiring, of: subject, since: since, evidence,
@@ -52,7 +62,11 @@ extension FindingRules {
                 remedy: "see the check \(failure.check) and the log of that node",
                 [.request(method: "GET", path: "/readyz?verbose", to: node)])
             finding.id += ":\(failure.check)"
-            return finding
+            guard let shard, primary == nil, Self.checksOfServing.contains(failure.check) else {
+                return finding
+            }
+            return finding.part(
+                of: [(.slotsUnserved, "shard:\(shard.id)")], adding: failure.message)
         }
     }
 
@@ -60,6 +74,7 @@ extension FindingRules {
     private func isFoundElsewhere(_ check: String) -> Bool {
         switch ReadinessCheck.Name(rawValue: check) {
         case .inSync, .takesWrites: true
+        case .formed: !state.waitingNewcomers.isEmpty || view.condition.notFormed != nil
         case .leaderKnown, .lease: view.raft.leader == nil
         default: check == Self.credentialsCheck
         }
@@ -140,7 +155,7 @@ extension FindingRules {
         ]
     }
 
-    private func names(_ nodes: [NodeID]) -> String {
+    func names(_ nodes: [NodeID]) -> String {
         nodes.prefix(3).map(name).joined(separator: ", ")
             + (nodes.count > 3 ? " and \(nodes.count - 3) more" : "")
     }

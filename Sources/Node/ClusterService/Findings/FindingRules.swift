@@ -46,6 +46,7 @@ package struct FindingRules: Sendable {
         case .failoverBlocked: state.shards.compactMap(failoverBlocked)
         case .nodeDown: state.nodes.compactMap(nodeDown)
         case .lowFailureTolerance: lowFailureTolerance
+        case .replicasMissing: replicasMissing
         case .noPromotableReplica: noPromotableReplica
         case .replicaBehind: summary.replicasBehind.compactMap(replicaBehind)
         case .replicaInPrimaryZone: state.shards.flatMap(replicasInPrimaryZone)
@@ -56,6 +57,7 @@ package struct FindingRules: Sendable {
         case .joining: joining
         case .diskNearlyFull, .memoryNearlyFull, .certificateExpiring, .nodeCheckFailed:
             failedChecks(code)
+        case .mixedTLS: mixedTLS
         case .noCredentials: noCredentials
         case .clockSkew: clockSkew
         case .mixedVersions: mixedVersions
@@ -85,6 +87,25 @@ package struct FindingRules: Sendable {
 
     static let addNode = Finding.Command.request(
         method: "POST", path: "/v1/nodes?wait=60s", body: #"{"address": "HOST:PORT"}"#)
+
+    static let rebalanceByMemory = Finding.Command.request(
+        method: "POST", path: "/v1/rebalances", body: #"{"strategy": "memory"}"#)
+
+    // MARK: Causes
+
+    /// The finding that the shard refuses writes, if it does so for this reason.
+    func refusal(_ reason: WriteRefusal, in shard: ShardID?) -> [Finding.Whole] {
+        guard let shard = shard.flatMap({ state.shards[$0] }),
+            state.writeRefusal(of: shard) == reason
+        else { return [] }
+        return [(.writesRefused, "shard:\(shard.id)")]
+    }
+
+    /// The finding that this node waits for its founders, if it does.
+    private var foundersAwaited: [Finding.Whole] {
+        let isWaiting = view.condition.notFormed != nil && state.slots.assignedCount == 0
+        return isWaiting ? [(.notFormed, "node:\(view.selfID)")] : []
+    }
 
     // MARK: Leader and members
 
@@ -142,21 +163,31 @@ package struct FindingRules: Sendable {
         }
     }
 
-    private func nodeDown(_ node: ClusterNode) -> Finding? {
+    func nodeDown(_ node: ClusterNode) -> Finding? {
         let health = view.health(of: node.id)
         guard health != .alive else { return nil }
         let word = health == .suspect ? "suspect" : health == .dead ? "dead" : "stopped"
-        return Finding(
-            .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id),
-            "\(name(node.id)) is \(word)",
+        let evidence = "\(name(node.id)) is \(word)"
+        let finding = Finding(
+            .nodeDown, of: "node:\(node.id)", since: healthChange(of: node.id), evidence,
             remedy: "start it again, or mend its network; remove it only if it is lost for good",
             health.isPresent ? [] : [.request(method: "DELETE", path: "/v1/nodes/\(node.id)")])
+        return state.role(of: node.id) == .primary
+            ? finding.part(of: [(.slotsUnserved, "shard:\(node.shard)")])
+            : finding.part(of: refusal(.noReplica, in: node.shard), adding: evidence)
     }
 
     private var lowFailureTolerance: [Finding] {
         guard summary.failureTolerance == 0 else { return [] }
         let voters = view.raft.members.count(where: \.isVoter)
         let isSmall = state.nodes.count < 3
+        let down = state.nodes.filter { node in
+            !view.health(of: node.id).isPresent
+                && view.raft.members.contains { $0.isVoter && $0.id.rawValue == node.raftID }
+        }
+        let causes: [Finding.Whole] =
+            [(.noLeader, cluster)] + foundersAwaited + down.map { (.nodeDown, "node:\($0.id)") }
+        let clause = down.isEmpty || view.raft.leader == nil ? nil : "no further voter may be lost"
         return [
             Finding(
                 .lowFailureTolerance, of: cluster,
@@ -165,7 +196,27 @@ package struct FindingRules: Sendable {
                 remedy: isSmall
                     ? "add nodes until there are three"
                     : "start the voters that are down, or add nodes that can replace them",
-                [Self.addNode])
+                [Self.addNode]
+            ).part(of: causes, adding: clause)
+        ]
+    }
+
+    private var mixedTLS: [Finding] {
+        let nodes = state.nodes.filter { $0.address != .none }
+        let kinds: [(name: String, lacking: [ClusterNode])] = [
+            ("port with TLS", nodes.filter { $0.tls == nil }),
+            ("plain port for Redis clients", nodes.filter { $0.tls?.resp == $0.address.respPort }),
+        ]
+        let clauses = kinds.filter { !$0.lacking.isEmpty && $0.lacking.count < nodes.count }
+            .map { "there is no \($0.name) at \(names($0.lacking.map(\.id)))" }
+        guard !clauses.isEmpty else { return [] }
+        return [
+            Finding(
+                .mixedTLS, of: cluster,
+                clauses.joined(separator: ", and ")
+                    + "; clients of that kind fail when they are redirected there",
+                remedy: "restart these nodes with the kinds of ports that the others have",
+                [.request(method: "GET", path: "/v1/nodes")])
         ]
     }
 
@@ -186,11 +237,14 @@ package struct FindingRules: Sendable {
         let free = state.slots.unassigned
         guard !free.isEmpty else { return [] }
         let evidence = "\(free.count) slots have no owner"
-        if view.condition.notFormed != nil, state.slots.assignedCount == 0 {
+        if !foundersAwaited.isEmpty {
             let problems = Finding.Command.request(
                 method: "GET", path: "/v1/cluster/problems?code=not_formed", to: view.selfID)
             let remedy = "the founders assign them when all are there"
-            return [Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [problems])]
+            return [
+                Finding(.slotsUnassigned, of: cluster, evidence, remedy: remedy, [problems])
+                    .part(of: foundersAwaited, adding: "no slot is served until then")
+            ]
         }
         let sizes = servingShards.map { (id: $0.id, count: state.slots.slots(of: $0.id).count) }
         guard let smallest = sizes.min(by: { $0.count < $1.count }) else {
@@ -227,6 +281,7 @@ package struct FindingRules: Sendable {
                         ? "no leader renews the lease of \(primary)" : "\(primary) is suspect"),
                 remedy: "check the network of the primary and of the voters", [preview]
             ).lowered(to: .warning, if: true)
+                .part(of: view.health(of: shard.primary) == .alive ? [(.noLeader, cluster)] : [])
         }
         let isAlive = view.health(of: shard.primary).isPresent
         let failover = Finding.Command.request(
@@ -237,7 +292,7 @@ package struct FindingRules: Sendable {
             .slotsUnserved, of: subject,
             since: isAlive ? state.outage(of: shard)?.noticedAt : healthChange(of: shard.primary),
             "\(slots) are not served: \(primary) is "
-                + (isAlive ? "alive and has no lease" : "down"),
+                + (isAlive ? "alive and does not serve" : "down"),
             remedy: (isAlive ? "see /readyz?verbose of that node" : "start that node")
                 + (hasSuccessor ? ", or let a replica take over" : "; no replica can take over"),
             [hasSuccessor ? failover : preview])
@@ -250,11 +305,24 @@ package struct FindingRules: Sendable {
         let evidence = "shard \(id.short) refuses writes, because \(refusal.reason)"
         switch refusal {
         case .noReplica:
+            if shard.replicas.isEmpty {
+                let offer = replicaOffer(to: shard, among: spareOffers)
+                return Finding(
+                    .writesRefused, of: "shard:\(id)", evidence,
+                    remedy: "\(offer.remedy), or set sync_without_replicas to degrade",
+                    offer.commands)
+            }
             let body = #"{"sync_without_replicas": "degrade"}"#
             return Finding(
                 .writesRefused, of: "shard:\(id)", evidence,
                 remedy: "bring a replica back, or let shards go on without one",
                 [.request(method: "PATCH", path: "/v1/cluster/config", body: body)])
+        case .memoryFull:
+            return Finding(
+                .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,
+                evidence,
+                remedy: "raise maxmemory of \(name(shard.primary)), delete keys, or spread them by "
+                    + "their size", [Self.rebalanceByMemory])
         case .diskFull:
             return Finding(
                 .writesRefused, of: "shard:\(id)", since: state.outage(of: shard)?.noticedAt,

@@ -36,11 +36,15 @@ extension ControlHandlers {
         let (id, view) = (try shardID(in: request), localReading.view)
         let node = try value(of: service.exporter(of: id, isOpen: open != nil, in: view))
         guard node.id == view.selfID else {
+            // The client would send its credentials in clear, if it followed at all.
+            guard node.tls != nil || !request.isTLS else {
+                throw Problem(needing: node.id, "has no port with TLS; give it one")
+            }
             let ranges = slots.map {
                 "?slots=" + $0.ranges.map(\.description).joined(separator: ",")
             }
             let rest = (ranges ?? "") + (open.map { "&open_revision=\($0)" } ?? "")
-            let location = "\(node.baseURL)/v1/shards/\(id)/rdb" + rest
+            let location = "\(node.baseURL(forTLS: request.isTLS))/v1/shards/\(id)/rdb" + rest
             return HTTPResponse(status: 307, headers: [("Location", location)])
         }
         let acting = service.acting(for: try caller(of: request))

@@ -83,6 +83,7 @@ extension ControlHandlers {
     ) throws(Problem) -> ChangeTerms {
         var terms = ChangeTerms(of: .topology)
         terms.isDryRun = try QueryParameters(request.queryItems).flag("dry_run")
+        terms.overrides = try overrides(of: request)
         terms.revisions = try IfMatch(request)?.revisions(in: service.view.state.id)
         terms.key = request.idempotencyKey(of: caller.principal.name)
         // A repeat has no condition, and its subject may be gone.
@@ -91,6 +92,19 @@ extension ControlHandlers {
             terms.subject = try subject(of: request, at: template)
         }
         return terms
+    }
+
+    private func overrides(of request: HTTPRequest) throws(Problem) -> Set<Blocker.Code> {
+        let names = try QueryParameters(request.queryItems).text("override") ?? ""
+        var codes: Set<Blocker.Code> = []
+        for name in names.split(separator: ",") {
+            guard let code = Blocker.Code.overrides.first(where: { $0.rawValue == name }) else {
+                let known = Blocker.Code.overrides.map(\.rawValue).joined(separator: ", ")
+                throw Problem(parameter: "override", "takes \(known)")
+            }
+            codes.insert(code)
+        }
+        return codes
     }
 
     /// The object whose revision `If-Match` names: the one in the path, or in the body.

@@ -18,6 +18,7 @@ struct ClusterCondition {
         case nodesAlive = "nodes_alive"
         case toleratesFailure = "tolerates_failure"
         case replicasInSync = "replicas_in_sync"
+        case replicasComplete = "replicas_complete"
         case automationEnabled = "automation_enabled"
         case notJoining = "not_joining"
         case formed
@@ -70,6 +71,7 @@ struct ClusterCondition {
                 ? "no shard has a replica"
                 : "each of the \(summary.replicaCount) replicas has the data of its primary"
             return ([.replicaBehind], claim)
+        case .replicasComplete: return ([.replicasMissing], "no shard has fewer replicas than most")
         case .automationEnabled:
             return (
                 [.failoverDisabled, .failoverPaused, .failoverBlocked],

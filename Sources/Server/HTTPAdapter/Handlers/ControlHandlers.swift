@@ -232,6 +232,10 @@ struct ControlHandlers: Sendable {
         forwarder.offer(Self.usageReport) { request throws(Problem) in
             .ready(try reportUsage(request))
         }
+        forwarder.offer(Self.memoryReport) { request throws(Problem) in
+            .ready(try reportMemory(request))
+        }
+        service.published.surveyMemory(with: memory)
         router.on(.get, "/v1/nodes/stats", "listNodeStatistics", deferred: listNodeStatistics)
         router.on(.get, "/v1/slots/weights", "getSlotWeights", deferred: getSlotWeights)
     }
@@ -375,5 +379,11 @@ extension ClusterNode {
     var baseURL: String {
         (tls == nil ? "http://" : "https://")
             + NodeAddress.authority(address.host, tls?.http ?? address.httpPort)
+    }
+
+    /// The same, but a client without TLS gets the plain port if there is one.
+    func baseURL(forTLS isTLS: Bool) -> String {
+        guard !isTLS, tls?.http != address.httpPort else { return baseURL }
+        return "http://" + NodeAddress.authority(address.host, address.httpPort)
     }
 }

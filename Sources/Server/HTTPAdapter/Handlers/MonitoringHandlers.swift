@@ -13,7 +13,9 @@ extension ControlHandlers {
         let severity = try query.choice("severity", of: Finding.Severity.self)
         let code = try query.choice("code", of: Finding.Code.self)
         let reading = localReading
-        let findings = await service.findings(in: reading.view, release: about.version).filter {
+        let all = await service.findings(in: reading.view, release: about.version)
+        // A client that watches one code must see it also where it is a part of another finding.
+        let findings = (code == nil ? all.merged : all).filter {
             severity.admits($0.severity) && code.admits($0.code)
         }
         let page = try request.page(of: findings) { PageKey("\($0.severity.rank)\($0.id)") }

@@ -73,11 +73,11 @@ extension ChangePlan.Warning {
         case .nodeIsAbsent: "the node is not there to hear of it; it is told when it comes back"
         case .ownsSlotsAlready(let shard): "shard \(shard.short) owns its slots already"
         case .ownsNoneOfThem: "nobody owns any of these slots"
-        case .refusesWrites(let shard):
-            "shard \(shard.short) has no replica in sync, so it refuses writes"
-        case .leavesKeys(let left, let forGood):
-            left.message
-                + (forGood ? "never served again" : "not served until the shard has them back")
+        case .harm(let clause), .uneven(let clause): clause
+        case .memoryUnknown(let shards):
+            "it is not known whether the keys of \(shards.names) fit: a primary has not answered, "
+                + "or runs an older version"
+        case .leavesKeys(let left): "\(left.clause), not served until the shard has them back"
         case .leavesOut(let thing, let isPartial):
             isPartial
                 ? "the source has \(thing); they are left out"
@@ -110,13 +110,5 @@ extension ChangePlan.Warning {
             "the operation would fail when the memory of shard \(shard.short) is used up; the "
                 + "slots that have moved until then stay there"
         }
-    }
-}
-
-extension LeftBehind {
-    fileprivate var message: String {
-        let keys = keyCount.map { "\($0) keys" } ?? "any keys"
-        let place = slots.count == 1 ? "slot \(slots)" : "\(slots.count) slots"
-        return "\(keys) of \(place) stay on node \(node.short), "
     }
 }

@@ -74,7 +74,7 @@ extension HTTPRequest {
     }
 
     func query(allowing allowed: [String]) throws(Problem) -> QueryParameters {
-        let allowed = RequestScoped.isActive ? allowed + ["dry_run"] : allowed
+        let allowed = RequestScoped.isActive ? allowed + ["dry_run", "override"] : allowed
         var faults: [FaultDocument] = []
         var seen: Set<String> = []
         for item in queryItems {

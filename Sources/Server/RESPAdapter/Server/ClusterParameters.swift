@@ -75,6 +75,9 @@ final class ClusterParameters: Sendable {
         }
     }
 
+    /// The value that this node would go back to; nil if the cluster has not replaced it.
+    func ownValue(of name: String) -> String? { state.withLock { $0.own[name] } }
+
     /// Runs the changes of one `CONFIG SET`.
     func change(_ server: ServerContext, by body: () -> Void) {
         state.withLock { state in

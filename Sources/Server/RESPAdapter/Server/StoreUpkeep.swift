@@ -28,6 +28,7 @@ final class StoreUpkeep: @unchecked Sendable {
     private var next: Scheduled<Void>?
     /// Whether the last check has found the store full; nil before the first one.
     private var isFull: Bool?
+    private var memory = MemoryWatch()
 
     init(_ server: ServerContext, on loop: any EventLoop) {
         self.server = server
@@ -72,16 +73,17 @@ final class StoreUpkeep: @unchecked Sendable {
             ])
     }
 
-    /// Reports that little memory is left below the limit, before writes are refused.
+    /// Reports that little memory is left below the limit, and then that writes are refused.
     private func watchMemory() {
         // A limit that was lifted ends the condition.
         let unlimited = self.isFull == true ? Int.max : nil
         guard let limit = server.keyspace.memoryLimit ?? unlimited else { return }
         let used = server.keyspace.bytesUsed()
-        // Below the limit by a little more, so that a store at the border does not come and go.
-        let threshold = self.isFull == true ? limit / 100 * 97 : limit / 100 * 98
-        // A cache is meant to be full.
-        let isFull = used > threshold && !server.keyspace.isCache
+        memory.observe(
+            byteCount: used, limit: server.keyspace.isCache ? nil : limit,
+            refusalCount: server.statistics.errorCount("OOM"))
+        server.published.isMemoryFull = memory.level == .full
+        let isFull = memory.level >= .nearlyFull
         guard isFull != self.isFull else { return }
         let isFirst = self.isFull == nil
         self.isFull = isFull

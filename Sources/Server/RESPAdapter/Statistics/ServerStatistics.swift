@@ -94,6 +94,9 @@ final class ServerStatistics: Sendable {
         allThreads.map { $0.recentMax(buffer, at: now) }.max() ?? 0
     }
 
+    /// The error replies with this first word since the start.
+    func errorCount(_ code: String) -> UInt64 { errors.withLock { $0[code] ?? 0 } }
+
     func totals(of keyspace: NodeKeyspace) -> RESPServerTotals {
         RESPServerTotals(
             connectionsReceived: connectionsReceived.load(ordering: .relaxed),

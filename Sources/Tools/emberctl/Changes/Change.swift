@@ -11,6 +11,14 @@ struct ChangeOptions: ParsableArguments {
 
     @Option(help: ArgumentHelp("Why the change is made, for the audit.", valueName: "text"))
     var reason: String?
+
+    @Option(
+        name: .customLong("override"),
+        help: ArgumentHelp(
+            "Accepts the harm that blocks the plan: stops_writes, loses_keys or no_memory. May be "
+                + "repeated.", valueName: "harm"),
+        completion: .list(["stops_writes", "loses_keys", "no_memory"]))
+    var overrides: [String] = []
 }
 
 /// A request that changes the cluster. It is planned with a dry run, shown, confirmed, and then
@@ -30,6 +38,8 @@ struct Change {
     }
     /// What is said when the plan is empty.
     var whenEmpty: StyledText = "Nothing to do."
+    /// The same if the plan has warnings; nil for ``whenEmpty``.
+    var whenEmptyWithWarnings: StyledText?
     /// Steps that the request takes although its plan is empty.
     var unplannedSteps: [StyledText] = []
 
@@ -40,6 +50,16 @@ struct Change {
     /// Returns the node's reply. Nil after `--dry-run`, and if there is nothing to do; the plan is
     /// then the result of the command, and has been printed.
     func apply(
+        with client: APIClient, _ options: ChangeOptions, output: OutputFormat
+    ) throws -> APIResponse? {
+        var change = self
+        if !options.overrides.isEmpty {
+            change.request.query["override"] = options.overrides.joined(separator: ",")
+        }
+        return try change.planAndSend(with: client, options, output: output)
+    }
+
+    private func planAndSend(
         with client: APIClient, _ options: ChangeOptions, output: OutputFormat
     ) throws -> APIResponse? {
         var confirmed: [StyledText]?
@@ -135,7 +155,8 @@ struct Change {
             if !options.yes { try Terminal.confirm("Apply this plan?") }
             return true
         }
-        let last = isEmpty(plan) ? whenEmpty : "This was a dry run. Nothing was changed."
+        let nothing = plan.warnings.isEmpty ? whenEmpty : whenEmptyWithWarnings ?? whenEmpty
+        let last = isEmpty(plan) ? nothing : "This was a dry run. Nothing was changed."
         try output.print(plan) { plan.blockers.isEmpty ? lines + [last] : lines }
         guard !plan.blockers.isEmpty else { return false }
         throw CommandError(

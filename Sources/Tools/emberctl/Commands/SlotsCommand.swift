@@ -83,6 +83,7 @@ struct RebalanceCommand: ParsableCommand {
         var rebalance = Change(try APIRequest("POST", "/v1/rebalances", json: body))
         rebalance.describe = MovePlan(client: client).lines
         rebalance.whenEmpty = "Nothing to do: the shards are balanced."
+        rebalance.whenEmptyWithWarnings = "Nothing to do: no move makes the shards more even."
         rebalance.bind = { request, plan in
             try request.setBody(
                 RebalanceRequestDocument(

@@ -54,18 +54,6 @@ struct RestorePlan {
         try add(
             APIRequest("PATCH", path, json: saved), "set \(changed.joined(separator: ", "))",
             override: "skip_settings")
-        guard saved.durability == "sync", saved.sync_without_replicas == "refuse",
-            !changed.isEmpty,
-            let shard = topology.shards.first(where: {
-                $0.slot_count > 0 && $0.in_sync_replica_ids.isEmpty
-            })
-        else { return }
-        plan.blockers.append(
-            BlockerDocument(
-                code: BlockerCode.noCandidate.rawValue, subject: "shard:\(shard.id)",
-                message: "with the backup's durability, sync, \(topology.name(ofShard: shard.id)) "
-                    + "would refuse all writes; give each shard a replica first",
-                override: "skip_settings"))
     }
 
     mutating func addFunctions(of manifest: BackupManifest) throws {

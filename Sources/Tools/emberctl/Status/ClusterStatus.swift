@@ -151,12 +151,13 @@ extension ClusterDocument {
         return "Cluster \(Format.id(id)) is \(health, style): \(facts.joined(separator: ", "))"
     }
 
-    /// The reasons for the verdict. Two conditions do not count for it.
+    /// The reasons for the verdict, each once. Two conditions do not count for it.
     var failedConditions: [String] {
-        conditions.filter {
+        var seen: Set<String> = []
+        return conditions.filter {
             !$0.is_ok && !["tolerates_failure", "automation_enabled"].contains($0.type)
         }
-        .map(\.message)
+        .map(\.message).filter { seen.insert($0).inserted }
     }
 }
 

@@ -31,7 +31,7 @@ enum Exchanges {
     static let emptyNode = StubCluster.nodeIDs[3].description
     static let servingNode = StubCluster.nodeIDs[1].description
     static let primary = "{\"primary_id\":\"\(node)\"}"
-    static let sync = #"{"durability":"sync"}"#
+    static let sync = #"{"durability":"sync","sync_without_replicas":"degrade"}"#
     static let shard = StubCluster.shardIDs[0].description
     static let otherShard = StubCluster.shardIDs[1].description
     static let unknown = String(repeating: "e", count: 40)
@@ -311,7 +311,11 @@ enum Exchanges {
         Exchange(
             "assignSlots", 412,
             .put("/v1/slots/assignments", assignment(#"["16000"]"#), ["If-Match": "\"5\""])),
-        Exchange("unassignSlots", 200, .delete("/v1/slots/assignments?slots=5061")),
+        Exchange(
+            "unassignSlots", 200,
+            .delete("/v1/slots/assignments?slots=5061&override=stops_writes")),
+        Exchange("unassignSlots", 422, .delete("/v1/slots/assignments?slots=5061")),
+        Exchange("unassignSlots", 400, .delete("/v1/slots/assignments?slots=5061&override=all")),
         Exchange(
             "unassignSlots", 200, .delete("/v1/slots/assignments?slots=5061,6000-6001&dry_run")),
         Exchange("unassignSlots", 400, .delete("/v1/slots/assignments")),

@@ -51,6 +51,10 @@ struct Provocation {
         case .failoverBlocked:
             for _ in 0..<FailoverBlock.countLimit { failOver() }
             return (shard, true)
+        case .replicasMissing:
+            cluster.apply(.unassignSlots(state.slots.slots(of: shards[2]), from: nil))
+            return ("shard:\(shards[1])", false)
+        case .mixedTLS: cluster.apply(.announceTLS(nodes[0], TLSPorts(resp: 7_101, http: 8_101)))
         case .noPromotableReplica:
             cluster.apply(.describeNode(nodes[3], NodeDescription(promotion: .mustNot)))
             return (shard, true)

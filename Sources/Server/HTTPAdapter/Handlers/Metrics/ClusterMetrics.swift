@@ -69,6 +69,9 @@ enum ClusterMetrics {
         page.sample(["state": "unserved"], summary.shardsWithSlots - summary.servingShards)
         page.sample(["state": "empty"], view.state.shards.count - summary.shardsWithSlots)
         page.gauge(
+            "ember_cluster_wanted_replicas", "Replicas that each shard with slots should have.",
+            summary.wantedReplicaCount)
+        page.gauge(
             "ember_cluster_revision", "Log index of the last change of the topology.",
             view.state.revision)
         page.gauge(

@@ -103,10 +103,10 @@ final class FailoverMetrics: Sendable {
         }
         page.family(
             "ember_shard_writes_refused", .gauge,
-            "Whether clients can only read: no replica is in sync, or the disk is full.")
+            "Whether clients can only read: no replica is in sync, or disk or memory is full.")
+        let readOnly = ClusterSummary(view).readOnlyShards
         for shard in view.state.shards {
-            page.sample(
-                ["shard_id": "\(shard.id)"], view.state.writeRefusal(of: shard) != nil)
+            page.sample(["shard_id": "\(shard.id)"], readOnly.contains(shard.id))
         }
         var slots: [ShardID: Int] = [:]
         for run in view.state.slots.runs { slots[run.shard, default: 0] += run.range.count }
@@ -133,7 +133,7 @@ final class FailoverMetrics: Sendable {
         page.family("ember_shard_replicas", .gauge, "Replicas of the shard by state.")
         for shard in view.state.shards {
             let states = shard.replicas.map { replica in
-                if view.health(of: replica) == .dead { return "down" }
+                if !view.health(of: replica).isPresent { return "down" }
                 return view.isInSync(replica, in: shard) ? "in_sync" : "behind"
             }
             for state in ["in_sync", "behind", "down"] {

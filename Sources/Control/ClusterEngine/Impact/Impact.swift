@@ -1,0 +1,177 @@
+// What is left of a cluster if a step runs, or some nodes stop (DESIGN D26). It is a pure function
+// of a view. The verdict reads it for the present, and a plan compares it before and after
+// its step.
+
+package import EmberCluster
+import GossipProtocol
+import RaftConsensus
+
+/// The voters, the copies and the memory that a cluster has after a step, when the leader has
+/// reacted to it. A node that is down now stays down, and a new replica is not in sync yet.
+package struct Impact: Sendable {
+    package enum Step: Sendable {
+        /// An entry of the log. One that the log would refuse changes nothing.
+        case apply(ClusterCommand)
+        /// A replica that is in sync becomes the primary; nil for the first that may.
+        case handOver(ShardID, to: NodeID?)
+        /// These moves and all that are under way end. The weights are the bytes of the slots.
+        case move(MigrationPlan, weights: SlotWeights? = nil)
+    }
+
+    /// What is left of one shard.
+    package struct ShardState: Identifiable, Sendable {
+        package let id: ShardID
+        package let slots: SlotSet
+        /// The primary and its replicas, in whatever state.
+        package let members: [NodeID]
+        /// The members that are up and have all data.
+        package let copies: [NodeID]
+        /// The node that serves the slots, if need be after a failover; nil if none does.
+        package let primary: NodeID?
+        /// The other copies that may take over.
+        package let successors: [NodeID]
+        /// Nil if the primary takes writes, and if there is none.
+        package let writeRefusal: WriteRefusal?
+        /// Of the primary; nil if it is not known.
+        package let memory: NodeMemory?
+
+        package var replicaCount: Int { members.count - 1 }
+        package var takesWrites: Bool { primary != nil && writeRefusal == nil }
+    }
+
+    /// The state of the log after the step.
+    package let state: ClusterState
+    /// The shards that have slots.
+    package let shards: OrderedTable<ShardState>
+    package let voterCount: Int
+    package let liveVoterCount: Int
+
+    /// - Parameters:
+    ///   - step: Nil for the cluster as it is.
+    ///   - stopped: These nodes stop after the step.
+    ///   - memory: What the nodes have reported before the step. Any of them may be missing.
+    package init(
+        of step: Step? = nil, stopping stopped: Set<NodeID> = [], in view: ClusterView,
+        memory: [NodeID: NodeMemory] = [:]
+    ) {
+        let projection = Projection(step: step, stopped: stopped, view: view, memory: memory)
+        state = projection.state
+        shards = OrderedTable(state.shards.compactMap(projection.outcome))
+        (voterCount, liveVoterCount) = projection.voters
+    }
+
+    package var hasQuorum: Bool { liveVoterCount > voterCount / 2 }
+
+    /// How many more voters may be lost before nothing can be decided.
+    package var failureTolerance: Int { max(0, liveVoterCount - (voterCount / 2 + 1)) }
+
+    /// The number of replicas that each shard with slots should have: that of most of them.
+    ///
+    /// Of two numbers that are equally common the higher counts, so that the loss of a replica
+    /// never makes a cluster of two shards appear whole. A single shard sets its own standard.
+    package var wantedReplicaCount: Int {
+        let counts = shards.map(\.replicaCount)
+        let ranks = Set(counts).sorted().map { count in (counts.count { $0 == count }, count) }
+        return ranks.max(by: <)?.1 ?? 0
+    }
+
+    /// The shards that have fewer replicas than they should, even if all members are well.
+    package var shardsLackingReplicas: [ShardID] {
+        let wanted = wantedReplicaCount
+        return shards.filter { $0.replicaCount < wanted }.map(\.id)
+    }
+}
+
+/// The arguments of an ``Impact``, and the state after its step.
+private struct Projection {
+    let step: Impact.Step?
+    let stopped: Set<NodeID>
+    let view: ClusterView
+    let memory: [NodeID: NodeMemory]
+    let state: ClusterState
+
+    init(
+        step: Impact.Step?, stopped: Set<NodeID>, view: ClusterView, memory: [NodeID: NodeMemory]
+    ) {
+        self.step = step
+        self.stopped = stopped
+        self.view = view
+        self.memory = memory
+        var state = view.state
+        switch step {
+        case .apply(let command): _ = state.apply(command, at: view.raft.applied.rawValue + 1)
+        case .move(let plan, _): state = state.projected(after: plan)
+        case .handOver, nil: break
+        }
+        self.state = state
+    }
+
+    private func isUp(_ node: NodeID) -> Bool {
+        !stopped.contains(node) && view.health(of: node).isPresent
+    }
+
+    // MARK: Voters
+
+    /// The autopilot chooses anew when the nodes that may vote change. It prefers live ones.
+    var voters: (count: Int, live: Int) {
+        let willing = state.nodes.filter { $0.voting != .never }.map(\.id)
+        if willing.count != view.state.nodes.count(where: { $0.voting != .never }) {
+            let count = VoterPlan.voterCount(nodes: state.nodes.count, limit: willing.count)
+            return (count, min(count, willing.count(where: isUp)))
+        }
+        let voters = view.raft.members.filter(\.isVoter).map(\.id.rawValue)
+        return (voters.count, state.nodes.count { voters.contains($0.raftID) && isUp($0.id) })
+    }
+
+    // MARK: Shards
+
+    /// Nil for a shard without slots.
+    func outcome(of shard: Shard) -> Impact.ShardState? {
+        let slots = state.slots.slots(of: shard.id)
+        guard !slots.isEmpty else { return nil }
+        let members = [shard.primary] + shard.replicas
+        let copies = members.filter {
+            isUp($0) && ($0 == shard.primary || view.isInSync($0, in: shard))
+        }
+        let promotable = copies.filter { state.nodes[$0]?.promotion != .mustNot }
+        let primary = primary(of: shard, among: promotable.filter { $0 != shard.primary })
+        let memory = primary.flatMap { self.memory(of: $0, with: slots, of: shard.id) }
+        return Impact.ShardState(
+            id: shard.id, slots: slots, members: members, copies: copies, primary: primary,
+            successors: promotable.filter { $0 != primary },
+            writeRefusal: primary.flatMap { refusal(of: $0, in: shard, copies.count, memory) },
+            memory: memory)
+    }
+
+    private func primary(of shard: Shard, among successors: [NodeID]) -> NodeID? {
+        if case .handOver(shard.id, let named) = step,
+            let successor = successors.first(where: { $0 == named ?? $0 })
+        {
+            return successor
+        }
+        if isUp(shard.primary), state.outage(of: shard)?.kind != .unserved { return shard.primary }
+        let isRestrained = state.restraint(on: shard.id, at: view.wallMilliseconds) != nil
+        return isRestrained ? nil : successors.first
+    }
+
+    private func refusal(
+        of primary: NodeID, in shard: Shard, _ copyCount: Int, _ memory: NodeMemory?
+    ) -> WriteRefusal? {
+        if state.settings.requiresReplicas, copyCount < 2 { return .noReplica }
+        let recorded = primary == shard.primary ? state.outage(of: shard)?.kind.writeRefusal : nil
+        guard let memory, recorded != .diskFull else { return recorded }
+        return memory.isFull ? .memoryFull : nil
+    }
+
+    private func memory(of node: NodeID, with slots: SlotSet, of shard: ShardID) -> NodeMemory? {
+        guard var memory = memory[node] else { return nil }
+        memory.follow(state.settings.parameters, after: view.state.settings.parameters)
+        if case .move(_, let weights?) = step {
+            func byteCount(_ slots: SlotSet) -> Int {
+                slots.slots.reduce(0) { $0 + Int(weights[$1]) }
+            }
+            memory.byteCount += byteCount(slots) - byteCount(view.state.slots.slots(of: shard))
+        }
+        return memory
+    }
+}

@@ -1,0 +1,32 @@
+// One cause makes one finding. A node that is down also makes a replica fall behind, leaves a shard
+// without a successor, and costs a voter. Each rule finds its part, and names what explains it.
+
+extension Finding {
+    /// Names a finding that another one is a part of.
+    typealias Whole = (code: Code, subject: String)
+
+    /// The same finding, as a part of the first of these that is found too.
+    ///
+    /// - Parameter clause: What this adds to the evidence of that one; nil if nothing.
+    func part(of wholes: [Whole], adding clause: String? = nil) -> Finding {
+        var finding = self
+        finding.wholeIDs = wholes.map { Self.id(of: $0.code, $0.subject) }
+        finding.clause = clause
+        return finding
+    }
+}
+
+extension [Finding] {
+    /// Those that are no part of another one, with the evidence of their parts.
+    package var merged: [Finding] {
+        let positions = Dictionary(zip(map(\.id), indices)) { first, _ in first }
+        func root(of position: Int) -> Int {
+            self[position].wholeIDs.lazy.compactMap { positions[$0] }.first.map(root) ?? position
+        }
+        var findings = self
+        for part in indices where root(of: part) != part {
+            if let clause = self[part].clause { findings[root(of: part)].evidence += "; \(clause)" }
+        }
+        return indices.filter { root(of: $0) == $0 }.map { findings[$0] }
+    }
+}

@@ -1,0 +1,121 @@
+// A plan names the harm of its change. Harm that stops writes or loses keys blocks the dry run and
+// the real request alike, unless the client overrides it by name (DESIGN D26).
+
+import ClusterEngine
+import EmberCluster
+
+extension ClusterService {
+    /// Redis' commands have no way to name an override, and `redis-cli --cluster` forgets failed
+    /// nodes as a matter of course. So they are refused only if a shard would stop taking writes.
+    private static let overridesOfRedis: Set<Blocker.Code> = [.losesKeys]
+
+    /// Whether this is the first run of a client's request. The node's own changes have their own
+    /// rules.
+    private var checksHarm: Bool { receipt == nil && (context != nil || !caller.isNode) }
+
+    /// Ends a dry run with the plan. For a real request, checks what the plan would harm.
+    ///
+    /// - Throws: ``ClusterError/blocked(_:)`` with the harm that the client has not overridden.
+    func review(
+        _ plan: () async throws(ClusterError) -> ChangePlan
+    ) async throws(ClusterError) {
+        if dryRunView != nil { throw endDryRun(with: try await plan()) }
+        guard checksHarm else { return }
+        let overrides = context?.overrides ?? Self.overridesOfRedis
+        let blockers = try await plan().overriding(overrides).blockers.flatMap(\.overridable)
+        guard blockers.isEmpty else { throw .blocked(blockers) }
+    }
+
+    /// Commits an entry that takes a member from its shard, unless that does harm.
+    ///
+    /// Two requests could each leave the replica that the other one takes. So the entry holds only
+    /// for the members that the plan has seen.
+    func commit(
+        _ command: ClusterCommand, taking node: NodeID,
+        plannedBy plan: (ClusterView) throws(ClusterError) -> ChangePlan
+    ) async throws(ClusterError) {
+        var attemptsLeft = 3
+        while true {
+            let view = view
+            try await review { () throws(ClusterError) in try plan(view) }
+            let condition = checksHarm ? view.state.condition(onShardOfReplica: node) : nil
+            do {
+                try await commit(command.expecting(condition))
+                return
+            } catch {
+                attemptsLeft -= 1
+                guard case .preconditionFailed = error, context?.condition == nil, attemptsLeft > 0
+                else { throw error }
+            }
+        }
+    }
+}
+
+extension ChangePlan {
+    mutating func addHarm(
+        of step: Impact.Step, in view: ClusterView, memory: [NodeID: NodeMemory] = [:]
+    ) {
+        // The harm of running migrations is not that of this one.
+        let baseline: Impact.Step? = if case .move = step { .move(MigrationPlan([])) } else { nil }
+        let before = Impact(of: baseline, in: view, memory: memory)
+        for harm in Impact(of: step, in: view, memory: memory).harms(since: before) { add(harm) }
+    }
+
+    /// Adds warnings only, because the node may never be stopped.
+    mutating func addHarm(ofStopping node: NodeID, after step: Impact.Step, in view: ClusterView) {
+        let harms = Impact(of: step, stopping: [node], in: view)
+            .harms(since: Impact(of: step, in: view))
+        warnings += harms.map { .harm("with this node stopped, \($0.message)") }
+    }
+
+    /// Keys of slots without an owner are served again if their shard gets the slots back. That
+    /// ends when the node gives the shard up.
+    mutating func addHarm(ofDissolvingShardOf node: NodeID, in state: ClusterState) {
+        guard blockers.isEmpty, state.role(of: node) == .primary else { return }
+        let held = state.generations.formerOwners(besides: state.slots)
+            .filter { $0.shard == state.nodes[node]?.shard }
+        guard !held.isEmpty else { return }
+        let count = SlotSet(held.map(\.range)).count
+        let message =
+            "node \(node.short) has the only copy of any keys of \(count) slots without an owner; "
+            + "assign these slots first"
+        add(Harm(code: .losesKeys, subject: "node:\(node)", message: message))
+    }
+
+    mutating func add(_ harm: Harm) {
+        guard let code = harm.code else { return warnings.append(.harm(harm.message)) }
+        let blocker = Blocker(
+            code: code, subject: harm.subject, message: harm.message, isOverridable: true)
+        blockers.append(.blocked([blocker]))
+    }
+
+    /// The same plan, in which the blockers with these names are only warnings.
+    func overriding(_ codes: Set<Blocker.Code>) -> ChangePlan {
+        var plan = self
+        plan.blockers = []
+        for error in blockers {
+            if let blocker = error.overridable.first, codes.contains(blocker.code) {
+                plan.warnings.append(.harm(blocker.message))
+            } else {
+                plan.blockers.append(error)
+            }
+        }
+        return plan
+    }
+}
+
+extension ClusterError {
+    fileprivate var overridable: [Blocker] {
+        if case .blocked(let blockers) = self { blockers.filter(\.isOverridable) } else { [] }
+    }
+}
+
+extension ClusterState {
+    /// That the shard keeps its members; nil if the node is no replica.
+    fileprivate func condition(onShardOfReplica node: NodeID) -> Precondition? {
+        guard let shard = nodes[node].flatMap({ shards[$0.shard] }), shard.primary != node else {
+            return nil
+        }
+        return Precondition(cluster: id, subject: .shard(shard.id), revisions: [shard.revision])
+    }
+}

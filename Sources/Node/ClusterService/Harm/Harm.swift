@@ -1,0 +1,163 @@
+// The harm of a change is the difference between the impact before it and after it. So no use case
+// has rules of its own, and what is wrong already stops no change.
+
+import ClusterEngine
+import EmberCluster
+
+/// One way in which a change leaves the cluster worse than it was.
+struct Harm {
+    /// The name of its blocker; nil if it is only a warning.
+    let code: Blocker.Code?
+    let subject: String
+    /// One clause.
+    let message: String
+}
+
+extension Impact {
+    /// All that is worse than before. Shards with the same harm are named together.
+    func harms(since before: Impact) -> [Harm] {
+        let wanted = max(1, before.wantedReplicaCount)
+        var found: [(harm: ShardHarm, shards: [ShardID])] = []
+        for shard in shards {
+            let change = ShardChange(before: before, after: self, shard: shard, wanted: wanted)
+            for harm in change.harms {
+                if let known = found.firstIndex(where: { $0.harm == harm }) {
+                    found[known].shards.append(shard.id)
+                } else {
+                    found.append((harm, [shard.id]))
+                }
+            }
+        }
+        let ofShards = found.map { harm, shards in
+            Harm(
+                code: harm.code, subject: "shard:\(shards[0])",
+                message: "\(shards.names) \(harm.predicate)")
+        }
+        return ofShards + harmsOfCluster(since: before)
+    }
+
+    private func harmsOfCluster(since before: Impact) -> [Harm] {
+        var harms: [Harm] = []
+        func add(_ code: Blocker.Code?, _ message: String) {
+            harms.append(Harm(code: code, subject: "cluster:\(state.id)", message: message))
+        }
+        let served = before.shards.filter { $0.primary != nil }
+        let dropped = served.reduce(0) { $0 + $1.slots.intersection(state.slots.unassigned).count }
+        if dropped > 0 {
+            let slots = dropped == 1 ? "a slot that is" : "\(dropped) slots that are"
+            add(.stopsWrites, "\(slots) served now would have no owner, and refuse all commands")
+        }
+        if before.hasQuorum, !hasQuorum {
+            add(.stopsWrites, "most voters would be down, so all shards would stop serving")
+        } else if before.failureTolerance > 0, failureTolerance == 0 {
+            add(nil, "the loss of one more voter would stop all shards")
+        }
+        let (old, new) = (before.state.settings, state.settings)
+        if old.durability == .sync, new.durability == .async {
+            add(nil, "a failover could lose writes that were acknowledged")
+        } else if old.requiresReplicas, !new.requiresReplicas {
+            add(nil, "a shard without a replica in sync would keep its writes on one node only")
+        }
+        if old.failsOver, !new.failsOver {
+            add(nil, "a shard whose primary fails would not be served until an operator acts")
+        }
+        return harms
+    }
+}
+
+private enum ShardHarm: Equatable {
+    case losesLastCopy
+    case unserved
+    case refusesWrites(WriteRefusal)
+    case evictsKeys
+    case fewReplicas(Int)
+    case needsEveryMember
+    case noSuccessor
+    case oneZone
+
+    var code: Blocker.Code? {
+        switch self {
+        case .losesLastCopy: .losesKeys
+        case .unserved, .refusesWrites: .stopsWrites
+        case .evictsKeys, .fewReplicas, .needsEveryMember, .noSuccessor, .oneZone: nil
+        }
+    }
+
+    /// The rest of a clause that begins with one or more shards.
+    var predicate: String {
+        switch self {
+        case .losesLastCopy: "would lose what may be the last copy of the keys: the primary is down"
+        case .unserved: "would not be served, because no replica would take over"
+        case .refusesWrites(let refusal): "would refuse writes, because \(refusal.reason)"
+        case .evictsKeys: "would evict keys at once, to get below maxmemory"
+        case .fewReplicas(0): "would have no replica in sync"
+        case .fewReplicas(let count): "would have only \(count) of the usual replicas in sync"
+        case .needsEveryMember:
+            "would refuse writes whenever a node is down: sync needs two replicas to outlast that"
+        case .noSuccessor: "would have no replica that may take over"
+        case .oneZone: "would have all copies in one zone"
+        }
+    }
+}
+
+/// One shard after a change, and the shards that had its slots before.
+private struct ShardChange {
+    let before: Impact
+    let after: Impact
+    let shard: Impact.ShardState
+    /// So many replicas in sync are no reason for a warning.
+    let wanted: Int
+
+    private var former: Impact.ShardState? { before.shards[shard.id] }
+
+    var harms: [ShardHarm] {
+        guard shard.primary != nil else { return outage.map { [$0] } ?? [] }
+        let sources = before.shards.filter { !$0.slots.intersection(shard.slots).isEmpty }
+        if let refusal = shard.writeRefusal, sources.contains(where: \.takesWrites) {
+            return [.refusesWrites(refusal)]
+        }
+        return [memory, sources.lazy.compactMap(redundancy).first].compactMap(\.self)
+    }
+
+    /// Slots do not move to a shard that is not served, so only its own past counts.
+    private var outage: ShardHarm? {
+        guard let former else { return nil }
+        let record = before.state.shards[shard.id]
+        // A replica that is down or behind may still have more keys than any other node.
+        let leavers = former.members.filter { !shard.members.contains($0) }
+        let hasKeys = shard.replicaCount == 0 || record?.isInSync(anyOf: leavers) == true
+        if !leavers.isEmpty, shard.copies.isEmpty, hasKeys { return .losesLastCopy }
+        return former.primary == nil ? nil : .unserved
+    }
+
+    private var memory: ShardHarm? {
+        guard let new = shard.memory, let old = former?.memory else { return nil }
+        if new.isFull {
+            let isTighter = shard.primary == former?.primary && new.room < old.room
+            return isTighter ? .refusesWrites(.memoryFull) : nil
+        }
+        return new.excess > old.excess || new.excess > 0 && old.isFull ? .evictsKeys : nil
+    }
+
+    private func redundancy(since source: Impact.ShardState) -> ShardHarm? {
+        let hasFewer =
+            shard.copies.count < source.copies.count || shard.replicaCount < source.replicaCount
+        let inSyncCount = shard.copies.count - 1
+        let neededReplicas = before.state.settings.requiresReplicas
+        if after.state.settings.requiresReplicas, inSyncCount == 1, hasFewer || !neededReplicas {
+            return .needsEveryMember
+        }
+        if hasFewer, inSyncCount < wanted { return .fewReplicas(inSyncCount) }
+        if shard.successors.isEmpty, !source.successors.isEmpty { return .noSuccessor }
+        let isCrowded = after.state.sharesZone(shard.members)
+        return isCrowded && !before.state.sharesZone(source.members) ? .oneZone : nil
+    }
+}
+
+extension ClusterState {
+    /// Whether these are several nodes, and all in one zone.
+    fileprivate func sharesZone(_ members: [NodeID]) -> Bool {
+        let zones = Set(members.compactMap { nodes[$0]?.zone })
+        return members.count > 1 && zones.count == 1 && zones != [""]
+    }
+}
